@@ -42,6 +42,7 @@ def check_history(
     model: Model | type[Model],
     *,
     consistency: str | None = None,
+    assume: str | None = None,
     initial: Any = UNSET,
     nil_reads: Literal["exact", "any"] = "exact",
     method: str = "auto",
@@ -54,7 +55,8 @@ def check_history(
     """Decide whether a history has a consistency level, and prove it.
 
     The level is linearizability unless the model is one of transactions, where that is called strict
-    serializability. The other arguments are those of `check_linearizable`.
+    serializability. `assume` is what holds of each register of transactions by itself
+    (`isolation/stated_order.py`). The other arguments are those of `check_linearizable`.
 
     Raises:
         ModelMismatch: an operation has a shape that the model doesn't know, or it has no such level.
@@ -65,6 +67,8 @@ def check_history(
     level = consistency or (STRICT if model.dependencies else LINEARIZABLE)
     if model.dependencies and level == SEQUENTIAL:
         level = SEQUENTIAL_TRANSACTIONS
+    if assume and not model.dependencies:
+        raise ModelMismatch(f"--assume is for transactions on registers; leave it out for a {model.name}.")
     weaker = level not in (STRICT, LINEARIZABLE)
     usual = nil_reads == "exact" and method == "auto"
     plain = usual and (initial is UNSET or not initial)
@@ -85,7 +89,7 @@ def check_history(
 
         cells = {} if plain else model.starting(initial)[1]
         asked = STRICT if level == LINEARIZABLE else level
-        result = check_isolation(history, model, consistency=asked, initial=cells, budget=budget)
+        result = check_isolation(history, model, consistency=asked, initial=cells, assume=assume, budget=budget)
         if weaker or result.valid != "unknown":
             return result
     elif weaker and tested:

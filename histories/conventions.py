@@ -2,6 +2,8 @@
 
 - *Transactions* are known by their shape. Elle takes any operation whose value is a list of reads and writes
   for one, whatever its function is called.
+- *Versions* stand behind the value of a completed read or write: `["w", "x", 7, {"version": 12}]`. They are
+  kept apart, so that an action has three parts for all who read it.
 - *An acknowledgement says nothing of the value.* Where each write of 1, 2 and 3 completed with "OK", nobody
   claims that "OK" was written. A cas that was answered with true or false compared equal or unequal, an
   element was or wasn't there, and a lock was acquired or not. This holds for a function if all its answers
@@ -49,6 +51,8 @@ def settle(draft: Draft) -> list[str]:
     """Bring operations into our own form; return a remark for each thing that was read so."""
     notes = [_name_transactions(draft)] if set(draft.functions) != {TRANSACTION} else []
     for number, name in enumerate(draft.functions):
+        if name == TRANSACTION:
+            _take_versions(draft)
         if name in COMPARE_AND_SET:
             _order_comparisons(draft, number)
         if name in WRITES | COMPARE_AND_SET | OF_SETS | OF_LOCKS:
@@ -63,6 +67,25 @@ def _name_transactions(draft: Draft) -> str:
     draft.functions[:] = [TRANSACTION]
     draft.f = array("q", bytes(8 * len(draft.f)))
     return f"every value is a list of reads and writes, so each operation ({names}) was read as a transaction"
+
+
+def _take_versions(draft: Draft) -> None:
+    for index, actions in enumerate(draft.results):
+        versions = list(map(_version, actions)) if type(actions) is list else []
+        if versions.count(None) < len(versions):
+            draft.versions[index] = versions
+            told = zip(actions, versions, strict=True)
+            draft.results[index] = [each if version is None else each[:_ACTION] for each, version in told]
+
+
+def _version(action: Any) -> float | None:
+    """Return the version behind a read or a write of a register, if there is one."""
+    if type(action) is not list or len(action) != _ACTION + 1:
+        return None
+    f, _, value, more = action
+    version = more.get("version") if isinstance(more, dict) else None
+    of_register = f in ("r", "w") and not isinstance(value, list)
+    return version if of_register and type(version) in (int, float) else None
 
 
 def is_transaction(value: Any) -> bool:

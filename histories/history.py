@@ -123,6 +123,8 @@ class History(Sequence[Operation]):
     results: Sequence[Any] = field(default=(), repr=False)
     unapplied: frozenset[int] = field(default=frozenset(), repr=False)
     errors: Mapping[int, Any] = field(default_factory=dict, repr=False)
+    versions: Mapping[int, Sequence[float | None]] = field(default_factory=dict, repr=False)
+    """By index of a transaction, the version that the database told for each of its actions."""
     functions: Sequence[str] = ()
     keys: Sequence[Any] = field(default=(), repr=False)
     nemesis: tuple[Mapping[str, Any], ...] = field(default=(), repr=False)
@@ -254,6 +256,7 @@ class Draft:
         self.results: list[Any] = []
         self.unapplied: set[int] = set()
         self.errors: dict[int, Any] = {}
+        self.versions: dict[int, list[float | None]] = {}
         self.happened: dict[int, Any] = {}
         """Operations without an answer that took effect nevertheless: True, or the answer as it is known."""
         self.functions: list[str] = []
@@ -300,6 +303,7 @@ class Draft:
             results=self.results,
             unapplied=frozenset(self.unapplied),
             errors=self.errors,
+            versions=self.versions,
             functions=self.functions,
             keys=self.keys.table,
             nemesis=tuple(self.nemesis),

@@ -78,6 +78,7 @@ def _part(history: History, begin: int, end: int) -> History:
         history,
         **{name: getattr(history, name)[begin:end] for name in columns},
         unapplied=frozenset(index - begin for index in history.unapplied if index in within),
+        versions={index - begin: told for index, told in history.versions.items() if index in within},
         errors={index - begin: error for index, error in history.errors.items() if index in within},
         nemesis=(),
         actions=None,

@@ -57,12 +57,14 @@ def check_isolation(
     *,
     consistency: str = levels.DEFAULT,
     initial: Mapping[Any, Any] | None = None,
+    assume: str | None = None,
     budget: Budget | None = None,
     clock: Callable[[], float] = time.monotonic,
 ) -> CheckResult:
     """Decide whether a history has an isolation level; `model` says what its transactions act on.
 
-    `initial` is what registers held at first, by name; all others held null.
+    `initial` is what registers held at first, by name; all others held null. `assume` is one of
+    `levels.ASSUMPTIONS`.
 
     The budget is looked at between passes over the history, each of which takes a fraction of the time that
     reading it took.
@@ -76,6 +78,8 @@ def check_isolation(
         watch.begin("read the transactions")
         watch.look()
         inference: Inference = load(model.dependencies)(history, initial or {})
+        if assume:
+            inference = inference.assuming(assume)
         watch.begin("inferred which transactions depend on which")
         watch.look()
         if OK in history.status:
@@ -95,6 +99,9 @@ def check_isolation(
             for each in verdict.violations
         )
         verdict = replace(verdict, violations=violations, certificate=proof)
+    if assume:
+        assumed = verdict.certificate and {**verdict.certificate, "assume": assume}
+        verdict = replace(verdict, reason=f"{verdict.reason} Assumed: {assume}.", certificate=assumed)
     return replace(verdict, operations=len(history), seconds=clock() - start)
 
 
@@ -160,7 +167,10 @@ def _explain(inference: Inference, consistency: str, model: str) -> CheckResult 
         count = len(found.transactions)
         many = "1 transaction has" if count == 1 else f"{count:,} transactions have"
         reason = f"{many} a serial order that respects real time."
-        proof = of_serial_order(inference, model, found.transactions)
+        if inference.transactions.history.versions:  # a linearization says nothing of them
+            proof = of_commit_order(inference, model, levels.DEFAULT, found)
+        else:
+            proof = of_serial_order(inference, model, found.transactions)
         return CheckResult(consistency, True, METHOD, reason, certificate=proof)
     if consistency == levels.DEFAULT:
         return None

@@ -75,12 +75,20 @@ class Inference(Protocol):
         """Say what an action did, and in which transaction."""
         ...
 
-    def read_of_order(self, edge: Edge) -> int:
-        """Return the read that shows in which order the two ends of a known ww edge wrote."""
+    def reads_of_order(self, edge: Edge) -> Sequence[int]:
+        """Return the reads that show in which order the two ends of a known ww edge wrote."""
         ...
 
     def reason(self, edge: Edge) -> str:
         """Say why an edge between two transactions holds, as a clause."""
+        ...
+
+    def assuming(self, assume: str) -> Inference:
+        """Return the same with what one of `levels.ASSUMPTIONS` adds.
+
+        Raises:
+            ModelMismatch: there is nothing to assume of this data type.
+        """
         ...
 
     def for_snapshots(self) -> Inference:

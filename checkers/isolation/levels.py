@@ -32,6 +32,9 @@ OF_REGISTERS = (SEQUENTIAL, CAUSAL, SESSIONS)
 """The weaker levels where there are no transactions (`single_operations`)."""
 SEQUENTIAL_TRANSACTIONS = "strong-session-serializable"
 """What sequential consistency is called where there are transactions."""
+SEQUENTIAL_KEYS = "sequential-keys"
+ASSUMPTIONS = (SEQUENTIAL_KEYS, "linearizable-keys")
+"""What may be assumed of each register by itself, beside a level (`stated_order`)."""
 REGISTERS = ("register", "cas-register", "kv")
 """The models that have these levels."""
 BANKS = ("bank", "overdraft-bank")
@@ -41,7 +44,7 @@ BANKS = ("bank", "overdraft-bank")
 ANOMALIES = {
     "duplicate-elements": "an element was appended once and read twice",
     "garbage-read": "something was read that nobody wrote",
-    "incompatible-order": "two reads contradict each other about the order of writes",
+    "incompatible-order": "what was read fits no order of the writes",
     "G1a": "aborted read",
     "dirty-update": "a write based on an aborted one",
     "G1b": "intermediate read",

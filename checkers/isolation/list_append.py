@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NoReturn
 
+from ..models.base import ModelMismatch
 from ..values import name_of_key, show
 from .choices import Choices, NoOrderError
 from .commit_order import likely_order
@@ -169,9 +170,13 @@ class ListAppends:
         }[anomaly]
         return Flaw(anomaly, text, tuple(sorted({int(owner[action]), int(owner[other])})), times)
 
-    def read_of_order(self, edge: Edge) -> int:
+    def reads_of_order(self, edge: Edge) -> Sequence[int]:
         """Return the longest read of the list."""
-        return int(self.writers.versions.longest[self.transactions.key[edge.action]])
+        return [int(self.writers.versions.longest[self.transactions.key[edge.action]])]
+
+    def assuming(self, assume: str) -> NoReturn:
+        """Refuse: nothing has to be assumed of lists."""
+        raise ModelMismatch(f"Lists tell the order of their elements: leave out --assume {assume}.")
 
     def reason(self, edge: Edge) -> str:
         """Say which elements show that one transaction depends on another."""

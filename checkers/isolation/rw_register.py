@@ -2,7 +2,8 @@
 
 Who read from whom is certain, as each value is written to a register once (`register_reads`). In which order
 the values came is certain only where transactions read a register before they write it (`register_versions`).
-The rest is guessed (`serial_guess`), and put right while it makes a cycle that may not be (`choices`).
+Versions and assumptions may tell more (`stated_order`). The rest is guessed (`serial_guess`), and put right
+while it makes a cycle that may not be (`choices`).
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from ..values import freeze, name_of_key, show
 from . import levels
 from .choices import Choices, NoOrderError
 from .cycles import REALTIME, Cycle, Edge
-from .dependency_graph import RW, WR, WW, Edges, build
+from .dependency_graph import KINDS, RW, WR, WW, Edges, build, together
 from .evidence import violation_of_cycle
 from .inference import Flaw
 from .kernels import like, places_in_order, plain, zeros
@@ -23,7 +24,8 @@ from .register_reads import AMBIGUOUS, ANOMALIES, trace
 from .register_versions import arrange, find_chains, in_turn, infer_edges
 from .reordering import reorder
 from .serial_guess import guess
-from .sources import reading_edges
+from .sources import INITIAL, reading_edges
+from .stated_order import stated_order
 from .transactions import NAMED, READ, read_transactions
 from .visibility import seen_by_reading
 
@@ -38,6 +40,7 @@ if TYPE_CHECKING:
     from .register_reads import Traced
     from .register_versions import Chains, Versions
     from .sources import Reads
+    from .stated_order import Stated
     from .transactions import Transactions
 
 
@@ -49,6 +52,7 @@ class RwRegisters:
     traced: Traced
     chains: Chains
     initial: Mapping[Any, Any]
+    stated: Sequence[Stated]
     settled: Column | None = None
     """The writes that begin chains, in the order in which the chains are put, if that is no guess any
     more."""
@@ -57,11 +61,15 @@ class RwRegisters:
     @cached_property
     def starts(self) -> Column:
         """The writes that begin chains, in the order in which the chains are put."""
-        return (
-            guessed_starts(self.transactions, self.traced, self.chains)
-            if self.settled is None
-            else self.settled
-        )
+        if self.settled is not None:
+            return self.settled
+        history, traced = self.transactions, self.traced
+        if self.chains.begun == 0:
+            return zeros(0, history.first)
+        seen = self._with_stated(seen_by_reading(self.reads, earlier=False))
+        must, by_return = build(seen, history.invoke, history.returned), places_in_order(history.returned)
+        serial = guess(self.reads, history.kind, traced.writer, traced.committed, must, by_return)
+        return in_turn(serial, self.reads.first, self.chains.begins)
 
     @cached_property
     def versions(self) -> Versions:
@@ -71,12 +79,29 @@ class RwRegisters:
     @cached_property
     def edges(self) -> Edges:
         """All dependencies but those in time and sessions."""
-        return infer_edges(self.traced.reads, self.transactions.owner, self.versions)
+        return self._with_stated(infer_edges(self.reads, self.transactions.owner, self.versions))
 
     @cached_property
     def known(self) -> Edges:
-        """Who read from whom."""
-        return reading_edges(self.traced.reads, self.transactions.owner)
+        """Who read from whom, and who is stated to have written before whom."""
+        return self._with_stated(reading_edges(self.reads, self.transactions.owner))
+
+    def _with_stated(self, edges: Edges) -> Edges:
+        """Add the edges that are stated. Their labels are numbered on behind those of actions."""
+        rows = [
+            (each.older, each.newer, number * KINDS + WW)
+            for number, each in enumerate(self.stated, len(self.reads.key))
+            if each.newer != INITIAL
+        ]
+        if not rows:
+            return edges
+        source, target, label = (like(list(each), edges.source) for each in zip(*rows, strict=True))
+        return together(Edges(source, target, label, len(rows)), edges)
+
+    def _stated(self, edge: Edge) -> Stated | None:
+        """Return what states an edge, unless it was inferred."""
+        number = edge.action - len(self.reads.key)
+        return self.stated[number] if number >= 0 else None
 
     @property
     def reads(self) -> Reads:
@@ -112,6 +137,10 @@ class RwRegisters:
         write, rival = self.chains.rivals
         if write >= 0:
             found.append(self._flaw("lost-update", write, rival))
+        if lost := next((each for each in self.stated if each.newer == INITIAL), None):
+            members = {lost.older, *(int(self.transactions.owner[each]) for each in lost[:2])}
+            text = f"{self._statement(lost)}, which was there before all writes"
+            found.append(Flaw("incompatible-order", text, tuple(sorted(members))))
         return found
 
     def _flaw(self, anomaly: str, action: int, other: int) -> Flaw:
@@ -130,15 +159,24 @@ class RwRegisters:
             members |= {edge.source for edge in self._read_before(action)}
         return Flaw(anomaly, text, tuple(sorted(members)))
 
-    def read_of_order(self, edge: Edge) -> int:
-        """Return none: of registers, ww edges are never known before all else."""
-        del edge
-        return -1
+    def reads_of_order(self, edge: Edge) -> Sequence[int]:
+        """Return the reads among the two actions that state an edge."""
+        stated = self._stated(edge)
+        return [each for each in stated[:2] if self.transactions.kind[each] == READ] if stated else []
+
+    def _statement(self, stated: Stated) -> str:
+        """Say why one value is older than another."""
+        earlier, later = self.did(stated.earlier), self.did(stated.later)
+        if stated.by_version:
+            return f"{earlier}, and with a higher version {later}"
+        return f"{earlier} and had returned before {later}"
 
     def reason(self, edge: Edge) -> str:
         """Say which values show that one transaction depends on another."""
         if edge.kind == WR:
             return f"{self.did(edge.action)}, which {self._name(edge.source)} had written"
+        if stated := self._stated(edge):
+            return self._statement(stated)
         begin, write, _, version = self.versions
         following = write[begin[self.transactions.key[edge.action]] + version[edge.action] + 1]
         return f"{self.did(edge.action)}, and {self.did(following)} after that"
@@ -154,6 +192,10 @@ class RwRegisters:
 
     def _name(self, transaction: int) -> str:
         return f"transaction {self.transactions.invoke[transaction]}"
+
+    def assuming(self, assume: str) -> RwRegisters:
+        """Return the same with the order of values that follows from an assumption about single keys."""
+        return replace(self, stated=stated_order(self.transactions, self.traced, assume))
 
     def for_snapshots(self) -> RwRegisters:
         """Return the same: the order of all writes is assumed already."""
@@ -202,7 +244,9 @@ class RwRegisters:
         begin, _, chain, version = self.versions
         beside = []
         for edge in cycle.edges:
-            if edge.kind not in (WW, RW):
+            for read in self.reads_of_order(edge):
+                beside += self._read_from(read)
+            if edge.kind not in (WW, RW) or self._stated(edge):
                 continue
             if edge.kind == RW:
                 beside += self._read_from(edge.action)
@@ -237,7 +281,7 @@ class RwRegisters:
         begin, _, chain, version = self.versions
         pairs = set()
         for edge in cycle.edges:
-            if edge.kind in (WW, RW):
+            if edge.kind in (WW, RW) and not self._stated(edge):
                 slot = begin[self.transactions.key[edge.action]] + version[edge.action]
                 if chain[slot] != chain[slot + 1] and chain[slot] >= 0:
                     pairs.add((int(chain[slot]), int(chain[slot + 1])))
@@ -253,7 +297,7 @@ def infer(history: History, initial: Mapping[Any, Any]) -> RwRegisters:
     transactions = read_transactions(history, lists=False)
     traced = trace(transactions, _initial_elements(transactions, initial))
     chains = find_chains(traced.reads, transactions.kind, traced.writer, traced.committed)
-    return RwRegisters(transactions, traced, chains, initial)
+    return RwRegisters(transactions, traced, chains, initial, stated_order(transactions, traced, None))
 
 
 def _initial_elements(transactions: Transactions, initial: Mapping[Any, Any]) -> Column:
@@ -267,13 +311,3 @@ def _initial_elements(transactions: Transactions, initial: Mapping[Any, Any]) ->
         else:  # a value that no transaction names is one that nobody read, whatever its number
             elements[place] = numbers.get(freeze(value), NAMED + len(numbers))
     return elements
-
-
-def guessed_starts(transactions: Transactions, traced: Traced, chains: Chains) -> Column:
-    """Return the writes that begin chains in the order in which they may have taken effect."""
-    if chains.begun == 0:
-        return zeros(0, transactions.first)
-    reads, returned = traced.reads, transactions.returned
-    must = build(seen_by_reading(reads, earlier=False), transactions.invoke, returned)
-    serial = guess(reads, transactions.kind, traced.writer, traced.committed, must, places_in_order(returned))
-    return in_turn(serial, reads.first, chains.begins)

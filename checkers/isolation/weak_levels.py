@@ -64,7 +64,7 @@ def find_weak_cycle(inference: Inference, level: str) -> Cycle | None:
         part = cyclic_part(known, mask) if anomaly in levels.forbidden(level) else None
         edges = shortest_cycle(part, shape) if part else ()
         if edges:
-            return Cycle(anomaly, edges)
+            return _with_sights(inference, Cycle(anomaly, edges))
     for name, anomaly, earlier in _BY_READING:
         if name in wanted:
             seen = seen_by_reading(inference.reads, earlier=earlier)
@@ -97,8 +97,8 @@ def _with_sights(inference: Inference, cycle: Cycle, clients: Sessions | None = 
     beside: list[Edge] = []
     for edge in cycle.edges:
         if edge.kind == WW:
-            read = inference.read_of_order(edge)
-            beside += [Edge(int(source[read]), int(owner[read]), WR, read)] if source[read] >= 0 else []
+            reads = [read for read in inference.reads_of_order(edge) if source[read] >= 0]
+            beside += [Edge(int(source[read]), int(owner[read]), WR, read) for read in reads]
         if edge.kind != SEEN:
             continue
         reader = int(owner[edge.action])

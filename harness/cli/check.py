@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar
 import click
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
-from splitbrain.checkers.isolation.levels import LEVELS, LINEARIZABLE, OF_REGISTERS
+from splitbrain.checkers.isolation.levels import ASSUMPTIONS, LEVELS, LINEARIZABLE, OF_REGISTERS
 from splitbrain.checkers.linearizability.methods import METHODS
 from splitbrain.histories import FORMATS, HistoryError
 from splitbrain.histories.errors import NoHistoryError
@@ -62,6 +62,7 @@ class Asked:
     nil_reads: Literal["exact", "any"] = "exact"
     failed_cas: Literal["ignored", "observed"] = "ignored"
     consistency: str | None = None
+    assume: str | None = None
     method: str = "auto"
     timeout: float | None = None
     max_memory: int | None = None
@@ -117,6 +118,11 @@ _DECIDING_OPTIONS = (
         metavar="LEVEL",
         help="What the history must be: linearizable, sequential, causal or session-guarantees, or for"
         " transactions an isolation level such as serializable [default: strict-serializable].",
+    ),
+    click.option(
+        "--assume",
+        type=click.Choice(ASSUMPTIONS),
+        help="What a database promises of each register of its transactions, beside the level.",
     ),
     click.option(
         "--method",
@@ -362,6 +368,7 @@ def decide_history(
                 history,
                 made,
                 consistency=asked.consistency,
+                assume=asked.assume,
                 initial=UNSET if states is None else states.initial,
                 initials=() if states is None else states.initials,
                 nil_reads=asked.nil_reads,

@@ -5,8 +5,9 @@ proves snapshot isolation if
 
 1. it holds every transaction that completed, and none that failed,
 2. each read finds what its snapshot holds, and what the transaction itself wrote before,
-3. nobody outside a transaction's snapshot committed a write to the same object before it, and
-4. with sessions or in time, whoever must come before is in the snapshot.
+3. nobody outside a transaction's snapshot committed a write to the same object before it,
+4. with sessions or in time, whoever must come before is in the snapshot, and
+5. the values of each register come in the order that is stated of them (`stated`).
 
 That proves all weaker levels as well. It proves serializability if each snapshot holds all that committed
 before: then the transactions ran one after the other.
@@ -20,6 +21,7 @@ from typing import TYPE_CHECKING, Any
 from ..answer import RejectedError, Verification, plural
 from ..models.steps import reveal, show
 from .records import ANY, CHAIN, SESSION, held_at_first, read_level, read_records
+from .stated import Stated
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
@@ -39,6 +41,11 @@ class _Object:
         """The place in the order of who made each write."""
         self.written: list[Hashable] = []
         self._initial = initial
+
+    def writer(self, snapshot: int) -> int:
+        """Return the place of the last writer among the first so many transactions, or -1."""
+        before = bisect_left(self.writers, snapshot)
+        return self.writers[before - 1] if before else -1
 
     def at(self, snapshot: int, own: Sequence[Hashable]) -> Hashable:
         """Return what the first so many transactions left, with the reader's own writes behind it."""
@@ -70,17 +77,20 @@ def verify_commit_order(certificate: Mapping[str, Any], history: History, budget
     if level.order != ANY:
         _keep_order(ordered, snapshots, by_process=level.order == SESSION)
     objects: dict[Hashable, _Object] = {}
+    stated = Stated(certificate)
     for place, (record, snapshot) in enumerate(zip(ordered, snapshots, strict=True)):
         for step in record.steps:
             if step.register not in objects:
                 initial = held_at_first(claim, step.register)
                 objects[step.register] = _Object(initial, is_list=claim.model == "list-append")
-        _replay(record, place, snapshot, objects, budget)
+        budget.charge(len(record.steps))
+        _replay(record, place, snapshot, objects, stated)
+    stated.require_rising()
     transactions = plural(len(ordered), "transaction")
     return Verification(
         holds=True,
         reason=f"The history has the level {certificate['consistency']}: {transactions} could be replayed in"
-        f" the certificate's order. {claim}",
+        f" the certificate's order. {claim}{stated}",
         checked=len(ordered),
     )
 
@@ -131,14 +141,14 @@ def _keep_order(ordered: Sequence[Record], snapshots: Sequence[int], *, by_proce
 
 
 def _replay(
-    record: Record, place: int, snapshot: int, objects: Mapping[Hashable, _Object], budget: Budget
+    record: Record, place: int, snapshot: int, objects: Mapping[Hashable, _Object], stated: Stated
 ) -> None:
     """Run a transaction on its snapshot, and commit what it wrote."""
     own: dict[Hashable, list[Hashable]] = {}
-    for step in record.steps:
+    for at, step in enumerate(record.steps):
         held, mine = objects[step.register], own.get(step.register, [])
-        budget.charge(1)
         if step.kind != "read":
+            stated.add(record, at, place)
             own[step.register] = [*mine, step.left]
             if held.writers and held.writers[-1] >= snapshot:
                 raise RejectedError(
@@ -147,6 +157,8 @@ def _replay(
         elif step.found != (found := held.at(snapshot, mine)):
             read, finds = show(reveal(step.found)), show(reveal(found))
             raise RejectedError(f"Transaction {record.position} read {read}, and finds {finds}.")
+        elif not mine:
+            stated.add(record, at, held.writer(snapshot))
     for register, values in own.items():
         objects[register].writers += [place] * len(values)
         objects[register].written += values

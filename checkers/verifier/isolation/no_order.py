@@ -12,12 +12,13 @@ if something of them was read.
 
 from __future__ import annotations
 
-from itertools import pairwise
+from itertools import pairwise, permutations
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
 from ..answer import RejectedError, Verification, plural
 from ..models.steps import reveal, show
 from .records import CHAIN, SESSION, TIME, held_at_first, read_level, read_records
+from .stated import Stated
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Mapping, Sequence
@@ -83,6 +84,21 @@ class Part:
         """Take a read of a transaction."""
         self.reads[each].append(read)
         self.behind[each] |= 1 << read.writer if read.writer >= 0 else 0
+
+    def follow(self, stated: Stated) -> None:
+        """Let writers commit in the order that is stated of their values."""
+        for each, record in enumerate(self.about):
+            for read in self.reads[each]:
+                stated.add(record, read.place, read.writer)
+            for place, step in enumerate(record.steps):
+                if step.kind != "read":
+                    stated.add(record, place, each)
+        for line in stated.lines.values():
+            for one, other in permutations(line, 2):
+                self.budget.charge(1)
+                if one.ends < other.begins and one.writer not in (INITIAL, other.writer):
+                    # To come before the initial value is as impossible as to come before oneself.
+                    self.behind[one.writer if other.writer == INITIAL else other.writer] |= 1 << one.writer
 
     def has_order(self) -> bool:
         """Tell whether they can have committed in any order."""
@@ -188,18 +204,19 @@ def verify_no_order(certificate: Mapping[str, Any], history: History, budget: Bu
         if record.complete is not None
         or any((step.register, step.left) in found and step.kind != "read" for step in record.steps)
     ]
-    part = Part(about, level, budget)
+    part, stated = Part(about, level, budget), Stated(certificate)
     reason = f"no order explains {plural(len(about), 'transaction')}"
     try:
         trace = _trace_lists if claim.model == "list-append" else _trace_registers
         trace(part, writers, lambda register: held_at_first(claim, register))
+        part.follow(stated)
         if part.has_order():
             raise RejectedError("The certificate's transactions can have committed in some order.")
     except UnexplainedError as error:
         reason = str(error)
     return Verification(
         holds=True,
-        reason=f"The history does not have the level {certificate['consistency']}: {reason}. {claim}",
+        reason=f"The history does not have the level {certificate['consistency']}: {reason}. {claim}{stated}",
         checked=len(about),
     )
 

@@ -15,7 +15,7 @@ from ..models import MODELS
 from ..models.steps import identity, show
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Mapping
+    from collections.abc import Hashable, Mapping, Sequence
 
     from splitbrain.histories.history import History
 
@@ -63,6 +63,8 @@ class Record(NamedTuple):
     complete: int | None
     failed: bool
     steps: tuple[Step, ...]
+    versions: Sequence[float | None]
+    """What the database told of each step, if anything."""
 
 
 def read_level(certificate: Mapping[str, Any]) -> Level:
@@ -111,6 +113,8 @@ def read_records(
             operation.complete if completed else None,
             claim.void(operation),
             steps,
+            # A null read that says nothing is no step, so the places would differ.
+            () if claim.nil_reads_any else history.versions.get(operation.index, ()),
         )
     return claim, records
 

@@ -4,7 +4,7 @@ import json
 from collections import Counter
 
 from oracle import holds
-from small_transactions import lines_of
+from small_transactions import lines_of, with_versions
 
 from splitbrain.checkers.isolation.check import check_isolation
 from splitbrain.checkers.isolation.levels import LEVELS
@@ -24,19 +24,20 @@ DEFINED = {
 """The levels whose names differ from those of the oracle."""
 
 
-def compare(seeds, *, lists, least=0):
+def compare(seeds, *, lists, least=0, assume=None, versions=False):
     """Compare every level on the histories of some seeds; each has to hold and to fail so often at least.
 
     Returns how often each did.
     """
-    told = Counter()
+    told, model = Counter(), ListAppend if lists else RwRegister
     for seed in seeds:
-        history = build_history(lines_of(seed, lists=lists), keyed="no")
+        lines = lines_of(seed, lists=lists)
+        history = build_history(with_versions(lines, seed) if versions else lines, keyed="no")
         if OK not in history.status:
             continue  # nothing was tested
-        expected = holds(history)
+        expected = holds(history, assume)
         for level in LEVELS:
-            found = check_isolation(history, ListAppend if lists else RwRegister, consistency=level)
+            found = check_isolation(history, model, consistency=level, assume=assume)
             holds_here = DEFINED.get(level, (level, "any")) in expected
             if level != "read-uncommitted":  # the oracle forbids contradictory reads there, too
                 assert found.valid is holds_here, f"seed {seed}, {level}: {found.reason}"

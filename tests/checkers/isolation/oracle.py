@@ -49,6 +49,7 @@ class Transaction(NamedTuple):
     returned: int
     known: bool
     actions: Any
+    versions: Any
 
 
 def transactions_of(history):
@@ -61,11 +62,12 @@ def transactions_of(history):
             aborted += [(key, value) for f, key, value in actions if f != "r"]
         else:
             end = each.complete if known else NEVER
-            found.append(Transaction(each.process, each.invoke, end, known, actions))
+            versions = history.versions.get(each.index, [None] * len(actions))
+            found.append(Transaction(each.process, each.invoke, end, known, actions, versions))
     return found, aborted
 
 
-def holds(history):
+def holds(history, assume=None):
     """Return all pairs of a level and an order that a history satisfies."""
     transactions, aborted = transactions_of(history)
     known = [each for each in transactions if each.known]
@@ -73,11 +75,12 @@ def holds(history):
     found = set()
     for size in range(len(maybe) + 1):
         for some in combinations(maybe, size):
-            _add_levels(known + list(some), aborted, [each for each in maybe if each not in some], found)
+            others = [each for each in maybe if each not in some]
+            _add_levels(known + list(some), aborted, others, assume, found)
     return found
 
 
-def _add_levels(committed, aborted, others, found):
+def _add_levels(committed, aborted, others, assume, found):
     """Add the levels that one choice of committed transactions satisfies in some order."""
     dirty = aborted + [(key, value) for each in others for f, key, value in each.actions if f != "r"]
     before = {
@@ -93,12 +96,30 @@ def _add_levels(committed, aborted, others, found):
         if _is_uncommitted_order(order, dirty):
             found.update(("read-uncommitted", name) for name in kept)
         for sources in _sources(order):
+            if not _is_as_stated(order, sources, assume):
+                continue
             found.update(("read-committed", name) for name in kept)
             for name in kept:
                 earlier = [set() for _ in order]
                 for a, b in before[name]:
                     earlier[place[id(b)]].add(place[id(a)])
                 found.update((level, name) for level in LEVELS[2:] if _MEETS[level](order, sources, earlier))
+
+
+def _is_as_stated(order, sources, assume):
+    """Tell whether nobody met an older value with a higher version, or later where that is assumed."""
+    if not assume and not any(any(each.versions) for each in order):
+        return True
+    met = [(each, at, key, who) for each, reads in zip(order, sources, strict=True) for at, key, who in reads]
+    for number, each in enumerate(order):
+        met += [(each, at, key, number) for at, (f, key, _) in enumerate(each.actions) if f != "r"]
+    for (a, at_a, key_a, who_a), (b, at_b, key_b, who_b) in permutations(met, 2):
+        if key_a == key_b and who_a > who_b:
+            lower, higher = a.versions[at_a], b.versions[at_b]
+            counts = assume == "linearizable-keys" or (assume and a.process == b.process)
+            if (counts and a.returned < b.invoked) or (None not in (lower, higher) and lower < higher):
+                return False
+    return True
 
 
 def _pairs(transactions):

@@ -44,6 +44,17 @@ def lines_of(seed, *, lists):
     return _interleaved(transactions)
 
 
+def with_versions(lines, seed):
+    """Return lines on registers with versions for most actions: mostly true ones, since values rise."""
+    random = Random(seed)
+
+    def told(action):
+        version = (action[2] or 0) if random.random() < 0.9 else random.randrange(6)
+        return [*action, {"version": version}] if random.random() < 0.7 else action
+
+    return [{**line, "value": [*map(told, line["value"])]} if line["type"] == "ok" else line for line in lines]
+
+
 def _older(random, states, chance):
     return states - 1 if random.random() >= chance else random.randrange(states)
 

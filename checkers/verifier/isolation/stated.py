@@ -1,0 +1,73 @@
+"""Which of two steps on a register met the older value, by the history's versions or by an assumption.
+
+Both are intervals on a line: a version is a point among the versions of its register, and a transaction lies
+between its invocation and its completion. A step that ends before another one begins met no newer value.
+"""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..answer import RejectedError
+from ..models.steps import show
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Mapping
+
+    from .records import Record
+
+ASSUMPTIONS = (None, "sequential-keys", "linearizable-keys")
+
+
+class Met(NamedTuple):
+    """A step on its line, the number of whoever wrote the value that it met, and its transaction."""
+
+    begins: float
+    ends: float
+    writer: int
+    position: int
+
+
+class Stated:
+    """Collects the steps of each line.
+
+    Raises:
+        RejectedError: the certificate assumes something unknown.
+    """
+
+    def __init__(self, certificate: Mapping[str, Any]) -> None:
+        self._assume = certificate.get("assume")
+        if self._assume not in ASSUMPTIONS:
+            raise RejectedError(f"The certificate's `assume` names no assumption: {show(self._assume)}.")
+        self.lines: dict[Hashable, list[Met]] = {}
+
+    def __str__(self) -> str:
+        return f" Also --assume {self._assume}." if self._assume else ""
+
+    def add(self, record: Record, place: int, writer: int) -> None:
+        """Take a step of a transaction, by its place there."""
+        register, position = record.steps[place].register, record.position
+        if record.versions and (version := record.versions[place]) is not None:
+            self.lines.setdefault((register,), []).append(Met(version, version, writer, position))
+        if self._assume:
+            whose = record.process if self._assume == "sequential-keys" else None
+            ends = inf if record.complete is None else record.complete
+            self.lines.setdefault((register, whose), []).append(Met(position, ends, writer, position))
+
+    def require_rising(self) -> None:
+        """Check that writers, numbered in the order of their commits, never fall along a line.
+
+        Raises:
+            RejectedError: they do.
+        """
+        for line in self.lines.values():
+            waiting, newest = sorted(line, key=lambda met: -met.ends), -inf
+            for met in sorted(line):
+                while waiting[-1].ends < met.begins:
+                    newest = max(newest, waiting.pop().writer)
+                if met.writer < newest:
+                    raise RejectedError(
+                        f"In the certificate's order transaction {met.position} meets an older value than"
+                        " the versions, or what is assumed of keys, allow."
+                    )
