@@ -144,7 +144,7 @@ class Trial:
         things = {each for each in things if ": sshd: " not in each[1]}
         if self.run.poll() is None or self.run.returncode < 0:
             return things
-        return {each for each in things if not each[1].endswith(("/files", "/files/lock", ".pyz"))}
+        return {each for each in things if not each[1].endswith(("/files", "/splitbrain-lock", ".pyz"))}
 
     def logins(self, on: str) -> list[int]:
         """Return the processes that sshd has for our login to a host."""

@@ -41,7 +41,10 @@ MARK = "SPLITBRAIN_RUN"
 WEEK = 7 * 86_400
 """Seconds after which an archive that no run has used is deleted."""
 
-LOCK = "lock"
+RUN, ARCHIVE = "splitbrain-run-", "splitbrain-agent-"
+"""How our names begin. The user may name a folder that holds other things, and those are never touched."""
+
+LOCK = "splitbrain-lock"
 """A file in our folder that is locked while runs begin or are cleaned up."""
 
 
@@ -54,7 +57,7 @@ def main() -> None:
     try:
         folder = Path(order["folder"] or f"/var/tmp/splitbrain-{os.getuid()}")  # noqa: S108  `own` checks it
         own(folder)
-        archive = folder / f"agent-{order['digest'][:16]}.pyz"
+        archive = folder / f"{ARCHIVE}{order['digest'][:16]}.pyz"
         have = archive.exists() and hashlib.sha256(archive.read_bytes()).hexdigest() == order["digest"]
         say({"booted": {"have": have, "python": sys.version.split()[0]}})
         if not have:
@@ -64,10 +67,10 @@ def main() -> None:
         # line: so nobody may look meanwhile. The lock ends there by itself.
         fcntl.flock(os.open(folder / LOCK, os.O_CREAT | os.O_RDWR, 0o600), fcntl.LOCK_EX)
         archive.touch()
-        for other in folder.glob("agent-*"):
+        for other in folder.glob(f"{ARCHIVE}*"):
             if other.stat().st_mtime < time.time() - WEEK:  # of a version that nobody uses any more
                 other.unlink()
-        run = folder / order["run"]
+        run = folder / f"{RUN}{order['run']}"
         run.mkdir(0o700)
         os.link(archive, run / "agent.pyz")  # so that the run keeps it if the other one is cleaned up
     except OSError as error:

@@ -18,7 +18,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from .bootstrap import LOCK, MARK
+from .bootstrap import ARCHIVE, LOCK, MARK, RUN
 from .commands import undo_all
 
 if TYPE_CHECKING:
@@ -75,13 +75,13 @@ def clean(run: Path) -> dict[str, list[str]]:
         words_of = defaultdict(set)
         for pid, folder in processes():
             words_of[folder].update(_arguments(pid))
-        for other in sorted(run.parent.iterdir()):
+        for other in sorted(run.parent.glob(f"{RUN}*")):
             if other.is_dir() and other != run:
-                words = words_of[other]
+                words, name = words_of[other], other.name.removeprefix(RUN)
                 if SERVE in words:
-                    told["going_on"].append(other.name)
+                    told["going_on"].append(name)
                 elif words.isdisjoint(BRIEF):
-                    told["cleaned"].append(other.name)
+                    told["cleaned"].append(name)
                     undo(other)
     return told
 
@@ -95,11 +95,11 @@ def end(run: Path) -> None:
 
 
 def forget(folder: Path) -> None:
-    """Delete our folder, with the archive that the next run would have found, unless a run is going on."""
+    """Delete the archive that the next run would find, and an empty folder, unless a run is going on."""
     with suppress(OSError), (folder / LOCK).open("ab") as lock:  # another one may have done it
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not any(entry.is_dir() for entry in folder.iterdir()):
-            for file in (folder / LOCK, *folder.glob("agent-*")):
+        if not any(folder.glob(f"{RUN}*")):
+            for file in (folder / LOCK, *folder.glob(f"{ARCHIVE}*")):
                 file.unlink()
             folder.rmdir()
 

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from splitbrain.agent.bootstrap import MARK
+from splitbrain.agent.bootstrap import MARK, RUN
 from splitbrain.agent.leftovers import clean
 
 WAIT = "import os; os.write(1, b'.'); os.read(0, 1)"
@@ -24,7 +24,7 @@ WAIT = "import os; os.write(1, b'.'); os.read(0, 1)"
     ],
 )
 def test_only_what_has_no_agent_any_more_is_cleaned_up(tmp_path, mode, told):
-    other = tmp_path / "other"
+    other = tmp_path / f"{RUN}other"
     other.mkdir()
     with subprocess.Popen(
         [sys.executable, "-I", "-S", "-c", WAIT, mode],

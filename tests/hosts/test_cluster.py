@@ -34,7 +34,7 @@ def wait_until_clean(folder: Path) -> None:
 def test_nodes_on_several_hosts_are_killed_paused_and_restarted_and_their_notes_come_back(
     deploy, here, folder, tmp_path
 ):
-    old = folder / "h1/agent-old.pyz"
+    old = folder / "h1/splitbrain-agent-old.pyz"
     old.parent.mkdir(0o700)
     old.touch()
     os.utime(old, (0, 0))
@@ -47,7 +47,7 @@ def test_nodes_on_several_hosts_are_killed_paused_and_restarted_and_their_notes_
     killed = cluster.do(Kill("n2"))["pid"]
     assert cluster.do(Restart("n2"))["pid"] != killed
     cluster.link("n1", "n2")  # which has its old port, so that its peer finds it again
-    (folder / "h1/earlier").mkdir()
+    (folder / "h1/splitbrain-run-earlier").mkdir()
     reports = clean(here(2), patience=30.0)
     assert reports["h1"].told == {"cleaned": ["earlier"], "going_on": ["test-h1"]}
     assert cluster.do(Probe("n1", "n2", 5.0))[
@@ -60,7 +60,7 @@ def test_nodes_on_several_hosts_are_killed_paused_and_restarted_and_their_notes_
 
 def test_a_host_that_is_lost_is_named_and_answers_for_what_was_asked_of_it(deploy, here, folder):
     cluster = deploy(here(2))
-    agent = next(pid for pid in processes_of(folder / "h2/test-h2") if b"serve" in argv(pid))
+    agent = next(pid for pid in processes_of(folder / "h2/splitbrain-run-test-h2") if b"serve" in argv(pid))
     os.kill(agent, signal.SIGKILL)
     assert cluster.once(HostLost).nodes == ("n2",)
     assert "h2" in cluster.attempt(Kill("n2")).error

@@ -40,7 +40,9 @@ def test_a_partition_ends_with_its_fault_and_with_the_agent_that_laid_it(servers
 
     cluster.do(SetLinks("second", CUT))
     assert "splitbrain" in tables()
-    agents = [pid for pid in processes_of(tmp_path / "h2/test-h2") if b"serve" in arguments(pid)]
+    agents = [
+        pid for pid in processes_of(tmp_path / "h2/splitbrain-run-test-h2") if b"serve" in arguments(pid)
+    ]
     os.kill(min(agents), signal.SIGKILL)
     deadline = time.monotonic() + 30
     while "splitbrain" in tables():

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.backends.hosts.errands import check
+from splitbrain.backends.hosts.errands import check, clean
 from splitbrain.backends.hosts.remote import Host
 from splitbrain.backends.hosts.transport import CommandTransport
 
@@ -47,6 +47,17 @@ def test_a_folder_that_somebody_else_can_write_to_is_not_used(tmp_path):
     folder.mkdir(mode=0o777)
     folder.chmod(0o777)
     assert "not a folder of yours alone" in trouble_of([], folder).why
+
+
+def test_what_else_is_in_the_folder_of_a_host_is_left_alone(tmp_path):
+    (tmp_path / "photos").mkdir()
+    theirs = [tmp_path / name for name in ("photos/1.png", "agent-smith", "lock")]
+    for each in theirs:
+        each.touch()
+        os.utime(each, (0, 0))
+    host = Host("h1", CommandTransport(), "127.0.0.1", folder=str(tmp_path))
+    assert clean([host], patience=20.0)["h1"].told["cleaned"] == []
+    assert {*tmp_path.rglob("*")} == {tmp_path / "photos", *theirs}
 
 
 def test_ports_that_are_taken_are_named(tmp_path):

@@ -121,7 +121,8 @@ class ParamikoTransport:
             case _UnknownKeyError():
                 return unknown_key(name, str(error), command)
             case paramiko.BadHostKeyException():
-                forget = f"ssh-keygen -R {shlex.quote(error.hostname)}"
+                known = way.one("userknownhostsfile").partition(" ")[0]
+                forget = f"ssh-keygen -f {known} -R {shlex.quote(error.hostname)}"
                 return changed_key(name, _fingerprint(error.key), forget)
             case paramiko.AuthenticationException() | paramiko.PasswordRequiredException():
                 return no_login(way.one("user"), command)

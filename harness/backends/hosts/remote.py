@@ -93,7 +93,7 @@ LAST = frozenset({"reserved", "cleaned", "examined"})
 
 REMEDIES = {
     "python": "Install Python 3.11 or later there; beside the host's own it is enough.",
-    "folder": "Make room, or name another with folder=PATH.",
+    "folder": "See to that, or name another with folder=PATH.",
     "ports": "Name others with ports=FIRST-LAST.",
 }
 """What helps where the host itself says what is wrong."""
