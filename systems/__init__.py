@@ -12,6 +12,7 @@ from .errors import ABORT, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, TEMPORARILY_
 from .heartbeats import Heartbeats
 from .key_value import KeyValueMachine, KeyValueRequests
 from .node import Node, Request
+from .program import Program
 from .promise import Broken, Promise, Run
 from .system import Bug, Leader, NotePattern, System
 from .topology import Role, Up, is_majority
@@ -33,6 +34,7 @@ __all__ = [
     "Leader",
     "Node",
     "NotePattern",
+    "Program",
     "Promise",
     "Request",
     "Requests",

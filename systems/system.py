@@ -10,8 +10,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, ClassVar
 
-from .key_value import KeyValueRequests
+from .key_value import REQUESTS, KeyValueRequests
 from .node import serves_clients
+from .program import Program
 from .topology import Role, changed, members_of
 
 if TYPE_CHECKING:
@@ -171,7 +172,10 @@ def system_of(node: type[Node], client: Requests | type[Client] | None = None) -
 
     It is taken to serve reads, writes and cas by key, and to promise what a `System` promises where it
     says nothing else: linearizability under the usual faults, and service while a majority is up.
+
+    Of a program no more is asked than Maelstrom does: it needs no disk, and gets no request twice.
     """
+    program = issubclass(node, Program)
     return type(
         node.__name__,
         (System,),
@@ -181,6 +185,7 @@ def system_of(node: type[Node], client: Requests | type[Client] | None = None) -
             "name": node.__name__,
             "summary": (node.__doc__ or f"the node class {node.__name__}").strip().split("\n")[0],
             "roles": {"server": Role(node, USUAL_NODES)},
-            "client": client or KeyValueRequests(),
+            "client": client or KeyValueRequests(unrepeatable=tuple(REQUESTS) if program else ()),
+            "tolerates": ("partition", "pause", "slow", "lossy") if program else System.tolerates,
         },
     )

@@ -6,8 +6,11 @@ import random
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.program import Program
+
 from ..backends.sim.cluster import SimulatedCluster
 from ..backends.sim.trace import Trace, waits
+from ..errors import UsageError
 from ..faults.nemesis import Nemesis
 from ..generators import Answer, Context, Event, Generator, Invocation, Pending, stagger
 from ..runner.healthy_spans import Reach
@@ -94,7 +97,10 @@ def simulate(
 
     Raises:
         HarnessError: a node raised before it was first ready, or the harness failed.
+        UsageError: a node is a program.
     """
+    if any(issubclass(each, Program) for each in resolved.classes.values()):
+        raise UsageError(f"{resolved.system.name} is a program, which can't be simulated: run it --on local.")
     system, members = resolved.system, resolved.members(case)
     served, settings = system.served_by(members), {**system.settings, **case.settings}
     world = SimulatedCluster(

@@ -82,6 +82,10 @@ class Driver:
         """Hand the node a message."""
         self._step(Received(src, body))
 
+    def wake(self, name: str) -> None:
+        """Step the node now, as a timer of that name would."""
+        self._step(TimerFired(name))
+
     def finish_turn(self) -> None:
         """Fire what is due, deliver what the node sent to itself, and make durable what it wrote."""
         now = self._now().steady

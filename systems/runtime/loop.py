@@ -9,11 +9,13 @@ notes too.
 from __future__ import annotations
 
 import os
+import selectors
 import time
 from typing import TYPE_CHECKING
 
 from ..contract import SECOND, Note
 from ..outbox import label
+from ..program import Program
 from .clock import date, read_clock, readings
 from .connections import ClientPort, Links, PeerPort
 from .driver import Driver
@@ -47,7 +49,7 @@ class Runtime:
 
         Raises:
             DiskError: the log is corrupt or the disk failed.
-            OSError: the host can't be listened on.
+            OSError: the host can't be listened on, or the node's program can't be started.
         """
         self._config = config
         self._control = control
@@ -74,6 +76,11 @@ class Runtime:
             triggers=self._triggers,
             stop=self._stop_at,
         )
+        if isinstance(node, Program):
+            output = node.launch(disk)
+            self._sockets.selector.register(
+                output, selectors.EVENT_READ, lambda _: self._driver.wake("output")
+            )
         self._links = Links(self._sockets, config.name, config.peers, config.token)
         client_port, peer_port = config.ports
         self._peer_port = PeerPort(

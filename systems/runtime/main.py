@@ -81,9 +81,8 @@ def _prepare(control: Control, journal: Journal) -> Runtime:
     try:
         runtime = Runtime(node, config, control, journal)
     except OSError as error:
-        raise ConfigError(
-            f"Node {config.name} can't be set up in {config.directory}: {error.strerror}."
-        ) from error
+        why = f"{error.strerror} ({error.filename})" if error.filename else error.strerror
+        raise ConfigError(f"Node {config.name} can't be set up in {config.directory}: {why}.") from error
     # What lives by now lives as long as the process: the collector need not look at it again.
     gc.collect()
     gc.freeze()
