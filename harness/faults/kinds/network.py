@@ -72,11 +72,13 @@ class Slow(_BadLinks):
     """Delay every line on the links by `delay` seconds and up to `jitter` more (uniform)."""
 
     name = "slow"
-    summary = "delay lines on links: delay and jitter in seconds"
+    summary = "delay lines on links: delay and jitter in seconds, rate in bytes a second"
     asks = ("delay",)
     delay: Annotated[float, Meta(gt=0)] = 0.1
     """Longer than a heartbeat, shorter than an election."""
     jitter: Seconds = 0.0
+    rate: Annotated[float, Meta(gt=0)] | None = None
+    """Bytes a second that each link carries at most."""
 
     def abilities(self) -> tuple[str, ...]:
         """Return how messages are delayed: by the network, or by somebody who keeps them."""
@@ -95,7 +97,7 @@ class Slow(_BadLinks):
             Evidence(slower_than(self.delay), within=within),
             Evidence(fast_again(self.delay), within=within),
         )
-        policy = LinkPolicy(delay=self.delay, jitter=self.jitter)
+        policy = LinkPolicy(delay=self.delay, jitter=self.jitter, rate=self.rate)
         return self._injection(entry, view, random, policy, evidence)
 
 

@@ -37,3 +37,4 @@ def test_each_bad_link_is_bad_in_its_own_way(faults):
     assert laid(entry("reorder", probability=0.2)) == {LinkPolicy(reorder=0.2)}
     assert laid(entry("lossy", loss=0.2)) == {LinkPolicy(loss=0.2)}
     assert laid(entry("slow", delay=0.2, jitter=0.1)) == {LinkPolicy(delay=0.2, jitter=0.1)}
+    assert laid(entry("slow", delay=0.2, rate=5000)) == {LinkPolicy(delay=0.2, rate=5000)}
