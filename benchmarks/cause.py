@@ -2,7 +2,7 @@
 
     python benchmarks/cause.py [--time 60]
 
-What decided each was written down by hand: the crash, the cut or the request that meets the missing rule. To
+What decided each is a label that a model gave it: the crash, cut or request that meets the missing rule. To
 be reached: it is among the first three events that are named for 9 of 10 bugs, in 60 s each.
 """
 

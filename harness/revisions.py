@@ -16,6 +16,11 @@ def revision_of(value: type) -> str:
     return _revision(file) if file.is_file() else ""
 
 
+def commit_of(name: str, folder: Path) -> str | None:
+    """Return the commit that a name such as HEAD stands for now, in the repository around a folder."""
+    return _git(folder, "rev-parse", "--verify", "--short=12", "--end-of-options", f"{name}^{{commit}}")
+
+
 @cache
 def is_part_of(commit: str, revision: str, folder: Path) -> bool | None:
     """Tell whether a revision contains a commit, as the repository around a folder has it; None: unknown."""

@@ -18,7 +18,7 @@ from msgspec import Struct
 
 from ..errors import UsageError
 from ..typed_json import from_json, load_json
-from .bounds import evidence_of_change, evidence_of_misses, misses, read_bound
+from .bounds import MISSES, evidence_of_change, evidence_of_misses, misses, read_bound
 from .journal import read_runs
 from .real import words
 
@@ -70,12 +70,15 @@ def _judge(
         missed = misses(bound, measured)
         evidence = evidence_of_misses(missed)
         told = f"was missed in {sum(missed)} of {len(missed)} runs"
+        seems_kept = bool(missed) and sum(missed) <= MISSES * len(missed)
     elif len(before) < LEAST:
-        evidence, told = 0.0, "has no baseline yet"
+        evidence, told, seems_kept = 0.0, "has no baseline yet", False
     else:
         evidence = evidence_of_change(bound, before, measured, Random(0))
         now = "nothing" if middle is None else f"{middle:,.4g}"
         told = f"the median was {now}, and {median(before):,.4g} in the baseline"
+        seems_kept = not misses(bound._replace(limit=bound.limit * median(before)), [middle])[0]
+    state = "missed" if evidence >= enough else "kept" if seems_kept else "undecided"
     return {
         "test": name_of(test),
         "bound": bound.text,
@@ -83,8 +86,8 @@ def _judge(
         "median": middle,
         "baseline": median(before) if len(before) >= LEAST else None,
         "evidence": round(evidence, 3),
-        "missed": evidence >= enough,
-        "told": f"{bound.text}: {told}.",
+        "state": state,
+        "told": f"{bound.text}: {told}{', so it is undecided' if state == 'undecided' else ''}.",
     }
 
 

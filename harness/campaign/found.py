@@ -39,7 +39,7 @@ class Found:
     of: int
     """How many runs there were with the same system, and the same seeded bugs."""
     run: Path | None
-    """The one that took the least time, of those that were kept."""
+    """Of those that were kept, the one that the finding's sentence is about, or else the quickest."""
     is_first: bool
     """Whether no run before this campaign showed it."""
 
@@ -109,7 +109,11 @@ def subject_of(run: Run) -> Subject:
 
 
 def _found(campaign: Campaign, finding: Finding, runs: Sequence[Run], of: int) -> Found:
-    kept = min((run for run in runs if run.where), key=lambda run: run.seconds, default=None)
+    kept = min(
+        (run for run in runs if run.where),
+        key=lambda run: (run.reason != finding.sentence, run.seconds),
+        default=None,
+    )
     return Found(
         finding,
         len(runs),

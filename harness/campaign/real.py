@@ -42,7 +42,7 @@ def deploy_one(test: Test, run: Run, store: Path) -> Run:
         kinds=tuple(dict.fromkeys(each["kind"] for each in violations)),
         findings=(fingerprint(run.system, violations).id,) if violations and not test.canary else (),
         reason="" if word == "valid" else verdict["reason"],
-        where=None if word == "valid" or test.canary else verdict["run"],
+        where=None if test.canary else verdict["run"],
         measured={each.measurement: measured.get(each.measurement) for each in map(read_bound, test.bounds)},
     )
 

@@ -46,6 +46,8 @@ class Runs:
         self.work.mkdir(parents=True, exist_ok=True)
         store = Path(tempfile.mkdtemp(prefix=f"{number}-", dir=self.work))
         run = (simulate_one if test.on == SIM else deploy_one)(test, run, store)
+        if run.verdict == "valid" and run.seed != self.first:
+            run = replace(run, where=None)  # one real pass of each test is kept, for trends and comparisons
         if run.where is None:
             shutil.rmtree(store, ignore_errors=True)
         return replace(run, seconds=round(perf_counter() - begun, 4))

@@ -180,7 +180,7 @@ def _conclude(
         return HARNESS, f"{len(broken)} runs could not be carried out. The first: {broken[0].reason}{told}"
     if doubts:
         return UNKNOWN, doubts[0] + told
-    if missed := [each for each in bounds if each["missed"]]:
+    if missed := [each for each in bounds if each["state"] == "missed"]:
         return MISSED, f"No violation in {runs:,} runs, but {missed[0]['told']}{told}"
     return VALID, f"No {'other ' if expected else ''}violation in {runs:,} runs.{told}"
 

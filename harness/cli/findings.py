@@ -116,8 +116,15 @@ def known(name: str, store: Path, *, until: date, why: str) -> None:
 @store_option
 def fixed(name: str, store: Path, *, revision: str) -> None:
     """Say which commit mended a finding. A run of code with that commit that shows it brings it back."""
+    from ..revisions import commit_of  # noqa: PLC0415  keeps --help fast
+
+    finding, commit = _find(store, name), commit_of(revision, store)
+    if commit is None:
+        click.echo(
+            f"Git knows no commit {revision} around {store}, so every run from now on counts.", err=True
+        )
     now = datetime.now(UTC).replace(microsecond=0)
-    _say(store, _find(store, name), fixed_by=revision, fixed_at=now, known_until=None)
+    _say(store, finding, fixed_by=commit or revision, fixed_at=now, known_until=None)
 
 
 @findings.command()

@@ -46,10 +46,10 @@ def size(_context: click.Context, _parameter: click.Parameter, text: str | None)
     """Read "10GB", for click."""
     if text is None:
         return None
-    match = re.fullmatch(r"(\d{1,9})\s*(MB|GB|TB)", text, re.IGNORECASE)
+    match = re.fullmatch(r"(\d{1,9}(?:\.\d+)?)\s*(MB|GB|TB)", text, re.IGNORECASE)
     if match is None:
         raise click.BadParameter(f"{text!r} is no size like 500MB or 10GB")
-    return int(match[1]) * SIZES[match[2].upper()]
+    return round(float(match[1]) * SIZES[match[2].upper()])
 
 
 store_option = click.option(

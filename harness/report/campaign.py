@@ -88,7 +88,7 @@ def covered(coverage: Sequence[Mapping[str, Any]]) -> tuple[list[str], list[dict
 
 
 def render_campaign_junit(summary: Mapping[str, Any]) -> str:
-    """Return a test case for each test, canary, finding and bound.
+    """Return a test case for each test, canary, finding and bound, and the coverage as properties.
 
     What is not known failed, what is known was skipped, and doubts are errors.
     """
@@ -102,6 +102,10 @@ def render_campaign_junit(summary: Mapping[str, Any]) -> str:
         skipped=str(sum(word == "skipped" for _, _, word, _ in cases)),
         time=f"{summary['seconds']:.1f}",
     )
+    properties = ET.SubElement(suite, "properties")
+    for each in summary["coverage"]:
+        name = f"runs of {each['system']} on {each['on']}, {each['workload']}, under {each['fault']}"
+        ET.SubElement(properties, "property", name=printable(name), value=str(each["runs"]))
     for group, name, word, message in cases:
         case = ET.SubElement(suite, "testcase", classname=group, name=printable(name))
         if word:
@@ -118,7 +122,8 @@ def _cases(summary: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:
         word = "" if each["convicted"] else "failure"
         yield "canaries", what(each), word, "It was not convicted."
     for each in summary["bounds"]:
-        yield "bounds", f"{each['test']}: {each['bound']}", "failure" if each["missed"] else "", each["told"]
+        word = {"missed": "failure", "undecided": "skipped", "kept": ""}[each["state"]]
+        yield "bounds", f"{each['test']}: {each['bound']}", word, each["told"]
     for each in summary["tests"]:
         yield "tests", f"{what(each)}: {plural(each['runs'], 'run')}", "", ""
     for number, doubt in enumerate(summary["doubts"], 1):
@@ -145,5 +150,6 @@ def _finding(each: Mapping[str, Any], width: int) -> list[str]:
 
 
 def _test(each: Mapping[str, Any]) -> dict[str, str]:
-    counts = {word: f"{each[word]:,}" if each[word] else "" for word in ("invalid", "unknown", "failed")}
+    heads = {"invalid": "invalid", "unknown": "unknown", "failed": "not carried out"}
+    counts = {head: f"{each[word]:,}" if each[word] else "" for word, head in heads.items()}
     return {"test": what(each), "runs": f"{each['runs']:,}", **counts}

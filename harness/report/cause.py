@@ -59,7 +59,10 @@ def cause_to_json(cause: Cause) -> dict[str, Any]:
         "kind": cause.kind,
         "futures": cause.futures,
         "seconds": round(cause.seconds, 3),
-        "decided": [{**each._asdict(), "time": each.time / SECOND} for each in decisions(cause)],
+        "decided": [
+            {**each._asdict(), "time": each.time / SECOND, "until": each.until / SECOND}
+            for each in decisions(cause)
+        ],
         "curves": {
             luck: [[cause.times[each.step] / SECOND, each.failed, each.tried] for each in curve.shares()]
             for luck, curve in cause.curves.items()
@@ -78,8 +81,9 @@ def opening(cause: Cause) -> str:
 
 def fared(decision: Decision) -> str:
     """Say what share of the futures failed before and after a turning point."""
+    start = "here" if decision.until - decision.time < SECOND // 10 else f"{decision.until / SECOND:.3f} s"
     return (
-        f"From here on {decision.after:.0%} of the futures fail {IN_WHICH[decision.luck]}; "
+        f"From {start} on {decision.after:.0%} of the futures fail {IN_WHICH[decision.luck]}; "
         f"just before it, {decision.before:.0%}."
     )
 

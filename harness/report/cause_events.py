@@ -34,6 +34,8 @@ class Decision(NamedTuple):
     luck: Luck
     before: float
     after: float
+    until: int
+    """When `after` was measured: later than `time` where the search had no time to narrow it down."""
 
 
 def decisions(cause: Cause) -> list[Decision]:
@@ -44,7 +46,8 @@ def decisions(cause: Cause) -> list[Decision]:
         shares = {share.step: share.value for share in cause.curves[point.luck].shares()}
         parts = teller.between(point.before, point.after)
         text = "; ".join(part for _, part in parts)
-        told.append(Decision(parts[0][0], text, point.luck, shares[point.before], shares[point.after]))
+        before, after = shares[point.before], shares[point.after]
+        told.append(Decision(parts[0][0], text, point.luck, before, after, cause.times[point.after]))
     return told
 
 

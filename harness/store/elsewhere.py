@@ -7,6 +7,7 @@ Journals only grow, so the index reads what was added since the last time. A lin
 is passed over: that run is in the index anyway.
 
     others     how many such runs there were, by finding ('': none) and whatever else findings are told by
+    tried      how many of them had each fault ('': all)
     journals   how many bytes of each journal were read
 """
 
@@ -37,6 +38,7 @@ CREATE TABLE others (
     source TEXT, system TEXT, bugs TEXT, finding TEXT, revision TEXT, first TEXT, last TEXT, runs INTEGER,
     PRIMARY KEY (source, system, bugs, finding, revision)
 ) WITHOUT ROWID;
+CREATE TABLE tried (source TEXT, system TEXT, fault TEXT, runs INTEGER);
 CREATE TABLE journals (source TEXT PRIMARY KEY, read INTEGER);
 """
 ADD = """
@@ -52,6 +54,7 @@ class Runs(Struct, omit_defaults=True):
     system: str
     started: str
     bugs: tuple[str, ...] = ()
+    faults: tuple[str, ...] = ()
     findings: tuple[str, ...] = ()
     where: str | None = None
     revision: str = ""
@@ -84,6 +87,7 @@ def read_journals(store: Path, database: sqlite3.Connection) -> None:
         size, read = there[source].stat().st_size if source in there else 0, known.get(source, 0)
         if size < read:  # it is gone, or another one
             database.execute("DELETE FROM others WHERE source = ?", (source,))
+            database.execute("DELETE FROM tried WHERE source = ?", (source,))
             database.execute("DELETE FROM journals WHERE source = ?", (source,))
             read = 0
         if size > read:
@@ -94,6 +98,7 @@ def read_journals(store: Path, database: sqlite3.Connection) -> None:
 def _read(path: Path, source: str, begin: int, database: sqlite3.Connection) -> int:
     """Add up the whole lines from a place on; return where they end."""
     counts: Counter[tuple[str, ...]] = Counter()
+    tried: Counter[tuple[str, str]] = Counter()
     spans: dict[tuple[str, ...], tuple[str, str]] = {}
     end = begin
     for line in _lines(path, begin):
@@ -102,12 +107,16 @@ def _read(path: Path, source: str, begin: int, database: sqlite3.Connection) -> 
             run = _LINE.decode(line)
             if run.where is not None or run.verdict == FAILED:
                 continue
+            for fault in ("", *run.faults):
+                tried[run.system, fault] += run.runs
             for finding in run.findings or ("",):
                 key = (run.system, " ".join(run.bugs), finding, run.revision)
                 counts[key] += run.runs
                 first, last = spans.get(key, (run.started, run.started))
                 spans[key] = min(first, run.started), max(last, run.started)
     database.executemany(ADD, [(source, *key, *spans[key], runs) for key, runs in counts.items()])
+    rows = [(source, *key, runs) for key, runs in tried.items()]
+    database.executemany("INSERT INTO tried VALUES (?, ?, ?, ?)", rows)
     return end
 
 

@@ -59,7 +59,7 @@ GROUP BY system, bugs
 UNION ALL SELECT system, bugs, sum(runs) FROM others GROUP BY system, bugs
 """
 EASIEST = """
-SELECT finding, path, backend, min(operations + CASE backend WHEN 'sim' THEN 0 ELSE 1e9 END)
+SELECT finding, path, backend, sentence, min(operations + CASE backend WHEN 'sim' THEN 0 ELSE 1e9 END)
 FROM found GROUP BY finding
 """
 """The run of each finding that is repeated first: a simulated one, and the shortest."""
@@ -87,7 +87,7 @@ class Finding:
     kind: str
     shape: str
     sentence: str
-    """What was seen in its newest run."""
+    """What was seen in the run that is easiest to repeat."""
     state: str
     remark: Remark
     runs: int
@@ -149,7 +149,7 @@ def findings(index: Index, today: dt.date) -> list[Finding]:
                 system=last["system"],
                 kind=last["cause"],
                 shape=last["shape"],
-                sentence=last["sentence"],
+                sentence=easiest[name]["sentence"],
                 state=_state(remark, own, today, index.store),
                 remark=remark,
                 runs=sum(row["runs"] for row in own),
@@ -217,9 +217,15 @@ def split_off(index: Index, found: Sequence[Finding], name: str, what: Sequence[
     merged: list[str] = []
     for each in what:
         path = each.rstrip("/").removeprefix(f"{index.store}/")
-        if path not in paths and each not in finding.also:
-            raise UsageError(f"{each} is neither a run that shows {finding.id} nor merged with it.")
-        (runs if path in paths else merged).append(path)
+        named = [each] if each in finding.also else [other for other in finding.also if each in other]
+        if path in paths:
+            runs.append(path)
+        elif len(named) == 1:
+            merged += named
+        else:
+            raise UsageError(
+                f"{each} is neither a run that shows {finding.id} nor one finding merged with it."
+            )
     for each in merged:
         change_remark(index.store, each, same_as=None)
     if not runs:

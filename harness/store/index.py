@@ -18,18 +18,14 @@ from __future__ import annotations
 
 import os
 import sqlite3
-from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 from zlib import crc32
 
-from msgspec import DecodeError, Struct, to_builtins
-from msgspec.json import Decoder
-
-from ..findings.fingerprint import NOTHING, fingerprint
 from .directory import RunDirectory, is_run
 from .elsewhere import TABLES, read_journals
+from .rows import MEASURED, row_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -38,8 +34,6 @@ if TYPE_CHECKING:
 INDEX = "index.sqlite"
 VERDICTS = ("invalid", "unknown", "damaged", "running", "missed", "valid")
 """Worst first. `missed`: valid, but a bound that was asked for was not reached."""
-MEASURED = ("seconds", "throughput", "p50", "p95", "p99", "availability", "longest_outage", "recovery")
-PLANNED = "planned"
 RUN = "SELECT id FROM runs WHERE path = ?"
 SETTLED = 2_000_000_000
 """Nanoseconds. A folder that changed so shortly ago may change again within one tick of its clock."""
@@ -137,7 +131,7 @@ class Index:
         """Take in what changed since the last look; `now` is the time in nanoseconds since 1970."""
         with self._database as database:
             if rebuild:
-                for table in ("runs", "faults", "folders", "others", "journals"):
+                for table in ("runs", "faults", "folders", "others", "tried", "journals"):
                     database.execute(f"DELETE FROM {table}")  # noqa: S608  names of our own
             known = dict(database.execute("SELECT name, changed FROM folders"))
             there = dict(_folders(self.store))
@@ -175,7 +169,7 @@ class Index:
             directory = RunDirectory(self.store / path)
             if not is_run(directory.path) and not directory.nodes.is_dir():
                 continue  # somebody else's folder
-            row, faults = _summary(directory)
+            row, faults = row_of(directory)
             row = {"path": path, **row}
             names, places = ", ".join(row), ", ".join("?" * len(row))
             self._database.execute(f"DELETE FROM faults WHERE run = ({RUN})", (path,))  # noqa: S608  as above
@@ -210,6 +204,11 @@ class Index:
         rows = self._database.execute(question, values)
         names = [column[0] for column in rows.description or ()]
         return [dict(zip(names, row, strict=True)) for row in rows]
+
+    def unkept(self) -> dict[tuple[str, str], int]:
+        """Count the runs that left only a line, by system and fault; all of them under the fault ""."""
+        rows = self._database.execute("SELECT system, fault, sum(runs) FROM tried GROUP BY system, fault")
+        return {(system, fault): runs for system, fault, runs in rows}
 
     def count(self, query: Query, *by: str) -> dict[tuple[str, ...], int]:
         """Count the runs that a query wants by columns: of a run, or `fault` and `moment`."""
@@ -263,138 +262,3 @@ def _folders(store: Path) -> Iterator[tuple[str, int]]:
                     yield entry.name, entry.stat().st_mtime_ns
     except FileNotFoundError:
         return  # nothing has run yet
-
-
-# Of the documents of a run only what the index holds; it may be of any version.
-
-
-class _Spec(Struct):
-    system: str
-    workload: str
-    on: str = ""
-    members: list[Any] = []
-    concurrency: int = 0
-    seed: int = 0
-    bugs: list[str] = []
-
-
-class _Fault(Struct):
-    fault: str
-    triggered_by: dict[str, Any] | None = None
-
-
-class _Outcome(Struct):
-    faults: list[_Fault] = []
-
-
-class _Record(Struct):
-    started: str
-    spec: _Spec
-    revision: str = ""
-    outcome: _Outcome | None = None
-
-
-class _Violation(Struct):
-    kind: str
-    summary: str = ""
-    evidence: dict[str, Any] = {}
-
-
-class _Requirement(Struct):
-    held: bool
-
-
-class _Verdict(Struct):
-    valid: bool | str
-    reason: str
-    operations: int = 0
-    violations: list[_Violation] = []
-    requirements: list[_Requirement] = []
-    measurements: dict[str, Any] = {}
-
-
-_RECORD, _VERDICT = Decoder(_Record), Decoder(_Verdict)
-
-
-def _summary(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, str], int]]:
-    """Return a run's row, and how often each fault struck at each moment."""
-    try:
-        record = _RECORD.decode((directory.path / "run.json").read_bytes())
-        verdict = _verdict(directory)
-    except FileNotFoundError:
-        return _damaged(directory, "It has no run.json."), {}
-    except (OSError, DecodeError, UnicodeDecodeError) as error:
-        return _damaged(directory, f"Its run.json or verdict.json can't be read: {error}."), {}
-    spec = record.spec
-    faults = Counter(
-        (each.fault, str((each.triggered_by or {}).get("effect", PLANNED)))
-        for each in (record.outcome.faults if record.outcome else ())
-    )
-    row = {
-        "system": directory.path.parent.name,
-        "started": record.started,
-        "backend": spec.on,
-        "workload": spec.workload,
-        "nodes": len(spec.members),
-        "clients": spec.concurrency,
-        "seed": spec.seed,
-        "bugs": " ".join(spec.bugs),
-        "bytes": _size(directory.path),
-        "revision": record.revision,
-    }
-    if verdict is None:
-        going_on = directory.is_going_on()
-        reason = (
-            "It is still going on."
-            if going_on
-            else "It ended before it was judged; `splitbrain report` does that."
-        )
-        return {**row, "verdict": "running" if going_on else "unknown", "kinds": "", "reason": reason}, faults
-    missed = not all(each.held for each in verdict.requirements)
-    word = "unknown"
-    if isinstance(verdict.valid, bool):
-        word = "invalid" if not verdict.valid else "missed" if missed else "valid"
-    figures = {name: verdict.measurements.get(name) for name in MEASURED}
-    measured = {name: value if isinstance(value, int | float) else None for name, value in figures.items()}
-    violations = to_builtins(verdict.violations)
-    found = fingerprint(directory.path.parent.name, violations) if violations else NOTHING
-    return {
-        **row,
-        "finding": found.id,
-        "cause": found.kind,
-        "shape": found.shape,
-        "sentence": found.sentence,
-        "verdict": word,
-        "kinds": " ".join(dict.fromkeys(each.kind for each in verdict.violations)),
-        "reason": verdict.reason,
-        "operations": verdict.operations,
-        **measured,
-    }, faults
-
-
-def _damaged(directory: RunDirectory, reason: str) -> dict[str, Any]:
-    # Without an `operations` it is looked at again: it may be mended, or just begun.
-    return {
-        "system": directory.path.parent.name,
-        "verdict": "damaged",
-        "kinds": "",
-        "reason": reason,
-        "bugs": "",
-    }
-
-
-def _verdict(directory: RunDirectory) -> _Verdict | None:
-    try:
-        return _VERDICT.decode((directory.path / "verdict.json").read_bytes())
-    except FileNotFoundError:
-        return None
-
-
-def _size(path: Path) -> int:
-    """Return what a run takes on the disk; files with holes take less than they are long."""
-    total = 0
-    for folder, _, names in os.walk(path):
-        for name in names:
-            with suppress(OSError):
-                total += os.lstat(os.path.join(folder, name)).st_blocks * 512  # noqa: PTH118  a Path costs more than the look
-    return total

@@ -28,7 +28,8 @@ from ..report.runs import BAD, describe, differences, verdict_of, what
 from ..report.trends import draw_trends
 from ..store.directory import RunDirectory
 from ..store.findings import WANTING, find, findings, runs_of
-from ..store.index import PLANNED, VERDICTS, Index, Query
+from ..store.index import VERDICTS, Index, Query
+from ..store.rows import PLANNED
 from .campaigns import campaign_page, campaigns
 
 if TYPE_CHECKING:
@@ -101,7 +102,8 @@ class Site:
 
     def _overview(self, index: Index, _asked: object) -> str:
         counts = index.count(Query(), "system", "verdict")
-        systems = sorted({system for system, _ in counts})
+        unkept = index.unkept()
+        systems = sorted({system for system, _ in (*counts, *unkept)})
         verdicts = [each for each in VERDICTS if any(verdict == each for _, verdict in counts)]
         failures = [
             run
@@ -123,6 +125,7 @@ class Site:
                         (counts.get((system, each), 0), link("runs", system=system, verdict=each))
                         for each in verdicts
                     ],
+                    "unkept": unkept.get((system, ""), 0),
                     "newest": [
                         self._mark(each) for each in index.find(Query(system=system), limit=STRIP)[::-1]
                     ],
@@ -254,8 +257,11 @@ class Site:
 
     def _coverage(self, index: Index, _asked: object) -> str:
         counts = index.count(Query(), "system", "fault", "moment", "verdict")
-        systems = sorted({system for (system,) in index.count(Query(), "system")})
-        return self._render("coverage.html", "Coverage", systems=[_covered(each, counts) for each in systems])
+        unkept = index.unkept()
+        systems = sorted({system for system, *_ in (*index.count(Query(), "system"), *unkept)})
+        return self._render(
+            "coverage.html", "Coverage", systems=[_covered(each, counts, unkept) for each in systems]
+        )
 
     def _trends(self, index: Index, asked: Sequence[tuple[str, str]]) -> str:
         system = dict(asked).get("system")
@@ -291,16 +297,20 @@ def link(page: str, /, **asked: Any) -> str:
     return f"/{page}?{urlencode(asked, doseq=True)}"
 
 
-def _covered(system: str, counts: Mapping[tuple[str, ...], int]) -> dict[str, Any]:
+def _covered(
+    system: str, counts: Mapping[tuple[str, ...], int], unkept: Mapping[tuple[str, str], int]
+) -> dict[str, Any]:
     """Return the faults that a system had, by the moment at which they struck, and those it never had."""
     own = {key[1:]: count for key, count in counts.items() if key[0] == system}
     moments = sorted({moment for _, moment, _ in own}, key=lambda each: (each != PLANNED, each))
-    seen = {fault for fault, _, _ in own}
+    lines = {fault: runs for (name, fault), runs in unkept.items() if name == system and fault}
+    seen = {fault for fault, _, _ in own} | lines.keys()
     promised = _tolerated(system)
     return {
         "name": system,
         "never": [each for each in promised if each not in seen],
         "moments": moments,
+        "unkept": lines,
         "rows": [
             {"fault": fault, "cells": [_cell(system, fault, moment, own) for moment in moments]}
             for fault in sorted(seen)

@@ -53,6 +53,12 @@ def test_a_loss_of_throughput_is_missed_and_a_small_one_is_not(night):
     assert "throughput>=90%" in render_campaign(summary)
 
 
+def test_a_bound_without_a_baseline_is_not_called_kept(night):
+    _, summary = night(0, 500)
+    assert [each["state"] for each in summary["bounds"]] == ["undecided", "kept"]
+    assert 'skipped="1"' in render_campaign_junit(summary)
+
+
 def test_a_baseline_stays_until_it_is_renewed(night):
     assert keep_baseline(night(0, 500)[0], renew=False)
     slower, _ = night(1, 300)

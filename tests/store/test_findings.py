@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from splitbrain.errors import UsageError
+from splitbrain.revisions import commit_of
 from splitbrain.store.elsewhere import Runs, write_down
 from splitbrain.store.findings import find, findings, look_up, runs_of, split_off
 from splitbrain.store.index import Index
@@ -67,7 +68,7 @@ def test_failures_that_look_alike_are_one_finding_and_all_runs_tell_how_rare_it_
     assert (found.system, found.kind, found.state) == ("raft", "LIN", "new")
     assert (found.runs, found.of, found.per_1000) == (2, 10, 200)
     assert (found.first.revision, found.last.revision) == ("aaa", "bbb")
-    assert found.sentence == "another stale read"
+    assert found.sentence == "a stale read"  # of the run that its command repeats
 
 
 def test_what_a_seeded_bug_shows_says_nothing_of_the_system_as_it_is(store):
@@ -115,6 +116,7 @@ def test_a_run_of_code_without_the_fix_brings_nothing_back(store):
     assert store.findings()[0].state == "fixed"
     store.run("raft/run-10", STALE, revision=f"{commits[1]}-dirty")
     assert store.findings()[0].state == "returned"
+    assert commit_of("HEAD", store.path) == commits[1][:12]
 
 
 def test_what_people_merge_is_counted_together_and_what_they_split_apart(store):
@@ -132,7 +134,7 @@ def test_what_people_merge_is_counted_together_and_what_they_split_apart(store):
 
     (new,) = split("raft/run-02")
     assert {each.id: each.runs for each in store.findings()} == {leaders: 2, new: 1}
-    assert split(stale) == [stale]
+    assert split(stale[-6:]) == [stale]
     assert {each.id: each.runs for each in store.findings()} == {leaders: 1, new: 1, stale: 1}
     with pytest.raises(UsageError, match="run-02 is neither a run that shows"):
         split("raft/run-02")

@@ -9,6 +9,7 @@ from html import unescape
 import pytest
 
 from splitbrain.main import main
+from splitbrain.store.elsewhere import Runs, write_down
 from splitbrain.web.export import export, file_of
 from splitbrain.web.server import Server
 from splitbrain.web.site import Site
@@ -179,3 +180,13 @@ def test_files_have_names_of_their_own():
     names = [file_of(each) for each in addresses]
     assert len(set(names)) == len(names)
     assert max(map(len, names)) < 100
+
+
+def test_runs_that_left_only_a_line_count_as_tried(tmp_path):
+    write_down(
+        tmp_path, [Runs(system="kv", started="2026-12-05", faults=("pause",), verdict="valid", runs=77)]
+    )
+    assert ">77<" in Site(tmp_path).page("/").text
+    never = re.search("no run had them: <b>(.*)</b>", Site(tmp_path).page("/coverage").text)[1]
+    assert "kill" in never
+    assert "pause" not in never

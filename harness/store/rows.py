@@ -1,0 +1,168 @@
+"""Reads of a run directory only what the index holds, so that the run may be of any version."""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from msgspec import DecodeError, Struct, field, to_builtins
+from msgspec.json import Decoder
+
+from ..findings.fingerprint import NOTHING, fingerprint
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from pathlib import Path
+
+    from .directory import RunDirectory
+
+MEASURED = ("seconds", "throughput", "p50", "p95", "p99", "availability", "longest_outage", "recovery")
+PLANNED = "planned"
+
+
+class _Network(Struct):
+    loss: float = 0.0
+    duplicate: float = 0.0
+    reorder: float = 0.0
+
+
+class _Environment(Struct):
+    network: _Network = field(default_factory=_Network)
+
+
+class _Spec(Struct):
+    system: str
+    workload: str
+    on: str = ""
+    members: list[Any] = []
+    concurrency: int = 0
+    seed: int = 0
+    bugs: list[str] = []
+    environment: _Environment = field(default_factory=_Environment)
+
+
+class _Fault(Struct):
+    fault: str
+    triggered_by: dict[str, Any] | None = None
+
+
+class _Outcome(Struct):
+    faults: list[_Fault] = []
+
+
+class _Record(Struct):
+    started: str
+    spec: _Spec
+    revision: str = ""
+    outcome: _Outcome | None = None
+
+
+class _Violation(Struct):
+    kind: str
+    summary: str = ""
+    evidence: dict[str, Any] = {}
+
+
+class _Requirement(Struct):
+    held: bool
+
+
+class _Verdict(Struct):
+    valid: bool | str
+    reason: str
+    operations: int = 0
+    violations: list[_Violation] = []
+    requirements: list[_Requirement] = []
+    measurements: dict[str, Any] = {}
+
+
+_RECORD, _VERDICT = Decoder(_Record), Decoder(_Verdict)
+
+
+def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, str], int]]:
+    """Return a run's row, and how often each fault struck at each moment."""
+    try:
+        record = _RECORD.decode((directory.path / "run.json").read_bytes())
+        verdict = _verdict(directory)
+    except FileNotFoundError:
+        return _damaged(directory, "It has no run.json."), {}
+    except (OSError, DecodeError, UnicodeDecodeError) as error:
+        return _damaged(directory, f"Its run.json or verdict.json can't be read: {error}."), {}
+    spec = record.spec
+    faults = Counter(
+        (each.fault, str((each.triggered_by or {}).get("effect", PLANNED)))
+        for each in (record.outcome.faults if record.outcome else ())
+    )
+    network = spec.environment.network
+    shares = {"lossy": network.loss, "duplicate": network.duplicate, "reorder": network.reorder}
+    faults.update((fault, "all along") for fault, share in shares.items() if share)
+    row = {
+        "system": directory.path.parent.name,
+        "started": record.started,
+        "backend": spec.on,
+        "workload": spec.workload,
+        "nodes": len(spec.members),
+        "clients": spec.concurrency,
+        "seed": spec.seed,
+        "bugs": " ".join(spec.bugs),
+        "bytes": _size(directory.path),
+        "revision": record.revision,
+    }
+    if verdict is None:
+        going_on = directory.is_going_on()
+        reason = (
+            "It is still going on."
+            if going_on
+            else "It ended before it was judged; `splitbrain report` does that."
+        )
+        return {**row, "verdict": "running" if going_on else "unknown", "kinds": "", "reason": reason}, faults
+    missed = not all(each.held for each in verdict.requirements)
+    word = "unknown"
+    if isinstance(verdict.valid, bool):
+        word = "invalid" if not verdict.valid else "missed" if missed else "valid"
+    figures = {name: verdict.measurements.get(name) for name in MEASURED}
+    measured = {name: value if isinstance(value, int | float) else None for name, value in figures.items()}
+    violations = to_builtins(verdict.violations)
+    found = fingerprint(directory.path.parent.name, violations) if violations else NOTHING
+    return {
+        **row,
+        "finding": found.id,
+        "cause": found.kind,
+        "shape": found.shape,
+        "sentence": found.sentence,
+        "verdict": word,
+        "kinds": " ".join(dict.fromkeys(each.kind for each in verdict.violations)),
+        "reason": verdict.reason,
+        "operations": verdict.operations,
+        **measured,
+    }, faults
+
+
+def _damaged(directory: RunDirectory, reason: str) -> dict[str, Any]:
+    # Without an `operations` it is looked at again: it may be mended, or just begun.
+    return {
+        "system": directory.path.parent.name,
+        "verdict": "damaged",
+        "kinds": "",
+        "reason": reason,
+        "bugs": "",
+    }
+
+
+def _verdict(directory: RunDirectory) -> _Verdict | None:
+    try:
+        return _VERDICT.decode((directory.path / "verdict.json").read_bytes())
+    except FileNotFoundError:
+        return None
+
+
+def _size(path: Path) -> int:
+    """Return what a run takes on the disk; files with holes take less than they are long."""
+    total = 0
+    for folder, _, names in os.walk(path):
+        for name in names:
+            with suppress(OSError):
+                total += os.lstat(os.path.join(folder, name)).st_blocks * 512  # noqa: PTH118  a Path costs more than the look
+    return total
