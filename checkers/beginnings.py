@@ -78,8 +78,10 @@ def beginning(
         BudgetExceeded: the time or the memory is spent.
         ModelMismatch: an operation has a shape that the model doesn't know.
     """
+    if model.name == "fifo-queue":
+        return _of_queues(history, keyed=keyed)
     if _has_cells(model):
-        return _of_cells(history)
+        return _of_lists(history) if model.name == "list-append" else _of_cells(history)
     default = model.initial
     model, state = model.starting(default)
     only: list[int] | None = None
@@ -164,6 +166,37 @@ class _Asked:
     def explains(self, shown: _Shown) -> bool:
         """Tell whether a value is likelier to come from a write that should not have had this effect."""
         return not self._repeats and self._first.get(freeze(shown.value), FOREVER) < shown.returned
+
+
+def _of_lists(history: History) -> Beginning | None:
+    """Return what lists held: the elements that nobody appended, with which several reads all begin."""
+    actions = [action for value in history.values for action in value or ()]
+    appended = {freeze(action[1:]) for action in actions if action[0] == "append"}
+    heads: dict[Any, list[list[Any]]] = {}
+    for f, name, held in (action for result in history.results for action in result or ()):
+        if f == "r":
+            own = (place for place, each in enumerate(held or ()) if freeze([name, each]) in appended)
+            heads.setdefault(name, []).append((held or [])[: next(own, None)])
+    shown = {name: found for name, found in heads.items() if any(found)}
+    if sum(map(len, shown.values())) < _PAIR or any(
+        len(set(map(freeze, each))) > 1 for each in shown.values()
+    ):
+        return None
+    return Beginning(None, tuple((name, found[0]) for name, found in shown.items()))
+
+
+def _of_queues(history: History, *, keyed: bool) -> Beginning | None:
+    """Return what queues held: the elements that came out, and that nobody had tried to put into any."""
+    known = {freeze(value) for value in (None, *history.values)}
+    held: dict[int, list[Any]] = {}
+    for each in history:
+        if each.f == "dequeue" and freeze(each.result) not in known:
+            known.add(freeze(each.result))
+            held.setdefault(history.key[each.index] if keyed else 0, []).append(each.result)
+    if not held:
+        return None
+    initials = tuple((history.keys[key], elements) for key, elements in held.items())
+    return Beginning((), initials) if keyed else Beginning(held[0])
 
 
 def _of_cells(history: History) -> Beginning | None:

@@ -22,6 +22,7 @@ from .isolation.levels import (
     SEQUENTIAL,
     SEQUENTIAL_TRANSACTIONS,
     SESSIONS,
+    SETS,
 )
 from .isolation.levels import DEFAULT as STRICT
 from .linearizability.check import UNSET, check_linearizable
@@ -65,15 +66,19 @@ def check_history(
     model = model() if isinstance(model, type) else model
     budget = budget or Budget(timeout, max_memory_mb, clock)
     level = consistency or (STRICT if model.dependencies else LINEARIZABLE)
-    if model.dependencies and level == SEQUENTIAL:
+    if (model.dependencies or model.name in SETS) and level == SEQUENTIAL:
         level = SEQUENTIAL_TRANSACTIONS
     if assume and not model.dependencies:
         raise ModelMismatch(f"--assume is for transactions on registers; leave it out for a {model.name}.")
     weaker = level not in (STRICT, LINEARIZABLE)
     usual = nil_reads == "exact" and method == "auto"
     plain = usual and (initial is UNSET or not initial)
+    if weaker and model.name in SETS and level != SESSIONS and plain and not options.get("initials"):
+        from .isolation.set_reads import check_set  # noqa: PLC0415  hardly ever asked for
+
+        return check_set(history, model, level, budget)
     if level in OF_REGISTERS and not model.dependencies and usual:
-        from .isolation.single_operations import check_operations  # noqa: PLC0415  hardly ever asked for
+        from .isolation.single_operations import check_operations  # noqa: PLC0415  as above
 
         start = model.initial if initial is UNSET else initial
         return check_operations(history, model, level, budget, start, options.get("initials", ()))
@@ -89,7 +94,9 @@ def check_history(
 
         cells = {} if plain else model.starting(initial)[1]
         asked = STRICT if level == LINEARIZABLE else level
-        result = check_isolation(history, model, consistency=asked, initial=cells, assume=assume, budget=budget)
+        result = check_isolation(
+            history, model, consistency=asked, initial=cells, assume=assume, budget=budget
+        )
         if weaker or result.valid != "unknown":
             return result
     elif weaker and tested:

@@ -16,6 +16,7 @@ import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
+from . import kafka
 from .builder_fast_path import STATUS_OF_TYPE, take_plain
 from .conventions import TRANSACTION, settle
 from .drains import without_drains
@@ -28,6 +29,9 @@ NEMESIS = "nemesis"
 SECONDS = 2.0**32
 """Fractions beyond are no seconds that a clock shows."""
 TYPES = '"invoke", "ok", "fail" or "info"'
+READS = frozenset({"read", "get", "dequeue", "pop", "poll", "peek"})
+"""Functions that are asked nothing: a single column of values holds what they found."""
+RIGHT = 'An entry that would be right: {"process": 0, "type": "invoke", "f": "write", "key": "x", "value": 7}'
 
 
 class HistoryBuilder:
@@ -40,6 +44,7 @@ class HistoryBuilder:
         self._source = source
         self._draft = Draft()
         self._has_tuples = False
+        self._without_value: list[int] = []
 
     def add(self, line: int, entry: Mapping[str, Any]) -> None:
         """Take the next entry, which stands on this 1-based line of the file."""
@@ -119,6 +124,8 @@ class HistoryBuilder:
         draft.end_time[index] = _nanoseconds(entry.get("time"))
         if status == OK:
             draft.results[index] = entry.get("value")
+            if "value" not in entry and function in READS:
+                self._without_value.append(index)
             applied = entry.get("applied", True)
             if applied is False:
                 draft.unapplied.add(index)
@@ -135,7 +142,8 @@ class HistoryBuilder:
         value = entry.get("value")
         if "f" not in entry and isinstance(value, list) and all(isinstance(part, list) for part in value):
             return TRANSACTION
-        raise self._error(position, f'"f" is {_field(entry, "f")}, expected the name of a function')
+        wrong = f'"f" is {_field(entry, "f")}, expected the name of a function'
+        raise self._error(position, f"{wrong}; --map f=FIELD names another field. {RIGHT}")
 
     def _refusal(
         self, position: int, process: int, index: int | None, entry: Mapping[str, Any]
@@ -179,6 +187,10 @@ class HistoryBuilder:
         if keyed not in KEYED:
             raise ValueError(f"keyed is {keyed!r}, expected one of {', '.join(KEYED)}")
         remarks = list(notes)
+        self._refuse_reads_without_values()
+        if kafka.is_kafka(self._draft):
+            self._draft = kafka.by_log(self._draft, self._source)
+            remarks.append(kafka.REMARK)
         draft = self._draft
         if data_types and (said := use_usual_names(draft, data_types)):
             remarks.append(said)
@@ -195,6 +207,19 @@ class HistoryBuilder:
             draft.status[index], draft.complete[index] = OK, draft.lines.count + place
             draft.results[index] = None if result is True else result
         return without_drains(draft, self._source).history(self._source, remarks)
+
+    def _refuse_reads_without_values(self) -> None:
+        """Some writers leave out a null. But if no read has a value, it goes by another name."""
+        draft = self._draft
+        if not self._without_value or READS.issuperset(draft.functions):
+            return
+        answered = (index for index, status in enumerate(draft.status) if status == OK)
+        if len(self._without_value) == sum(self._function(index) in READS for index in answered):
+            raise self._error(
+                draft.complete[self._without_value[0]],
+                'no answer to a read has a "value": say --map result=FIELD, or write "value": null where'
+                " nothing was found",
+            )
 
     def _unwraps(self, keyed: Keyed) -> bool:
         draft = self._draft

@@ -85,6 +85,7 @@ def take_plain(  # noqa: C901, PLR0912 - calls and helpers are what this loop do
                     or (key is not None and plain_keys.get(key) != key_column[index])
                     or (applied is not True and applied is not False)
                     or (ended == INFO and "happened" in entry)
+                    or ("value" not in entry and values[index] is None)
                 ):
                     return number
                 end_time[index] = time  # first, as above

@@ -10,6 +10,7 @@
   are such words, so that one odd answer among values is never explained away.
 - *A write that never returned what it wrote* returned something else on purpose: a version, or what was there
   before. Nothing is concluded from that.
+- *etcd's answers* have their revision in a `header`.
 - *What a cas compares and sets* may have names: `{"old": 1, "new": 2}`.
 
 The first operation of a function mostly shows that nothing of this applies, so it costs nothing.
@@ -37,6 +38,7 @@ WRITES = frozenset(
 )
 """Functions whose answer can't be anything but what was written, or nothing."""
 OF_SETS = frozenset({"add", "remove", "contains"})
+OF_ETCD = frozenset({"put", "delete", "range", "txn", "revoke"})
 OF_LOCKS = frozenset({"acquire", "release"})
 OF_ONE_VALUE = frozenset({"write", "put"})
 FEW = 3
@@ -50,6 +52,8 @@ WORDS = frozenset({"", "ok", "stored", "success", "succeeded", "done", "true", "
 def settle(draft: Draft) -> list[str]:
     """Bring operations into our own form; return a remark for each thing that was read so."""
     notes = [_name_transactions(draft)] if set(draft.functions) != {TRANSACTION} else []
+    if OF_ETCD.issuperset(draft.functions):
+        _lift_revisions(draft)
     for number, name in enumerate(draft.functions):
         if name == TRANSACTION:
             _take_versions(draft)
@@ -67,6 +71,17 @@ def _name_transactions(draft: Draft) -> str:
     draft.functions[:] = [TRANSACTION]
     draft.f = array("q", bytes(8 * len(draft.f)))
     return f"every value is a list of reads and writes, so each operation ({names}) was read as a transaction"
+
+
+def _lift_revisions(draft: Draft) -> None:
+    for index, answer in enumerate(draft.results):
+        match answer:
+            case {"header": {"revision": revision}, **rest}:
+                draft.results[index] = {"revision": revision, **rest}
+            case None:
+                pass
+            case _:
+                return  # they are all alike
 
 
 def _take_versions(draft: Draft) -> None:
@@ -153,6 +168,7 @@ def _settle_answers(draft: Draft, number: int, name: str) -> str:
     elif (
         name in OF_ONE_VALUE
         and len(answered.answers) >= FEW
+        and not _is_request(draft.values[answered.indices[0]])
         and all(isinstance(answer, str | int | float | dict) for answer in answered.answers)
     ):
         what = "a version, or the value before; nothing was concluded from it"
@@ -176,6 +192,11 @@ def _answered(draft: Draft, number: int) -> _Answered:
             found.indices.append(index)
             found.answers.append(answer)
     return found
+
+
+def _is_request(value: Any) -> bool:
+    """Tell whether a put is one of etcd, whose model judges the revision that it returns."""
+    return isinstance(value, dict) and "key" in value
 
 
 def _acknowledges(answer: Any) -> bool:

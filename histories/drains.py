@@ -7,36 +7,16 @@ taken effect at any time while it ran; the last one only after all its elements 
 
 A drain without an answer may have taken anything: it becomes as many dequeues without an answer as there are
 enqueues that no other dequeue is known to have served.
-
-Positions count as if the history had been written so.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
-
 from .errors import HistoryError
-from .history import FAIL, INFO, NEVER, OK, Draft
+from .history import FAIL, INFO, OK, Draft
 from .keys import identity
-
-if TYPE_CHECKING:
-    from typing import Any, TypeAlias
-
-    _Moment: TypeAlias = tuple[int, int]
-    """A position, and a place behind it."""
+from .parts import Part, made_of, part_of
 
 DRAIN = "drain"
-
-
-class _Part(NamedTuple):
-    """An operation of the history, or a part of a drain: its row in the draft, ends, function and result."""
-
-    begin: _Moment
-    end: _Moment | None
-    row: int
-    f: str
-    status: int
-    result: Any
 
 
 def without_drains(draft: Draft, source: str) -> Draft:
@@ -47,55 +27,32 @@ def without_drains(draft: Draft, source: str) -> Draft:
     """
     if DRAIN not in draft.function_numbers:
         return draft
-    parts = [part for row in range(len(draft.f)) for part in _parts(draft, row, source)]
-    moments = {(each["position"], 0) for each in draft.nemesis}
-    moments |= {part.begin for part in parts} | {part.end for part in parts if part.end is not None}
-    position = {moment: number for number, moment in enumerate(sorted(moments))}
-    read = Draft()
-    for part in sorted(parts, key=lambda part: part.begin):
-        row = part.row
-        read.lines.count = position[part.begin] + 1
-        read.begin(
-            draft.process[row], part.f, draft.keys.table[draft.key[row]], draft.values[row], draft.time[row]
-        )
-        read.status[-1], read.results[-1], read.end_time[-1] = part.status, part.result, draft.end_time[row]
-        if part.end is not None:
-            read.complete[-1] = position[part.end]
-        if row in draft.unapplied:
-            read.unapplied.add(len(read.f) - 1)
-        if row in draft.errors:
-            read.errors[len(read.f) - 1] = draft.errors[row]
-    read.nemesis = [{**each, "position": position[each["position"], 0]} for each in draft.nemesis]
-    return read
+    return made_of(draft, [part for row in range(len(draft.f)) for part in _parts(draft, row, source)])
 
 
-def _parts(draft: Draft, row: int, source: str) -> list[_Part]:
+def _parts(draft: Draft, row: int, source: str) -> list[Part]:
     """Return an operation as it is, or the parts of a drain."""
-    f, status, result = draft.functions[draft.f[row]], draft.status[row], draft.results[row]
-    begin, complete = draft.invoke[row], draft.complete[row]
-    end = None if complete == NEVER else complete
-    if f != DRAIN:
-        return [_Part((begin, 0), None if end is None else (end, 0), row, f, status, result)]
-    if status == FAIL:
+
+    def dequeue(place: int, element: object = None) -> Part:
+        return part_of(draft, row, place)._replace(f="dequeue", result=element)
+
+    whole, begin, end = part_of(draft, row), draft.invoke[row], draft.complete[row]
+    if whole.f != DRAIN:
+        return [whole]
+    if whole.status == FAIL:
         return []
-    if status == INFO:
-        return [
-            _Part((begin, place), None, row, "dequeue", INFO, None) for place in range(_left_over(draft, row))
-        ]
-    assert end is not None
-    found = [] if result is None else result
+    if whole.status == INFO:
+        return [dequeue(place)._replace(end=None) for place in range(_left_over(draft, row))]
+    found = [] if whole.result is None else whole.result
     if not isinstance(found, list):
         raise HistoryError(source, draft.lines[end], "a drain needs a list of what it took as its value")
-    parts = [
-        _Part((begin, place), (end, place), row, "dequeue", OK, element)
-        for place, element in enumerate(found)
-    ]
+    parts = [dequeue(place, element) for place, element in enumerate(found)]
     sought = {identity(element) for element in found}
     enqueued = [
         draft.invoke[each] for each in _rows(draft, row, "enqueue") if identity(draft.values[each]) in sought
     ]
     last = max([begin, *(position for position in enqueued if position < end)])
-    return [*parts, _Part((last, len(draft.f) + row), (end, len(found)), row, "dequeue", OK, None)]
+    return [*parts, dequeue(len(found))._replace(begin=(last, len(draft.f) + row))]
 
 
 def _left_over(draft: Draft, drain: int) -> int:

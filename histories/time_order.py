@@ -17,7 +17,7 @@ from array import array
 from dataclasses import replace
 from itertools import accumulate, groupby
 from math import lgamma, log
-from operator import itemgetter
+from operator import itemgetter, sub
 from typing import TYPE_CHECKING, NamedTuple
 
 from .errors import HistoryError
@@ -63,6 +63,14 @@ def disorder(history: History) -> float:
         return 0.0
     back = max(latest - time for latest, time in zip(accumulate(times, max), times, strict=True))
     return back / (max(times) - min(times)) if back else 0.0
+
+
+def starts_over(history: History) -> bool:
+    """Tell whether time stamps fall back by much of the whole time, as where another client's log begins."""
+    time = history.time
+    if len(time) < 2 or NO_TIME in time:
+        return False
+    return bool(max(map(sub, time, time[1:])) > (max(time) - min(time)) / 10)
 
 
 def are_joined_logs(history: History) -> bool:

@@ -9,6 +9,8 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
+from dataclasses import replace
+from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from .time_order import LAST
@@ -42,7 +44,9 @@ def to_edn(history: History) -> Iterator[str]:
 
 def to_porcupine(history: History) -> Iterator[str]:
     """Yield the lines of a JSON array of whole operations, with positions for times."""
-    lines = [json.dumps(_whole(each), ensure_ascii=False) for each in history if each.status != "fail"]
+    lines = [
+        json.dumps(_whole(each), ensure_ascii=False) for each in _apart(history) if each.status != "fail"
+    ]
     yield "["
     yield ",\n".join(lines)
     yield "]"
@@ -52,10 +56,22 @@ FORMS = {".jsonl": to_jsonl, ".edn": to_edn, ".json": to_porcupine}
 """The forms by the endings of file names."""
 
 
+def _apart(history: History) -> Iterator[Operation]:
+    """Yield the operations, with a new process where theirs is busy: the parts of a drain overlap."""
+    spare, busy = count(max(history.process, default=0) + 1), dict[int, int]()
+    for each in history:
+        if each.invoke < busy.get(each.process, 0):
+            yield replace(each, process=next(spare))
+        else:
+            busy[each.process] = LAST if each.complete is None else each.complete
+            yield each
+
+
 def _entries(history: History) -> Iterator[tuple[Operation, dict[str, Any]]]:
     """Yield each operation twice, where it began and where it ended, in the order of the file."""
-    events = [(each.invoke, each, False) for each in history]
-    events += [(each.complete, each, True) for each in history if each.complete is not None]
+    operations = list(_apart(history))
+    events = [(each.invoke, each, False) for each in operations]
+    events += [(each.complete, each, True) for each in operations if each.complete is not None]
     for _, operation, ended in sorted(events, key=lambda event: event[0]):
         time = operation.end_time if ended else operation.time
         told = operation.result if ended and operation.status == "ok" else operation.value

@@ -37,6 +37,8 @@ ASSUMPTIONS = (SEQUENTIAL_KEYS, "linearizable-keys")
 """What may be assumed of each register by itself, beside a level (`stated_order`)."""
 REGISTERS = ("register", "cas-register", "kv")
 """The models that have these levels."""
+SETS = ("grow-set", "set-full")
+"""The models whose elements count as registers (`set_reads`)."""
 BANKS = ("bank", "overdraft-bank")
 """The models whose isolation is told by totals (`bank`)."""
 
@@ -57,7 +59,7 @@ ANOMALIES = {
     "G0": "write cycle",
     "G1c": "circular information flow",
     "G-single": "read skew",
-    "G-nonadjacent": "several antidependencies, all apart",
+    "G-nonadjacent": "a long fork, or its like",
     "G2-item": "write skew",
 }
 """The anomalies in words."""

@@ -67,7 +67,10 @@ def check_operations(
         )
         return replace(result, certificate=proof, reason=said)
     if level == SESSIONS:
-        return _session_guarantees(history)
+        result = _session_guarantees(history)
+        return replace(
+            result, certificate=result.certificate and {**result.certificate, "keyed": history.keyed}
+        )
     transactions, vague = as_transactions(history, model.name, level)
     isolation = CAUSAL if level == CAUSAL else SEQUENTIAL_TRANSACTIONS
     result = check_isolation(transactions, RwRegister(), consistency=isolation, budget=budget)

@@ -63,7 +63,9 @@ def _by_version(transactions: Transactions, writer: Sequence[int]) -> Iterator[t
     for transaction, versions in transactions.history.versions.items():
         for action, version in enumerate(versions, first[transaction]):
             if version is not None and writer[action] != NOT_FOREIGN:
-                registers.setdefault(key[action], {}).setdefault(version, {}).setdefault(writer[action], action)
+                registers.setdefault(key[action], {}).setdefault(version, {}).setdefault(
+                    writer[action], action
+                )
     for met in registers.values():
         for lower, higher in pairwise(sorted(met)):
             yield from product(met[lower].values(), met[higher].values())

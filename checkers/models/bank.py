@@ -34,6 +34,7 @@ class Bank(Model):
     functions: ClassVar[tuple[str, ...]] = ("transfer", "read")
     observers: frozenset[str] = frozenset({"read"})
     overdraft: ClassVar[bool] = False
+    alike: ClassVar[tuple[str, ...]] = ("overdraft-bank",)
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:

@@ -4,31 +4,30 @@ from __future__ import annotations
 
 import json
 from contextlib import nullcontext
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from random import Random
 from time import monotonic
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
-from splitbrain.checkers.isolation.levels import ASSUMPTIONS, LEVELS, LINEARIZABLE, OF_REGISTERS
-from splitbrain.checkers.linearizability.methods import METHODS
-from splitbrain.histories import FORMATS, HistoryError
+from splitbrain.histories import HistoryError
 from splitbrain.histories.errors import NoHistoryError
-from splitbrain.histories.keys import Keyed  # noqa: TC001 - msgspec looks up the types of `Asked`
-from splitbrain.histories.reading import Format  # noqa: TC001 - as above
+from splitbrain.histories.text_numbers import are_numbers_told_as_text
+from splitbrain.histories.time_order import starts_over
 
 from .. import registry
 from ..errors import INVALID, UNKNOWN, USAGE, VALID, UsageError
 from ..store.directory import RunDirectory, is_run
 from ..verdict import Verdict, conclude, failed
+from .deciding import Asked, deciding_options
 from .many import Judged, answer_many, choose
-from .options import BUDGET, POSITIVE, emit
+from .options import emit
 from .output_files import Decided, Files, file_options, write_files
-from .readings import READING_OPTIONS, read_as_stated, stated_beginning, with_reading
+from .readings import read_as_stated, stated_beginning, with_reading
 from .remembered import recall, write_down
 from .waiting import advice, telling
 
@@ -39,112 +38,8 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult
     from splitbrain.histories import History
 
-F = TypeVar("F", bound="Callable[..., Any]")
-
-
 FEW = 50
 """Of so many files each tells how far its check is; of more, the lines of those that are done do."""
-
-
-@dataclass(frozen=True)
-class Asked:
-    """The options of one `check`."""
-
-    model: str | None = None
-    file_format: Format = "auto"
-    fields: tuple[tuple[str, str], ...] = ()
-    words: tuple[tuple[str, str], ...] = ()
-    initial: tuple[str, ...] = ()
-    order: Literal["lines", "time", "clocks"] | None = None
-    numbers: Literal["exact", "text"] | None = None
-    null: str | None = None
-    keyed: Keyed = "auto"
-    nil_reads: Literal["exact", "any"] = "exact"
-    failed_cas: Literal["ignored", "observed"] = "ignored"
-    consistency: str | None = None
-    assume: str | None = None
-    method: str = "auto"
-    timeout: float | None = None
-    max_memory: int | None = None
-    sensitivity: bool = False
-
-
-def deciding_options(command: F) -> F:
-    """Add the options that say how histories are decided; `check` and `explain` share them."""
-    for option in reversed(_DECIDING_OPTIONS):
-        command = option(command)
-    return command
-
-
-_DECIDING_OPTIONS = (
-    click.option(
-        "--model",
-        metavar="NAME",
-        help="The data type: a name from `splitbrain models`, or ./file.py:Class [default: guessed].",
-    ),
-    click.option(
-        "--format",
-        "file_format",
-        type=click.Choice(FORMATS),
-        default="auto",
-        show_default=True,
-        help="The format of the files.",
-    ),
-    *READING_OPTIONS,
-    click.option(
-        "--keyed",
-        type=click.Choice(["auto", "yes", "no"]),
-        default="auto",
-        show_default=True,
-        help="Whether a value [k v] means the value v of the key k.",
-    ),
-    click.option(
-        "--nil-reads",
-        type=click.Choice(["exact", "any"]),
-        default="exact",
-        show_default=True,
-        help="Whether a read of null saw an unset value (exact), or says nothing (any).",
-    ),
-    click.option(
-        "--failed-cas",
-        type=click.Choice(["ignored", "observed"]),
-        default="ignored",
-        show_default=True,
-        help="Whether a cas that failed proves that the value was another one (observed).",
-    ),
-    click.option(
-        "--consistency",
-        type=click.Choice(list(dict.fromkeys((LINEARIZABLE, *OF_REGISTERS, *LEVELS)))),
-        metavar="LEVEL",
-        help="What the history must be: linearizable, sequential, causal or session-guarantees, or for"
-        " transactions an isolation level such as serializable [default: strict-serializable].",
-    ),
-    click.option(
-        "--assume",
-        type=click.Choice(ASSUMPTIONS),
-        help="What a database promises of each register of its transactions, beside the level.",
-    ),
-    click.option(
-        "--method",
-        type=click.Choice(METHODS),
-        default="auto",
-        show_default=True,
-        metavar="NAME",
-        help=f"Use one algorithm only: {', '.join(METHODS)}.",
-    ),
-    click.option(
-        "--timeout",
-        type=BUDGET,
-        metavar="SECONDS",
-        help="Time to check each file, counted from when it has been read. Beyond it the verdict is unknown.",
-    ),
-    click.option(
-        "--max-memory",
-        type=POSITIVE,
-        metavar="MB",
-        help="Memory that checking may take, the history included. Beyond it the verdict is unknown.",
-    ),
-)
 
 
 @click.command()
@@ -301,6 +196,10 @@ def _decide_file(
             from .reconsider import reconsider  # noqa: PLC0415  only for convictions
 
             result = reconsider(result, history, model, asked, budget, decide=decide_history)
+        elif result.valid is True and asked.order is None and starts_over(history):
+            from .reconsider import confirm_by_time  # noqa: PLC0415  only for joined logs
+
+            result = confirm_by_time(result, history, model, asked, budget, decide=decide_history)
         if result.valid == "unknown":
             result = replace(result, reason=f"{result.reason} {advice(result.reason)}".rstrip())
         result = with_reading(result, asked)
@@ -393,6 +292,10 @@ def guess_model(history: History, path: Path, budget: Budget) -> str:
     try:
         return choose(history, budget)
     except ModelMismatch as mismatch:
+        if are_numbers_told_as_text(history):
+            raise UsageError(
+                f"{path}: {mismatch} If texts stand for numbers: say --numbers text."
+            ) from mismatch
         raise UsageError(
             f"{path}: {mismatch} Name a model with --model:"
             f" {', '.join(registry.names('models'))}, or ./file.py:Class."

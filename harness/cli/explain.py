@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .check import answer, asked, deciding_options
+from .check import answer, asked
+from .deciding import deciding_options
 from .output_files import Decided, Files, file_options
 
 if TYPE_CHECKING:

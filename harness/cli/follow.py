@@ -25,9 +25,11 @@ from splitbrain.histories import HistoryError, build_history
 from .. import registry
 from ..errors import UsageError
 from ..verdict import Verdict, conclude
-from .check import Asked, guess_model
+from .check import decide_history, guess_model
+from .deciding import Asked
 from .options import emit
 from .readings import whole_value
+from .reconsider import reconsider
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -41,6 +43,8 @@ LOOK_EVERY = 1.0
 """Seconds between two looks for a violation."""
 ENOUGH = 200
 """So many lines tell the data type. Where fewer come and no more, it is guessed for one look at a time."""
+HEAD = 20_000
+"""So many lines are kept until they have passed: a file that is read the wrong way fails at its beginning."""
 CHUNK = 1 << 20
 
 
@@ -76,6 +80,7 @@ class _Following:
         self._path, self._asked = path, asked
         self._stream: Stream | None = None
         self._model = asked.model or ""
+        self._head: list[dict[str, Any]] = []
 
     def go_on(self) -> Violation | None:
         """Read and look until there is a violation, or nothing more to come."""
@@ -114,12 +119,26 @@ class _Following:
             found = registry.find("models", self._model)
             initial = whole_value(self._asked.initial, UNSET)
             self._stream = Stream(found.make(), initial=initial, source=str(self._path))
+            self._head = []
+        self._head += lines[: max(0, HEAD - self._stream.lines)]
         for line in lines:
             self._stream.add(line)
 
     def _look(self) -> Violation | None:
         assert self._stream is not None
-        return self._stream.look(timeout=self._asked.timeout)
+        violation = self._stream.look(timeout=self._asked.timeout)
+        if violation is None and self._stream.lines >= HEAD:
+            self._head = []
+        return violation
+
+    def _other_reading(self) -> str:
+        """Say under which reading the first lines contradict themselves no more, if the file supports one."""
+        head, budget = build_history(self._head, str(self._path)), Budget(self._asked.timeout)
+        found = decide_history(head, self._model, self._asked, budget)
+        if found.valid is not False:
+            return ""
+        found = reconsider(found, head, self._model, self._asked, budget, decide=decide_history)
+        return "" if found.valid is False else found.reason
 
     def _lines(self) -> Iterator[list[dict[str, Any]]]:
         """Yield the lines that came since the last time, if only none, until no more can come."""
@@ -155,7 +174,9 @@ class _Following:
         completed = 0 if stream is None else stream.completed
         valid: Valid = True
         reason = f"{completed:,} completed operations have a linearization, as far as the file went."
-        if violation is not None:
+        if violation is not None and (doubt := self._other_reading()):
+            valid, reason, violation = "unknown", doubt, None
+        elif violation is not None:
             valid, reason = False, violation.summary
         elif stream is None or not completed:
             valid, reason = "unknown", "No operation completed with ok, so nothing was tested."

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult
     from splitbrain.histories import History
 
-    from .check import Asked
+    from .deciding import Asked
 
 ANY = "any"
 

@@ -13,9 +13,10 @@ from splitbrain.checkers.budget import BudgetExceeded
 from splitbrain.checkers.isolation.levels import LEVELS, OF_REGISTERS, REGISTERS, SEQUENTIAL, is_strong
 from splitbrain.checkers.models.base import ModelMismatch
 from splitbrain.checkers.readings import find_reading
+from splitbrain.histories.errors import HistoryError
 from splitbrain.histories.joined_runs import joined_runs
 from splitbrain.histories.text_numbers import as_numbers
-from splitbrain.histories.time_order import are_joined_logs, overlapping
+from splitbrain.histories.time_order import are_joined_logs, by_time, overlapping
 from splitbrain.histories.unwritten import made_up, without_unwritten
 
 from .. import registry
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult, Valid
     from splitbrain.histories import History
 
-    from .check import Asked
+    from .deciding import Asked
 
 WORK = 2_000_000
 """Configurations that another reading may cost; a history is convicted or cleared by far fewer."""
@@ -75,6 +76,23 @@ def reconsider(
         return convicted
     reason = f"{unless}: {convicted.reason}"
     return replace(convicted, valid="unknown", reason=reason, violations=(), certificate=None)
+
+
+def confirm_by_time(
+    passed: CheckResult, history: History, model: str, asked: Asked, budget: Budget, *, decide: _Decide
+) -> CheckResult:
+    """Keep a verdict of valid, unless the time stamps tell another order than the lines, which convicts."""
+    try:
+        timed = decide(by_time(history), model, asked, budget.part(WORK))
+    except HistoryError:  # the time stamps contradict themselves
+        return passed
+    if timed.valid is not False:
+        return passed
+    reason = (
+        "The history is valid in the order of its lines, and its time stamps tell another one: say --order"
+        f" lines or --order time. By time: {timed.reason}"
+    )
+    return replace(passed, valid="unknown", reason=reason, certificate=None)
 
 
 class _Case(NamedTuple):
@@ -167,7 +185,7 @@ class _Case(NamedTuple):
             if self._replace(model=other).fits(seen, None) is True:
                 options = " ".join([f"--model {name}", *(f"--rename {each}" for each in renamed)])
                 return (
-                    f"The history is valid for a {name}, not for a {guessed.name}, and nothing tells which it"
+                    f"The history is valid as {name}, not as {guessed.name}, and nothing tells which it"
                     f" is about: say {options}, or --model {guessed.name}. As the latter"
                 )
         return ""

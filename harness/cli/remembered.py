@@ -16,7 +16,7 @@ from ..errors import UsageError
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from .check import Asked
+    from .deciding import Asked
 
 FILE = ".splitbrain.json"
 REMEMBERED = (

@@ -14,7 +14,7 @@ from splitbrain.histories.errors import printable
 
 from ..errors import INVALID, UNKNOWN, VALID, UsageError
 from ..store.directory import RunDirectory, is_run
-from .check import Asked
+from .deciding import Asked
 from .options import BUDGET, emit, parse_json
 from .readings import read_as_stated
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ..runner.record import Outcome
 
-ASSUMPTIONS = ("model", "initial", "nil_reads", "failed_cas", "keyed", "reading")
+ASSUMPTIONS = ("model", "initial", "nil_reads", "failed_cas", "keyed", "reading", "assume")
 """What a certificate of linearizability takes for granted."""
 SPARE_BYTES = 1 << 20
 """A certificate names operations and values of its history, so it is hardly ever larger. This much more is
@@ -153,7 +153,7 @@ def _verify(proof: dict[str, Any], file: Path, timeout: float | None, max_memory
     from splitbrain.checkers.verifier.verify import OF_NOTES, OF_RUNS  # noqa: PLC0415  as above
 
     run = is_run(file)
-    if proof["kind"] in (*OF_NOTES, *OF_RUNS):
+    if proof["kind"] in OF_NOTES or (proof["kind"] in OF_RUNS and (run or proof.get("notes"))):
         if not run:
             raise UsageError(
                 f"A certificate of kind {proof['kind']} is about the notes of a run's nodes, and {file} is"

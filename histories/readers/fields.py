@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ..builder import RIGHT
 from ..errors import HistoryError, NoHistoryError
 from .names import ALIASES, OF_HTTP, OF_TYPES, Names, first_word
 from .nested import plain
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
 
 MEANINGS = {
     "process": "who did it",
@@ -17,7 +18,6 @@ MEANINGS = {
     "f": "what was done",
 }
 """The fields that each event has."""
-RIGHT = 'An entry that would be right: {"process": 0, "type": "invoke", "f": "write", "key": "x", "value": 7}'
 
 
 class Fields:
@@ -38,6 +38,22 @@ class Fields:
         if known is None:
             known = self._known[frozenset(entry)] = self._recognise(line, entry)
         return known
+
+    def refuse_unseen(self) -> None:
+        """Refuse a field that the caller named, and that no entry had.
+
+        Raises:
+            HistoryError: there is one.
+        """
+        seen = sorted(frozenset().union(*self._known))
+        if wrong := self._misnamed(seen):
+            raise HistoryError(self._source, None, wrong)
+
+    def _misnamed(self, there: Collection[str]) -> str:
+        for own, name in self._names.fields.items():
+            if name and name not in there and own not in ("error", "unknown"):  # a good run has neither
+                return f"there is no field {name}, which was to be the {own}; there are {', '.join(there)}"
+        return ""
 
     def _recognise(self, line: int, entry: Mapping[str, Any]) -> dict[str, str]:
         found = {own: name for own, name in self._names.fields.items() if name in entry}
@@ -84,11 +100,8 @@ class Fields:
 
     def _unknown(self, missing: list[str], entry: Mapping[str, Any], found: Mapping[str, str]) -> str:
         there = ", ".join(entry) or "none"
-        wrong = next(
-            ((own, name) for own, name in self._names.fields.items() if name not in {"", *entry}), None
-        )
-        if wrong is not None:
-            return f"there is no field {wrong[1]}, which was to be the {wrong[0]}; there are {there}"
+        if wrong := self._misnamed(entry):
+            return wrong
         if "time" in found and "duration" in found:
             time = found["time"]
             return (

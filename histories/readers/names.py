@@ -37,6 +37,7 @@ ALIASES: dict[str, tuple[str, ...]] = {
     "end": (*_moments(*ENDS), "t1", "tend"),
     "time": ("timestamp", "ts", "at", "ns"),
     "error": ("err", "exception", "reason"),
+    "unknown": ("timedout", "timeout", "indeterminate"),
     "duration": tuple(f"{word}{unit}" for word in LASTS for unit in ("", "ns", "us", "ms", "s")),
 }
 """Our names of fields, and what others call them, the surest first."""
@@ -54,12 +55,8 @@ OF_HTTP = {"2": "ok", "5": "info"}
 """What the first digit of a status of three says; one of 4 may mean anything."""
 OF_OURS = ("applied", "happened")
 """Fields that nobody else has, of entries with names of ours."""
-READS = frozenset({"read", "get", "dequeue", "pop", "poll", "peek"})
-"""Functions that are asked nothing: a single column of values holds what they found."""
 PUTS = frozenset({"write", "put", "set", "enqueue", "push", "append", "insert"})
 """Functions that nobody understands without a value."""
-EXAMPLE = '{"process": 0, "type": "invoke", "f": "write", "key": "x", "value": 7}'
-"""An entry that is right."""
 _KNOWN = frozenset({*ALIASES, *(alias for aliases in ALIASES.values() for alias in aliases)})
 
 

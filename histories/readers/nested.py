@@ -73,7 +73,8 @@ def flattened(entry: Mapping[str, Any], more: tuple[str, ...]) -> Mapping[str, A
     if isinstance(answer, Mapping):
         del fields[told]
         alone = [each for name, each in answer.items() if plain(name) in ANSWERS]
-        fields["result"] = alone[0] if alone else answer
+        absent = any(plain(name) in ("exists", "found") and each is False for name, each in answer.items())
+        fields["result"] = None if (absent and alone) or not answer else alone[0] if alone else answer
         fields.update({name: each for name, each in answer.items() if plain(name) in ("error", "err", *more)})
     if "value" not in names and (pair := compared(fields)) is not None:
         fields["value"] = pair

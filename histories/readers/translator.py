@@ -18,11 +18,11 @@ import shlex
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
-from ..builder import show
+from ..builder import READS, show
 from ..errors import HistoryError
 from ..time_order import LAST
 from .fields import Fields
-from .names import OF_HTTP, OF_OURS, OF_OUTCOMES, OF_TYPES, PUTS, READS, TYPES, Names, first_word
+from .names import ALIASES, OF_HTTP, OF_OURS, OF_OUTCOMES, OF_TYPES, PUTS, TYPES, Names, first_word
 from .nested import flattened, plain
 from .source import Entry
 from .times import Times, other_end
@@ -56,7 +56,7 @@ class Translator:
         fields, ended, last = Fields(source, self.names), False, 0
         told: Mapping[str, Any] = {}
         for line, entry in entries:
-            told = flattened(entry, OF_OURS)
+            told = flattened(entry, (*OF_OURS, "unknown", *ALIASES["unknown"]))
             names = fields.of(line, told)
             ours = {name: told[name] for name in OF_OURS if name in told}
             ours.update({own: told[name] for own, name in names.items() if name in told})
@@ -69,11 +69,14 @@ class Translator:
                 raise self._error(
                     line, f"no field tells the value, among {', '.join(told)}: say --map value=FIELD"
                 )
+            if str(ours.get("unknown")).lower() == "true" and (whole or not begins):
+                ours["type"] = "info"
             if whole:
                 ended, last = ended or "end" in ours, line
                 yield from self._whole_operation(line, ours, single="result" not in names)
             else:
                 yield Entry(line, self._event(line, ours))
+        fields.refuse_unseen()
         if self.whole and not ended:
             raise self._error(last, f"no operation has an end, among {', '.join(told)}: say --map end=FIELD")
 

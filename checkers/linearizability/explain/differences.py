@@ -64,7 +64,8 @@ def _of_parts(found: Sequence[Any], held: Sequence[Any], unit: str) -> str | Non
     end = min(_alike(one[::-1], two[::-1]), min(len(one), len(two)) - begin)
     extra, missing = found[begin : len(one) - end], held[begin : len(two) - end]
     if isinstance(found, str) and extra and missing:  # whole words tell more than what differs within one
-        while begin and found[begin - 1].isalnum():
+        earliest = max(0, begin - LONGEST // 3)  # the difference has to be in what is shown
+        while begin > earliest and found[begin - 1].isalnum():
             begin -= 1
         extra, missing = found[begin:], held[begin:]
     where = f"behind the first {begin:,} {unit}" if begin else "at the beginning"

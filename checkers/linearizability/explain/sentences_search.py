@@ -74,7 +74,8 @@ class SearchExplanation:
         """Say what is wrong with the answer, if only one other was possible and both are long."""
         states, operation = self._cut.states, self._names.operations[self._cut.stuck]
         alone = self._alone and len(states) == 1 and not self._names.is_hidden(states[0])
-        return difference(operation.result, states[0]) if alone else None
+        is_answer = operation.result != operation.value  # a transfer repeats what it was asked
+        return difference(operation.result, states[0]) if alone and is_answer else None
 
     def sentences(self) -> list[str]:
         """Return the contradiction step by step."""

@@ -7,21 +7,21 @@ time.
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..answer import RejectedError
 from ..claim import read_claim
 from ..models import MODELS
-from ..models.steps import identity, show
+from ..models.steps import Step, identity, show
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
 
-    from splitbrain.histories.history import History
+    from splitbrain.histories.history import History, Operation
 
     from ...budget import Budget
     from ..claim import Claim
-    from ..models.steps import Step
 
 CHAIN = (
     "read-uncommitted",
@@ -46,6 +46,8 @@ ANY, SESSION, TIME = range(3)
 
 CELLS = ("register", "cas-register", "kv")
 """Models whose operations count as transactions of one read or write, and a cas as one of both."""
+SETS = ("grow-set", "set-full")
+"""Models whose elements count as registers: an add writes 1 to one, and a read counts each."""
 
 
 class Level(NamedTuple):
@@ -96,13 +98,16 @@ def read_records(
     """
     claim = read_claim(certificate)
     single = claim.model in CELLS
-    if not single and not MODELS[claim.model].by_key:
+    added = _added(claim, history) if claim.model in SETS else None
+    if not single and added is None and not MODELS[claim.model].by_key:
         raise RejectedError(f"The model {claim.model} has no transactions, so it has no isolation levels.")
     records = {}
     for operation in history:
         group = identity(operation.key) if claim.keyed or not single else None
         steps = claim.steps(operation)
-        if single:
+        if added is not None:
+            steps = _counts(operation, added.get(group, ()))
+        elif single:
             steps = tuple(part for step in steps for part in _reads_and_writes(step, operation.invoke))
         steps = tuple(step._replace(register=(group, step.register)) for step in steps)
         budget.charge(1 + len(steps))
@@ -117,6 +122,30 @@ def read_records(
             () if claim.nil_reads_any else history.versions.get(operation.index, ()),
         )
     return claim, records
+
+
+def _added(claim: Claim, history: History) -> dict[Hashable, list[Hashable]]:
+    """Return the elements that anybody tried to add to each set.
+
+    Raises:
+        RejectedError: the sets are claimed to have begun with something.
+    """
+    if claim.initial or claim.initials or claim.nil_reads_any:
+        raise RejectedError("Isolation levels are known of sets that began empty, and are read exactly.")
+    added: dict[Hashable, list[Hashable]] = {}
+    for operation in history:
+        if operation.f == "add":
+            added.setdefault(identity(operation.key), []).append(identity(operation.value))
+    return added
+
+
+def _counts(operation: Operation, added: Sequence[Hashable]) -> tuple[Step, ...]:
+    """Return an operation on a set as steps on its elements; one that isn't in holds null."""
+    if operation.f == "add":
+        return (Step("write", left=1, register=identity(operation.value)),)
+    found = Counter(map(identity, operation.result or ()))
+    elements = dict.fromkeys([*added, *found]) if operation.status == "ok" else ()
+    return tuple(Step("read", found=found.get(each), register=each) for each in elements)
 
 
 def _reads_and_writes(step: Step, position: int) -> tuple[Step, ...]:
@@ -135,5 +164,7 @@ def _reads_and_writes(step: Step, position: int) -> tuple[Step, ...]:
 def held_at_first(claim: Claim, register: Hashable) -> Hashable:
     """Return what a register or list of a group held before all transactions."""
     assert isinstance(register, tuple)
+    if claim.model in SETS:
+        return None
     group, name = register
     return MODELS[claim.model].start(claim.of_key(group).initial)(name)

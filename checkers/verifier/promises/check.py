@@ -50,10 +50,10 @@ def verify_broken(certificate: Mapping[str, Any], evidence: Evidence, budget: Bu
     if rule is None:
         return _unknown(certificate, f"{_counted(cited)} can be found")
     broken = dict(rule.broken(evidence, budget))
-    about = next((subject for each in cited if (subject := rule.subject(each)) in broken), None)
-    if about is None:
+    about = [subject for subject in map(rule.subject, cited) if subject in broken]
+    if not about:
         raise RejectedError("What the cited notes and operations are about breaks no rule.")
-    return Verification(holds=True, reason=f"The run shows that {broken[about]}.", checked=len(cited))
+    return Verification(holds=True, reason=f"The run shows that {broken[about[0]]}.", checked=len(cited))
 
 
 def verify_kept(certificate: Mapping[str, Any], evidence: Evidence, budget: Budget) -> Verification:

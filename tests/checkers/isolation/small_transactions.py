@@ -52,7 +52,9 @@ def with_versions(lines, seed):
         version = (action[2] or 0) if random.random() < 0.9 else random.randrange(6)
         return [*action, {"version": version}] if random.random() < 0.7 else action
 
-    return [{**line, "value": [*map(told, line["value"])]} if line["type"] == "ok" else line for line in lines]
+    return [
+        {**line, "value": [*map(told, line["value"])]} if line["type"] == "ok" else line for line in lines
+    ]
 
 
 def _older(random, states, chance):

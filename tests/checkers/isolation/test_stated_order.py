@@ -28,7 +28,12 @@ def serializable(history, assume=None):
 
 @pytest.mark.parametrize(
     ("reader", "assume", "valid"),
-    [(0, None, True), (0, "sequential-keys", False), (1, "sequential-keys", True), (1, "linearizable-keys", False)],
+    [
+        (0, None, True),
+        (0, "sequential-keys", False),
+        (1, "sequential-keys", True),
+        (1, "linearizable-keys", False),
+    ],
 )
 def test_a_stale_read_is_serializable_unless_more_is_assumed_of_its_key(reader, assume, valid):
     assert serializable(stale_read(reader), assume).valid is valid
@@ -56,7 +61,9 @@ def test_versions_show_a_write_cycle_that_nobody_read():
     )
     evidence = serializable(history).violations[0].evidence
     assert evidence["anomaly"] == "G0"
-    assert "wrote y = 2, and with a higher version transaction 0 wrote y = 1" in " ".join(evidence["explanation"])
+    assert "wrote y = 2, and with a higher version transaction 0 wrote y = 1" in " ".join(
+        evidence["explanation"]
+    )
 
 
 def test_nothing_can_be_assumed_of_lists():

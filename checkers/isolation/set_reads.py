@@ -1,0 +1,74 @@
+"""Decides isolation levels of a set that is added to and read as a whole.
+
+Each element is a register that counts how often it is in the set: an add writes one of them, and a read reads
+them all. So two reads of which each lacks an element of the other are a long fork.
+"""
+
+from __future__ import annotations
+
+import json
+from array import array
+from collections import Counter
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from ..linearizability.check import check_linearizable
+from ..models.transactions import RwRegister
+from .check import check_isolation
+from .evidence import described
+
+if TYPE_CHECKING:
+    from splitbrain.histories.history import History
+
+    from ..budget import Budget
+    from ..models import Model
+    from ..result import CheckResult
+
+MOST = 5_000_000
+"""Reads times elements: so many take about two gigabytes."""
+
+
+def check_set(history: History, model: Model, level: str, budget: Budget) -> CheckResult:
+    """Decide whether adds and reads of sets that began empty have an isolation level.
+
+    Raises:
+        ModelMismatch: an operation has a shape that the model doesn't know.
+    """
+    linear = replace(check_linearizable(history, model, budget=budget), checker=level)
+    if linear.valid is not False:
+        return linear
+    added: list[dict[str, int]] = [{} for _ in history.keys]
+    for each in history:
+        if each.f == "add":
+            added[history.key[each.index]][_register(each.value)] = 0
+    if sum(len(added[history.key[each.index]]) for each in history if each.f == "read") > MOST:
+        reason = f"There are too many reads of too many elements to decide {level}: read less often."
+        reason += f" It is not strictly serializable: {linear.reason}"
+        return replace(linear, valid="unknown", reason=reason, violations=(), certificate=None)
+    actions: list[list[Any]] = []
+    for each in history:
+        if each.f == "read" and each.status == "ok":
+            counts = added[history.key[each.index]] | Counter(map(_register, each.result or ()))
+            actions.append([["r", name, count] for name, count in counts.items()])
+        else:
+            actions.append([["w", _register(each.value), 1]] if each.f == "add" else [])
+    one_function = array("q", bytes(8 * len(history)))
+    transactions = replace(history, f=one_function, functions=("txn",), values=actions, results=actions)
+    empty = {name: 0 for names in added for name in names}
+    result = check_isolation(transactions, RwRegister, consistency=level, initial=empty, budget=budget)
+    return _of_operations(result, history, model)
+
+
+def _register(element: Any) -> str:
+    return f"count({json.dumps(element, sort_keys=True)})"
+
+
+def _of_operations(result: CheckResult, history: History, model: Model) -> CheckResult:
+    """Return a verdict whose evidence and proof are about the adds and reads as the file has them."""
+    violations = []
+    for violation in result.violations:
+        about = {each["position"] for each in violation.evidence["operations"]}
+        operations = [described(each) for each in history if each.invoke in about]
+        violations.append(replace(violation, evidence={**violation.evidence, "operations": operations}))
+    proof = result.certificate and {**result.certificate, "model": model.name, "initial": None}
+    return replace(result, violations=tuple(violations), certificate=proof)

@@ -1,0 +1,70 @@
+"""Reads the Kafka workload of Jepsen and Maelstrom as sends and polls of one log each.
+
+    [["send", "k", 5]]    completes as    [["send", "k", [12, 5]]]             5 has the offset 12
+    [["poll"]]            completes as    [["poll", {"k": [[12, 5], ...]}]]    some entries of several logs
+
+What only moves a consumer is left out, so nobody is convicted by where a poll begins.
+"""
+
+from __future__ import annotations
+
+from itertools import count
+from typing import TYPE_CHECKING, Any
+
+from .errors import HistoryError
+from .history import OK
+from .parts import made_of, part_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from .history import Draft
+    from .parts import Part
+
+OF_LOGS = frozenset({"send", "poll", "txn"})
+OF_CONSUMERS = frozenset({"assign", "subscribe", "crash", "debug-topic-partitions"})
+REMARK = "each send and poll was checked on its own log; where a consumer's polls begin was not"
+
+
+def is_kafka(draft: Draft) -> bool:
+    """Tell by the first operation on logs whether this is such a history."""
+    if not set(draft.functions) <= OF_LOGS | OF_CONSUMERS:
+        return False
+    values = (value for f, value in zip(draft.f, draft.values, strict=True) if draft.functions[f] in OF_LOGS)
+    match next(values, None):
+        case [["send", _, _] | ["poll", *_], *_]:
+            return True
+    return False
+
+
+def by_log(draft: Draft, source: str) -> Draft:
+    """Return the draft with an operation for each send, and for each log that a poll returned.
+
+    Raises:
+        HistoryError: an operation is no list of sends and polls.
+    """
+    rows = (row for row, f in enumerate(draft.f) if draft.functions[f] in OF_LOGS)
+    return made_of(draft, [part for row in rows for part in _parts(draft, row, source)])
+
+
+def _parts(draft: Draft, row: int, source: str) -> Iterator[Part]:
+    known, places = draft.status[row] == OK, count()
+
+    def part(f: str, log: Any, value: Any, result: Any) -> Part:
+        # As the name of a field in a poll, the number of a log is text.
+        return part_of(draft, row, next(places))._replace(f=f, key=str(log), value=value, result=result)
+
+    actions = draft.results[row] if known else draft.values[row]
+    for action in actions if isinstance(actions, list) else [actions]:
+        match action:
+            case ["send", log, [offset, value]] if known:
+                yield part("send", log, value, offset)
+            case ["send", log, value]:
+                yield part("send", log, value, None)
+            case ["poll", dict(logs)] if known:
+                yield from (part("poll", log, None, entries) for log, entries in logs.items())
+            case ["poll"] | ["poll", None | {}]:
+                pass
+            case _:
+                expected = 'expected a list of ["send", log, value] and ["poll"]'
+                raise HistoryError(source, draft.lines[draft.invoke[row]], expected)
