@@ -4,6 +4,7 @@ With SPLITBRAIN_REQUIRE set, a skip is a failure. The public corpus alone may be
 this repository.
 """
 
+import gc
 import os
 import signal
 
@@ -20,6 +21,11 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 def pytest_collection_modifyitems(items):
     """Put the tests that mostly wait first, so that others compute meanwhile (one worker gets them)."""
     items.sort(key=lambda item: item.get_closest_marker("cluster") is None)
+
+
+def pytest_collection_finish():
+    """Thousands of tests live to the end: the collector need not look at them again and again."""
+    gc.freeze()
 
 
 @pytest.hookimpl(wrapper=True)

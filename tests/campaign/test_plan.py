@@ -62,7 +62,7 @@ def test_a_file_that_a_plan_names_is_looked_for_beside_it(tmp_path, monkeypatch)
 @pytest.mark.parametrize(
     ("text", "line", "column", "sentence"),
     [
-        (HEAD + 'sytem = "kv"', 3, 1, "there is no `sytem` in [[tests]]; it has system, on,"),
+        (HEAD + 'sytem = "kv"', 3, 1, "there is no `sytem` in [[tests]] (did you mean system?); it has"),
         ('colour = 3\n[[tests]]\nsystem = "kv"', 1, 1, "there is no `colour` at the top of a plan"),
         (HEAD + 'system = ["kv", "kvv"]', 3, 18, "There is no system 'kvv'"),
         (HEAD + 'system = "kv"\nbug = "nope"', 4, 8, "kv has no seeded bug 'nope'"),

@@ -77,6 +77,7 @@ def plant(path, *, commits, bug, every=1, seed=0):
     package = path / "shop"
     package.mkdir(parents=True)
     git(path, "init", "--quiet")
+    (path / ".gitignore").write_text("__pycache__/\n")
     (package / "__init__.py").write_text("")
     mark = 3
     made = []

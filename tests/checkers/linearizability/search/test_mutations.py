@@ -21,6 +21,7 @@ from splitbrain.checkers.linearizability.search import (
     configuration_graph,
     crashed_calls,
     depth_first,
+    open_calls,
     transitions,
 )
 from splitbrain.checkers.linearizability.search.compiled import jit, memory, path, run, tables, walk
@@ -106,9 +107,9 @@ MUTANTS = {
         "first_writer[value] = index",
     ),
     "configurations: any call that is legal and changes nothing now is an observer": (
-        configuration_graph,
-        "if observer[kind]:",
-        "if observer[kind] or self.kinds.reads[kind] < 0:",
+        open_calls,
+        "= kinds.observer",
+        "= [each or reads < 0 for each, reads in zip(kinds.observer, kinds.reads)]",
     ),
     "configurations: unnamed values are dropped states": (
         transitions,
@@ -278,6 +279,7 @@ ORIGINALS = (
     observers,
     transitions,
     crashed_calls,
+    open_calls,
     registers,
     configuration_graph,
     depth_first,
