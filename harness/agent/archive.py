@@ -11,12 +11,17 @@ where nothing is installed. The user's own code stands in a package `extensions`
 among the places where modules are looked for: no name in it hides one of ours or of Python's. Equal sources
 give equal bytes: fixed times, fixed modes, sorted names, no compression (whose output depends on the
 library's version).
+
+Python keeps nothing that it compiles from an archive, and compiling was two thirds of each start of a node.
+So our modules are there compiled as well. A Python of another version takes the source.
 """
 
 from __future__ import annotations
 
+import marshal
 import zipfile
-from importlib.util import find_spec
+from importlib.machinery import SourceFileLoader
+from importlib.util import MAGIC_NUMBER, find_spec
 from pathlib import Path
 
 from splitbrain import systems
@@ -62,7 +67,10 @@ def build_archive(target: Path, extra: Path | None = None) -> Path:
     contents = {"__main__.py": STARTER.encode(), "splitbrain/__init__.py": b""}
     for package, source in (("agent", Path(__file__).parent), ("systems", Path(systems.__file__).parent)):
         for path in (*source.rglob("*.py"), *source.rglob("*.c")):
-            contents[f"splitbrain/{package}/{path.relative_to(source).as_posix()}"] = path.read_bytes()
+            name = f"splitbrain/{package}/{path.relative_to(source).as_posix()}"
+            contents[name] = path.read_bytes()
+            if path.suffix == ".py":
+                contents[f"{name}c"] = _compiled(path)
     for module in LIBRARIES:
         found = find_spec(module)  # which doesn't import it: that would need the host's own libraries
         if found is not None and found.origin is not None:
@@ -80,3 +88,10 @@ def build_archive(target: Path, extra: Path | None = None) -> Path:
                 archive.writestr(entry, contents[name])
     target.chmod(0o755)
     return target
+
+
+def _compiled(path: Path) -> bytes:
+    """Return a module as a .pyc that is not compared with its source (PEP 552)."""
+    code = SourceFileLoader(path.stem, str(path)).get_code(path.stem)
+    # What later versions of the format write depends on who else refers to an object.
+    return MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8) + marshal.dumps(code, 2)

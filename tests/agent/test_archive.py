@@ -3,6 +3,7 @@
 import subprocess
 import sys
 import zipfile
+from importlib.util import MAGIC_NUMBER
 
 import pytest
 
@@ -40,6 +41,16 @@ def test_every_module_in_it_imports_without_anything_installed(tmp_path):
     )
     assert done.stderr == ""
     assert done.returncode == 0
+
+
+@pytest.mark.parametrize(
+    ("magic", "ending"), [(MAGIC_NUMBER, ".pyc"), (b"else", ".py")], ids=["ours", "other"]
+)
+def test_only_a_python_of_another_version_compiles_our_modules(tmp_path, monkeypatch, magic, ending):
+    monkeypatch.setattr("splitbrain.agent.archive.MAGIC_NUMBER", magic)
+    program = "import sys; sys.path[:0] = sys.argv[1:]; import splitbrain.systems as it; print(it.__file__)"
+    command = [sys.executable, "-I", "-S", "-c", program, build_archive(tmp_path / "a.pyz")]
+    assert subprocess.check_output(command, text=True).strip().endswith(ending)
 
 
 def test_an_old_python_gets_a_sentence(monkeypatch):
