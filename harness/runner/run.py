@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import random
+import secrets
 import signal
 from typing import TYPE_CHECKING, Any
 
@@ -179,7 +180,9 @@ def _backend(prepared: Prepared, directory: RunDirectory) -> Backend:
         from ..backends.hosts.cluster import HostsCluster  # noqa: PLC0415  as above
         from ..backends.hosts.ssh import reach  # noqa: PLC0415  as above
 
-        return HostsCluster(system, members, hosts=reach(spec.hosts), run=directory.path.name, **options)
+        # Runs of two stores may have one name, and share hosts.
+        name = f"{directory.path.name}-{secrets.token_hex(4)}"
+        return HostsCluster(system, members, hosts=reach(spec.hosts), run=name, **options)
     raise UsageError(f"There is no backend {spec.on!r} for a real run; known are local, netns and ssh.")
 
 
