@@ -33,16 +33,17 @@ REPLAY = "replay.json"
 """The replay file in the run directory of a simulated run."""
 
 MOVED = (
-    "DROP VIEW IF EXISTS temp.found",
+    "DROP TABLE IF EXISTS temp.found",
     "DROP TABLE IF EXISTS temp.moved",
     "CREATE TEMP TABLE moved AS SELECT key AS what, value AS finding FROM json_each(:moved)",
     """
-    CREATE TEMP VIEW found AS
+    CREATE TEMP TABLE found AS
     SELECT coalesce(run.finding, shape.finding, runs.finding) AS finding, path, system, backend, bugs,
         revision, started, operations, cause, shape, sentence
     FROM runs LEFT JOIN moved run ON run.what = path LEFT JOIN moved shape ON shape.what = runs.finding
     WHERE runs.finding <> ''
     """,
+    "CREATE INDEX temp.found_by_path ON found (path)",
 )
 """`found` has the failures, each with the finding to which it belongs by what people said."""
 COUNT = """
@@ -65,7 +66,7 @@ FROM found GROUP BY finding
 """The run of each finding that is repeated first: a simulated one, and the shortest."""
 ALIKE = """
 SELECT found.finding
-FROM runs one JOIN runs other USING (system, backend, workload, seed, bugs, nodes, clients)
+FROM runs one JOIN runs other INDEXED BY by_seed USING (system, backend, workload, seed, bugs, nodes, clients)
 LEFT JOIN found ON found.path = other.path WHERE one.path = ?
 """
 """Runs with the same seed, and so the same plan of faults and operations; that one among them."""

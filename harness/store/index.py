@@ -49,7 +49,9 @@ CREATE TABLE runs (
 CREATE INDEX by_start ON runs (started);
 CREATE INDEX by_verdict ON runs (verdict, system, started);
 CREATE INDEX by_system ON runs (system, started);
-CREATE INDEX by_bugs ON runs (system, bugs);
+CREATE INDEX by_bugs ON runs (system, bugs, verdict);
+CREATE INDEX by_seed ON runs (seed);
+CREATE INDEX undecided ON runs (path) WHERE operations IS NULL;
 CREATE INDEX by_finding ON runs (finding) WHERE finding <> '';
 CREATE TABLE faults (
     run INTEGER, fault TEXT, moment TEXT, times INTEGER, PRIMARY KEY (run, fault, moment)
@@ -104,7 +106,7 @@ class Query:
         if self.since is not None:
             parts.append("started >= ?")
             values.append(self.since)
-        for word in (self.text or "").split():
+        for word in sorted((self.text or "").split(), key=len, reverse=True):  # long words are rare
             parts.append("(path || ' ' || reason) LIKE ? ESCAPE '\\'")
             escaped = word.replace("\\", "\\\\").replace("%", "\\%").replace("_", "\\_")
             values.append(f"%{escaped}%")
