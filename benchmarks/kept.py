@@ -19,4 +19,4 @@ def read(results: Path) -> list[dict[str, Any]]:
 def keep(results: Path, found: dict[str, Any]) -> None:
     """Write down one finding."""
     with results.open("a", encoding="utf-8") as file:
-        file.write(json.dumps(found) + "\n")
+        file.write(json.dumps(found, default=str) + "\n")
