@@ -6,6 +6,9 @@ import json
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
+from jinja2 import UndefinedError
+
+from ..errors import UsageError
 from ..report.campaign import WORDS
 from ..report.campaign_page import render_campaign_page
 
@@ -34,11 +37,15 @@ def campaign_page(store: Path, name: str) -> str:
 
     Raises:
         LookupError: there is none of that name, or it is not over.
+        UsageError: its summary is damaged.
     """
     summary = _summaries(store).get(name)
     if summary is None:
         raise LookupError(f"The store has no campaign {name} that is over.")
-    return render_campaign_page(summary, served=True)
+    try:
+        return render_campaign_page(summary, served=True)
+    except (KeyError, TypeError, ValueError, UndefinedError) as error:
+        raise UsageError(f"The summary.json of {name} is damaged: open the report.html beside it.") from error
 
 
 def _summaries(store: Path) -> dict[str, dict[str, Any]]:
@@ -48,6 +55,7 @@ def _summaries(store: Path) -> dict[str, dict[str, Any]]:
             summary = json.loads(path.read_text(encoding="utf-8"))
         except (OSError, ValueError):
             continue
-        if isinstance(summary, dict) and summary.get("campaign") == path.parent.name:
-            found[path.parent.name] = summary
+        match summary:
+            case {"campaign": path.parent.name, "valid": bool() | "unknown", "runs": int(), "reason": str()}:
+                found[path.parent.name] = summary
     return found

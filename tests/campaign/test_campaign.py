@@ -57,6 +57,8 @@ def test_a_campaign_is_among_the_served_pages(campaign, tmp_path):
     assert links
     assert {site.page(each).status for each in links} == {HTTPStatus.OK}
     assert site.page("/campaign/..").status == HTTPStatus.NOT_FOUND
+    (Path(summary["folder"]) / "summary.json").write_text(json.dumps({**summary, "bounds": [{}]}))
+    assert "is damaged" in site.page(f"/campaign/{summary['campaign']}").text
 
 
 def test_a_failure_is_a_run_like_any_other_and_its_smallest_replay_repeats_it(campaign, tmp_path, capfd):
