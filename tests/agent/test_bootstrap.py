@@ -49,5 +49,5 @@ def test_temporary_files_of_whatever_runs_there_are_in_the_folder_of_the_run(tmp
     with begin(tmp_path / "files", len(agent), hashlib.sha256(agent).hexdigest()) as process:
         process.stdin.write(agent)
         process.stdout.readline()
-        run = str(tmp_path / "files/test")
+        run = str(tmp_path / "files/splitbrain-run-test")
         assert process.stdout.read().decode() == str([run, "serve", run])

@@ -225,6 +225,8 @@ class HostsCluster(ProcessCluster):
             remote.trouble = trouble
             return
         self._agents[host] = remote.pipe
+        # Silence is counted from the last answer, so there has to be one before the host counts as there.
+        remote.pipe.write({"lease": {"sent": self._clock()}})
         remote.pipe.write({"reserve": {"nodes": self._nodes_of(host), "ports": remote.host.ports}})
 
     def _keep(self, name: str, data: str) -> None:
