@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import io
 import shutil
-import tarfile
 import tempfile
+import zipfile
 from collections import Counter, deque
 from contextlib import suppress
 from dataclasses import replace
@@ -136,8 +136,8 @@ class Cluster:
             return done.run
         folder = self._runs.work / f"{done.run.number}"
         shutil.rmtree(folder, ignore_errors=True)
-        with tarfile.open(fileobj=io.BytesIO(done.files)) as packed:
-            packed.extractall(folder, filter="data")
+        with zipfile.ZipFile(io.BytesIO(done.files)) as packed:
+            packed.extractall(folder)
         return msgspec.structs.replace(done.run, where=str(folder / (done.run.where or "")))
 
 
@@ -188,8 +188,9 @@ def _packed(run: Run, work: Path) -> Done:
         return Done(run, b"")
     place = Path(run.where).relative_to(work)
     buffer = io.BytesIO()
-    with tarfile.open(fileobj=buffer, mode="w:gz", compresslevel=1) as packed:
-        packed.add(run.where, str(place))
+    with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as packed:
+        for path in Path(run.where).rglob("*"):
+            packed.write(path, path.relative_to(work))
     return Done(msgspec.structs.replace(run, where=str(place)), buffer.getvalue())
 
 
