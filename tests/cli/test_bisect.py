@@ -50,7 +50,9 @@ def test_the_commit_is_named_with_two_commands_that_show_the_difference(splitbra
         codes.append(splitbrain(*words, "--allow", shop.path, cwd=shop.path).code)
     assert codes == [1, 0]
     assert git(shop.path, "worktree", "list").count("\n") == 0
-    assert git(shop.path, "status", "--short").splitlines() == ["?? lost-write.json"]
+    # Another run than the replay may be the first to fail; it is kept then, and the commands name it.
+    named = Path(ended.verdict["commands"][0].split()[2]).name
+    assert {*git(shop.path, "status", "--short").splitlines()} == {"?? lost-write.json", f"?? {named}"}
 
 
 def test_a_good_revision_that_has_the_failure_is_told(splitbrain, shop):
