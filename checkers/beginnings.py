@@ -186,13 +186,19 @@ def _of_lists(history: History) -> Beginning | None:
 
 
 def _of_queues(history: History, *, keyed: bool) -> Beginning | None:
-    """Return what queues held: the elements that came out, and that nobody had tried to put into any."""
+    """Return what queues held: the elements that came out first, and that nobody had tried to put into any."""
     known = {freeze(value) for value in (None, *history.values)}
     held: dict[int, list[Any]] = {}
+    past: set[tuple[int, int]] = set()  # queues, and processes that found nothing old in them any more
     for each in history:
-        if each.f == "dequeue" and freeze(each.result) not in known:
+        if each.f != "dequeue" or each.status != "ok":
+            continue
+        queue = history.key[each.index] if keyed else 0
+        if freeze(each.result) in known:
+            past.add((queue, each.process))
+        elif (queue, each.process) not in past:
             known.add(freeze(each.result))
-            held.setdefault(history.key[each.index] if keyed else 0, []).append(each.result)
+            held.setdefault(queue, []).append(each.result)
     if not held:
         return None
     initials = tuple((history.keys[key], elements) for key, elements in held.items())

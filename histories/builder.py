@@ -124,7 +124,7 @@ class HistoryBuilder:
         draft.end_time[index] = _nanoseconds(entry.get("time"))
         if status == OK:
             draft.results[index] = entry.get("value")
-            if "value" not in entry and function in READS:
+            if "value" not in entry and function in READS and draft.values[index] is None:
                 self._without_value.append(index)
             applied = entry.get("applied", True)
             if applied is False:

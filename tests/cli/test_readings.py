@@ -180,7 +180,7 @@ def test_joined_logs_of_another_data_type_convict_nobody_by_their_order(check):
     taken = [line for value in range(6) for line in told_by(0, "dequeue", value)]
     taken += [line for value in range(6) for line in told_by(1, "enqueue", value)]
     assert check(taken)[0] == 2
-    taken[1]["value"] = 77  # nobody's order puts into the queue what nobody enqueued
+    taken[3]["value"] = 77  # nobody enqueued it, and it came too late to have been there at first
     assert check(taken)[0] == 1
 
 
