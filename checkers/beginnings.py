@@ -186,7 +186,7 @@ def _of_lists(history: History) -> Beginning | None:
 
 
 def _of_queues(history: History, *, keyed: bool) -> Beginning | None:
-    """Return what queues held: the elements that came out first, and that nobody had tried to put into any."""
+    """Return what queues held: the elements that came out first and that nobody tried to enqueue."""
     known = {freeze(value) for value in (None, *history.values)}
     held: dict[int, list[Any]] = {}
     past: set[tuple[int, int]] = set()  # queues, and processes that found nothing old in them any more
