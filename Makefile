@@ -18,7 +18,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and convict a broken one"
-	@echo "make test     set up, then run the tests (a quarter of an hour on two cores)"
+	@echo "make test     set up, then run the tests (20 to 25 minutes on two slow cores)"
 	@echo "make lint     ruff, strict mypy, the layer contract"
 	@echo "make nightly  the long tests"
 	@echo "make bench    the benchmarks; results are in docs/benchmarks.md"
