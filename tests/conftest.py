@@ -7,6 +7,7 @@ this repository.
 import gc
 import os
 import signal
+import time
 
 import pytest
 
@@ -16,6 +17,22 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     # A script started pytest in the background. What tests start would inherit the ignored signal; a handler
     # becomes the default action there, and one that does nothing leaves pytest itself as it was.
     signal.signal(signal.SIGINT, lambda _signal, _frame: None)
+
+
+@pytest.fixture
+def wait_until():
+    """Wait for a condition; fail with its name when the deadline passes."""
+
+    def wait(condition, seconds=60.0):
+        deadline = time.monotonic() + seconds
+        while time.monotonic() < deadline:
+            value = condition()
+            if value:
+                return value
+            time.sleep(0.01)
+        pytest.fail(f"not within {seconds} s: {condition.__name__}")
+
+    return wait
 
 
 def pytest_collection_modifyitems(items):

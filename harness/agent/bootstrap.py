@@ -8,7 +8,8 @@ input, its orders are the second, and the archive follows if the host says that 
 
 Everything lies in one folder of the user's own: the archive, which the next run finds there again, and a
 folder for each run. `/var/tmp` is on a disk of the host's own, and stays over a restart, so that nothing is
-forgotten.
+forgotten. Runs share that folder, and the last one may delete it: so nothing in it is changed, and nothing
+that was seen in it is relied on, without its lock.
 """
 
 from __future__ import annotations
@@ -37,6 +38,8 @@ LEAST_FREE = 100_000_000
 MARK = "SPLITBRAIN_RUN"
 """A variable in the environment of every process of a run: by it `leftovers.py` finds them all."""
 
+RETRIES = 10
+"""How often our folder may vanish while we wait for it, before it counts as one that can't be made."""
 
 WEEK = 7 * 86_400
 """Seconds after which an archive that no run has used is deleted."""
@@ -56,16 +59,19 @@ def main() -> None:
     order = json.loads(orders.readline())
     try:
         folder = Path(order["folder"] or f"/var/tmp/splitbrain-{os.getuid()}")  # noqa: S108  `own` checks it
-        own(folder)
+        with suppress(FileNotFoundError):  # `enter` tells whether it can't be made or was just cleaned up
+            own(folder)
         archive = folder / f"{ARCHIVE}{order['digest'][:16]}.pyz"
-        have = archive.exists() and hashlib.sha256(archive.read_bytes()).hexdigest() == order["digest"]
-        say({"booted": {"have": have, "python": sys.version.split()[0]}})
-        if not have:
-            receive(orders, order["size"], archive)
+        content = read(archive, order["digest"])
+        say({"booted": {"have": bool(content), "python": sys.version.split()[0]}})
+        content = content or receive(orders, order["size"])
         signal.alarm(0)
         # Whoever cleans up here looks for the processes of each run, and this one has none until the last
         # line: so nobody may look meanwhile. The lock ends there by itself.
-        fcntl.flock(os.open(folder / LOCK, os.O_CREAT | os.O_RDWR, 0o600), fcntl.LOCK_EX)
+        _held = enter(folder)
+        if not read(archive, order["digest"]):
+            archive.unlink(missing_ok=True)  # runs that are going on have links to it
+            archive.write_bytes(content)
         archive.touch()
         for other in folder.glob(f"{ARCHIVE}*"):
             if other.stat().st_mtime < time.time() - WEEK:  # of a version that nobody uses any more
@@ -108,8 +114,36 @@ def own(folder: Path) -> None:
         raise OSError(errno.ENOSPC, f"less than {LEAST_FREE // 1_000_000} MB are free", str(folder))
 
 
-def receive(orders: FileIO, size: int, archive: Path) -> None:
-    """Read the archive and put it in its place at once."""
+def enter(folder: Path) -> FileIO:
+    """Return the lock of our folder, which is made again if it was cleaned up meanwhile."""
+    for _ in range(RETRIES):
+        with suppress(FileNotFoundError):
+            own(folder)
+            return lock(folder)
+    raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), str(folder))
+
+
+def lock(folder: Path) -> FileIO:
+    """Wait until nobody else works in our folder; they wait in turn until the file is closed."""
+    while True:
+        file = FileIO(folder / LOCK, "a")
+        fcntl.flock(file, fcntl.LOCK_EX)
+        if os.fstat(file.fileno()).st_nlink:  # or whoever held it has deleted it, and it keeps nobody out
+            return file
+        file.close()
+
+
+def read(archive: Path, digest: str) -> bytes:
+    """Return the archive if it is there and whole, or else nothing."""
+    with suppress(FileNotFoundError):
+        content = archive.read_bytes()
+        if hashlib.sha256(content).hexdigest() == digest:
+            return content
+    return b""
+
+
+def receive(orders: FileIO, size: int) -> bytes:
+    """Return the archive as the controller sends it."""
     content = bytearray()
     while len(content) < size:
         part = orders.read(size - len(content))
@@ -117,6 +151,4 @@ def receive(orders: FileIO, size: int, archive: Path) -> None:
             raise ConnectionAbortedError(errno.ECONNABORTED, "it ended", "the connection")
         content += part
         signal.alarm(PATIENCE)
-    new = archive.with_name(f"{archive.name}.{os.getpid()}")
-    new.write_bytes(content)
-    new.replace(archive)
+    return bytes(content)

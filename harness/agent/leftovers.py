@@ -6,7 +6,6 @@ parent. All files are in that folder, and in one of them stands how all else is 
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import shutil
@@ -18,7 +17,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from .bootstrap import ARCHIVE, LOCK, MARK, RUN
+from .bootstrap import ARCHIVE, LOCK, MARK, RUN, lock
 from .commands import undo_all
 
 if TYPE_CHECKING:
@@ -70,8 +69,7 @@ def clean(run: Path) -> dict[str, list[str]]:
     is whoever looks at this host or cleans up here at the same time.
     """
     told: dict[str, list[str]] = {"cleaned": [], "going_on": []}
-    with (run.parent / LOCK).open("ab") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with lock(run.parent):
         words_of = defaultdict(set)
         for pid, folder in processes():
             words_of[folder].update(_arguments(pid))
@@ -96,10 +94,9 @@ def end(run: Path) -> None:
 
 def forget(folder: Path) -> None:
     """Delete the archive that the next run would find, and an empty folder, unless a run is going on."""
-    with suppress(OSError), (folder / LOCK).open("ab") as lock:  # another one may have done it
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with suppress(OSError), lock(folder):  # another one may have done it
         if not any(folder.glob(f"{RUN}*")):
-            for file in (folder / LOCK, *folder.glob(f"{ARCHIVE}*")):
+            for file in (*folder.glob(f"{ARCHIVE}*"), folder / LOCK):
                 file.unlink()
             folder.rmdir()
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -11,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.agent import bootstrap
+from splitbrain.agent.leftovers import forget
 from splitbrain.backends.hosts.remote import LOADER
 
 
@@ -51,3 +53,36 @@ def test_temporary_files_of_whatever_runs_there_are_in_the_folder_of_the_run(tmp
         process.stdout.readline()
         run = str(tmp_path / "files/splitbrain-run-test")
         assert process.stdout.read().decode() == str([run, "serve", run])
+
+
+AGENT = b"print('serving')"
+DIGEST = hashlib.sha256(AGENT).hexdigest()
+
+
+def test_a_run_begins_although_another_cleans_up_during_its_upload(tmp_path):
+    folder = tmp_path / "files"
+    with begin(folder, len(AGENT), DIGEST) as process:
+        process.stdout.readline()
+        forget(folder)
+        assert not folder.exists()
+        process.stdin.write(AGENT)
+        assert process.stdout.read() == b"serving\n"
+
+
+@pytest.mark.parametrize("there", [False, True], ids=["uploaded", "found there"])
+def test_a_run_that_waits_for_the_folder_neither_touches_it_nor_relies_on_it(tmp_path, wait_until, there):
+    folder = tmp_path / "files"
+    folder.mkdir(0o700)
+    if there:
+        (folder / f"{bootstrap.ARCHIVE}{DIGEST[:16]}.pyz").write_bytes(AGENT)
+    held = bootstrap.lock(folder)
+    before = sorted(folder.iterdir())
+    with begin(folder, len(AGENT), DIGEST) as process:
+        with held:
+            assert json.loads(process.stdout.readline())["booted"]["have"] is there
+            if not there:
+                process.stdin.write(AGENT)
+            wait_until(lambda: f" {process.pid} " in Path("/proc/locks").read_text())
+            assert sorted(folder.iterdir()) == before
+            shutil.rmtree(folder)
+        assert process.stdout.read() == b"serving\n"

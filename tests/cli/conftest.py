@@ -8,7 +8,6 @@ import hashlib
 import json
 import subprocess
 import sys
-import time
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -107,22 +106,6 @@ def started(tmp_path):
     for process in processes:
         process.kill()
         process.communicate()
-
-
-@pytest.fixture
-def wait_until():
-    """Wait for a condition; fail with its name when the deadline passes."""
-
-    def wait(condition, seconds=60.0):
-        deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline:
-            value = condition()
-            if value:
-                return value
-            time.sleep(0.01)
-        pytest.fail(f"not within {seconds} s: {condition.__name__}")
-
-    return wait
 
 
 @pytest.fixture
