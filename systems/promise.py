@@ -194,6 +194,15 @@ class Promise(ABC):
     def check(self, run: Run) -> Iterable[Broken]:
         """Yield what breaks the promise, the clearest first."""
 
+    def check_so_far(self, run: Run) -> Iterable[Broken]:
+        """Yield what breaks the promise whatever is still to come: `--fail-fast` ends a run at it.
+
+        The run has no faults yet, and the notes of one node may be further on than those of another. So
+        lines that contradict each other count, and one that is missing doesn't.
+        """
+        del run
+        return ()
+
     def untested(self, run: Run) -> str:
         """Say why a run tested nothing of it, or "" if it did."""
         if self.about and next(run.known(self.about), None) is None:

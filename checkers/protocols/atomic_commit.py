@@ -20,6 +20,7 @@ AC1 and AC2: what a node recovers is what it will act on.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, ClassVar
 
 from splitbrain.systems.promise import Broken, Promise
@@ -59,6 +60,13 @@ class AtomicCommitment(Promise):
             broken = _disagreement(txn, notes) or _against(txn, notes, refused) or _needless(txn, notes)
             if broken is not None:
                 yield broken
+
+    def check_so_far(self, run: Run) -> Iterator[Broken]:
+        """Leave out the votes: the note of a later yes may be on its way."""
+        decided = {
+            node: [each for each in notes if each.kind == "decided"] for node, notes in run.notes.items()
+        }
+        return self.check(replace(run, notes=decided))
 
 
 def _disagreement(txn: str, notes: list[NodeNote]) -> Broken | None:

@@ -63,6 +63,10 @@ class Consensus(Promise):
             broken.add(decision)
         yield from _reused_ballots(run)
 
+    def check_so_far(self, run: Run) -> Iterator[Broken]:
+        """Leave out validity: the note of a proposal may be on its way."""
+        return (each for each in self.check(run) if each.kind != "VALIDITY")
+
 
 def _reused_ballots(run: Run) -> Iterator[Broken]:
     """Yield the first ballot of each decision that stood for two values."""

@@ -47,6 +47,10 @@ class ExactlyOnce(Promise):
                 elif request.status == "info" and key in in_vain:
                     yield _lost(request, *in_vain[key])
 
+    def check_so_far(self, run: Run) -> Iterator[Broken]:
+        """Leave out what is lost: an answer or a note may be on its way."""
+        return (each for each in self.check(run) if each.kind == "DUP")
+
 
 def _effects(run: Run) -> dict[str, list[NodeNote]]:
     """Return who carried out each request, and when: a note for each time."""

@@ -41,6 +41,8 @@ class Jobs(Promise):
                     told = f"The {operation.f} job at line {operation.invoke} {sentence}."
                     yield Broken(kind, told, ((operation, "its output is wrong"),))
 
+    check_so_far = check
+
 
 def _difference(f: str, lines: Sequence[str], output: Any) -> tuple[str, str] | None:
     """Return how an output differs from the right one: the kind, and a sentence that lacks its subject."""

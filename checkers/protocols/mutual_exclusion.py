@@ -45,6 +45,8 @@ class MutualExclusion(Promise):
         for lock, notes in _by_lock(run, "guarded").items():
             yield from _unfenced(lock, notes)
 
+    check_so_far = check
+
 
 def _by_lock(run: Run, kind: str) -> dict[str, list[NodeNote]]:
     """Return the notes of each lock in order of time, those of one node in their own."""

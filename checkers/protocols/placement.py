@@ -49,6 +49,8 @@ class Placement(Promise):
                 sentence = f"{note.node} moved {moved} shards, where {enough} would have been enough."
                 yield Broken(KIND, sentence, ((note, "this is the new placement, and the one before"),))
 
+    check_so_far = check
+
 
 def necessary_moves(before: Sequence[str], groups: Sequence[str]) -> int:
     """Return how many shards have to move until these groups have equally many, give or take one.

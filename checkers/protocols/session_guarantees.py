@@ -156,6 +156,8 @@ class SessionGuarantees(Promise):
                 pasts[session] = joined(past, source)
             reads[session].append(read)
 
+    check_so_far = check
+
     def untested(self, run: Run) -> str:
         """Sessions that read nothing can't see a step back."""
         return "" if any(each.f in READS for each in accesses(run.operations)) else "No read was answered"

@@ -46,6 +46,8 @@ class ShardOwnership(Promise):
             )
             yield Broken("DUP", sentence, ((one, "it takes effect"), (two, "and again")))
 
+    check_so_far = check
+
 
 def _claimed_twice(claims: list[tuple[NodeNote, Any, Any]]) -> Iterator[tuple[Any, Any, NodeNote, NodeNote]]:
     """Yield what two groups claim, with a note of each; once for each shard or client."""

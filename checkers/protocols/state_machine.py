@@ -49,6 +49,8 @@ class StateMachineSafety(Promise):
             if freeze(other.fields.get("value")) != freeze(note.fields.get("value")):
                 yield _difference(other, note)
 
+    check_so_far = check
+
 
 def _skipped(before: NodeNote, note: NodeNote) -> Broken:
     one, other = before.fields["slot"], note.fields["slot"]

@@ -32,7 +32,6 @@ if TYPE_CHECKING:
     from ..backends.sim.trace import Trace
     from ..runner.loop import Watcher
     from ..runner.prepare import Prepared
-    from ..runner.resolve import Resolved
     from ..runner.spec import RunSpec
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
@@ -78,7 +77,7 @@ def execute_simulated(
                     trace=True,
                     interrupted=interrupted,
                     watch=watch,
-                    enough=_convicted(resolved, found) if fail_fast else None,
+                    enough=_convicted(prepared, found) if fail_fast else None,
                 )
             )
             return None if outcomes[0].cut_short else outcomes[0].trace
@@ -105,9 +104,10 @@ def keep_case(case: RunSpec, store: Path, started: datetime) -> tuple[Verdict, R
     return judge_and_keep(directory), directory
 
 
-def _convicted(resolved: Resolved, found: list[str]) -> Callable[[Lines, Mapping[str, Any]], bool]:
+def _convicted(prepared: Prepared, found: list[str]) -> Callable[[Lines, Mapping[str, Any]], bool]:
     """Return what looks for a violation in what has happened so far, and puts its summary into `found`."""
-    examiner, taken = Examiner(resolved, timeout=CHECK_TIMEOUT), 0
+    resolved = prepared.resolved
+    examiner, taken = Examiner(resolved, resolved.members(prepared.spec), timeout=CHECK_TIMEOUT), 0
 
     def enough(history: Lines, notes: Mapping[str, Any]) -> bool:
         nonlocal taken

@@ -4,8 +4,8 @@ The controller's thread has requests to send, so the lookout reads what the run 
 history and its nodes' notes, line by line as they are appended. It looks again when three times as long
 has passed as the last look took, so it takes a quarter of a core at most.
 
-What convicts a prefix convicts the whole (`splitbrain.checkers.linearizability.online`; notes are never
-taken back either), so the run is stopped at what it finds: the verdict on what was recorded until then,
+What convicts a prefix convicts the whole (`splitbrain.checkers.linearizability.online`, and
+`Promise.check_so_far`), so the run is stopped at what it finds: the verdict on what was recorded until then,
 by the checks of any run, is the same.
 
 A lookout that fails or is killed stops nothing and hides nothing: the run goes on and is judged at its end.
@@ -22,21 +22,26 @@ from typing import TYPE_CHECKING, Any, Self
 import orjson
 
 from splitbrain.checkers.linearizability.online import Stream
-from splitbrain.checkers.protocols.notes import read_notes
-from splitbrain.checkers.protocols.promises import DecidesAlone
+from splitbrain.checkers.protocols.notes import load_notes
+from splitbrain.histories import build_history
+from splitbrain.systems.promise import Promise, Run
 
+from .. import registry
+from ..errors import UsageError
 from ..store.directory import RunDirectory
 from .record import read_record
 from .resolve import resolve
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from multiprocessing.connection import Connection
     from pathlib import Path
     from types import TracebackType
 
+    from splitbrain.systems.contract import Member
     from splitbrain.systems.promise import NodeNote
 
+    from ..backends.base import HostClock
     from .resolve import Resolved
 
 SHORTEST_WAIT = 0.25
@@ -48,18 +53,22 @@ SHARE = 3
 LONGEST_LOOK = 5.0
 """Seconds that deciding one object may take; one that takes longer is left to the check afterwards."""
 
+DRIFT = 500_000
+"""Nanoseconds by which a host's clock may stray in a second: the most that NTP corrects."""
+
 
 class Lookout:
     """A process that watches a run directory; `violation` says what it found, if anything.
 
     Args:
         directory: where the run writes.
+        clocks: those of other hosts, as they were when the run began.
     """
 
-    def __init__(self, directory: RunDirectory) -> None:
+    def __init__(self, directory: RunDirectory, clocks: Sequence[HostClock]) -> None:
         context = multiprocessing.get_context("spawn")
         self._pipe, there = context.Pipe()
-        self._process = context.Process(target=_watch, args=(there, directory.path), daemon=True)
+        self._process = context.Process(target=_watch, args=(there, directory.path, clocks), daemon=True)
         self._process.start()
         there.close()
         self._found: str | None = None
@@ -83,11 +92,11 @@ class Lookout:
         return self._found
 
 
-def _watch(pipe: Connection, directory: Path) -> None:
+def _watch(pipe: Connection, directory: Path, clocks: Sequence[HostClock]) -> None:
     """Look until something is found or the parent goes away; interrupts are its business."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    look = watcher(directory)
+    look = watcher(directory, clocks)
     wait = SHORTEST_WAIT
     with contextlib.suppress(BrokenPipeError, ConnectionResetError):
         # The parent sends nothing: the pipe is ready only when it was closed.
@@ -100,22 +109,19 @@ def _watch(pipe: Connection, directory: Path) -> None:
             wait = max(SHORTEST_WAIT, SHARE * (monotonic() - began))
 
 
-def watcher(directory: Path) -> Callable[[], str | None]:
+def watcher(directory: Path, clocks: Sequence[HostClock]) -> Callable[[], str | None]:
     """Return a function that reads what was appended since its last call and tells the first violation."""
     spec = read_record(RunDirectory(directory)).spec
-    examiner = Examiner(resolve(spec), timeout=LONGEST_LOOK)
+    resolved, began = resolve(spec), monotonic()
+    examiner = Examiner(resolved, resolved.members(spec), timeout=LONGEST_LOOK)
+    origins = {node: host.origin for host in clocks for node in host.nodes}
     lines = _appended(directory / "history.jsonl")
 
     def look() -> str | None:
         examiner.add(next(lines))
-        return examiner.look(notes)
-
-    def notes() -> dict[str, Sequence[NodeNote]]:
-        return {
-            each.name: read_notes(each.name, each / "notes.jsonl")
-            for each in sorted((directory / "nodes").iterdir())
-            if each.is_dir()
-        }
+        strayed = round(DRIFT * (monotonic() - began))
+        margins = {node: host.margin + strayed for host in clocks for node in host.nodes}
+        return examiner.look(lambda: load_notes(directory, origins=origins), margins)
 
     return look
 
@@ -134,34 +140,45 @@ class Examiner:
 
     Args:
         resolved: the run's data type and promises.
+        members: its nodes.
         timeout: seconds that deciding one object may take; one that takes longer is left to the check
             afterwards.
     """
 
-    def __init__(self, resolved: Resolved, *, timeout: float) -> None:
+    def __init__(self, resolved: Resolved, members: Sequence[Member], *, timeout: float) -> None:
         initial = resolved.workload.initial
         self._stream = (
             Stream(resolved.model, **({} if initial is None else {"initial": initial}))
             if resolved.model is not None and resolved.of_history
             else None
         )
-        # Only these can't be excused by what is still to come.
-        self._promises = [each for each in resolved.promises if isinstance(each, DecidesAlone)]
-        self._timeout = timeout
+        self._promises = [
+            each for each in resolved.promises if type(each).check_so_far is not Promise.check_so_far
+        ]
+        self._lines: list[Mapping[str, Any]] = []
+        self._members, self._timeout = members, timeout
 
-    def add(self, lines: Iterable[Mapping[str, Any]]) -> None:
+    def add(self, lines: Sequence[Mapping[str, Any]]) -> None:
         """Take the lines that the history has grown by."""
+        if self._promises:
+            self._lines += lines
         if self._stream is not None:
             for line in lines:
                 self._stream.add(line)
 
-    def look(self, notes: Callable[[], Mapping[str, Sequence[NodeNote]]]) -> str | None:
+    def look(
+        self, notes: Callable[[], Mapping[str, Sequence[NodeNote]]], margins: Mapping[str, int] | None = None
+    ) -> str | None:
         """Return the summary of the first violation, if any; notes count where the history has none."""
         violation = self._stream.look(timeout=self._timeout) if self._stream is not None else None
         if violation is not None:
             return violation.summary
         if not self._promises:
             return None
-        told = notes()
-        results = (promise.decide(told) for promise in self._promises)
-        return next((result.reason for result in results if result.valid is False), None)
+        run = Run(self._members, build_history(self._lines), notes(), margins=margins or {})
+        for promise in self._promises:
+            # A mistake in anyone's own promise is told by the check afterwards.
+            with contextlib.suppress(UsageError), registry.answering_for(type(promise)):
+                for broken in promise.check_so_far(run):
+                    return broken.sentence
+        return None

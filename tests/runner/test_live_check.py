@@ -2,18 +2,25 @@
 
 from types import SimpleNamespace
 
+import pytest
+
 from splitbrain.checkers.models import Register
-from splitbrain.checkers.result import CheckResult
+from splitbrain.checkers.protocols.atomic_commit import AtomicCommitment
+from splitbrain.checkers.protocols.consensus import Consensus
+from splitbrain.checkers.protocols.mutual_exclusion import MutualExclusion
 from splitbrain.runner.live_check import Examiner
+from splitbrain.systems.promise import Broken, NodeNote, Promise
 
 
-class Suspicious:
+class Suspicious(Promise):
     """A promise that any note breaks."""
 
     name = "suspicious"
 
-    def decide(self, notes):
-        return CheckResult("suspicious", not notes, "notes", "a node said something.")
+    def check(self, run):
+        return [Broken("SAID", "a node said something.", ())] if run.notes else []
+
+    check_so_far = check
 
 
 def examiner(*promises):
@@ -24,6 +31,7 @@ def examiner(*promises):
             promises=promises,
             of_history=("linearizable",),
         ),
+        members=(),
         timeout=60,
     )
 
@@ -59,3 +67,31 @@ def test_notes_convict_a_run_whose_history_is_linearizable():
     live.add(WRITTEN)
     assert live.look(dict) is None
     assert live.look(lambda: {"n1": []}) == "a node said something."
+
+
+def noted(*notes):
+    """One note for each node, ten nanoseconds apart."""
+    return lambda: {f"n{at}": [NodeNote(f"n{at}", 0, 10 * at, *note)] for at, note in enumerate(notes)}
+
+
+COMMIT, ABORT = (("decided", {"txn": "t", "outcome": outcome}) for outcome in ("commit", "abort"))
+
+
+@pytest.mark.parametrize(
+    ("promise", "note", "contradiction", "incomplete"),
+    [
+        (Consensus, ("chosen", {"value": 1}), ("chosen", {"value": 2}), ("proposed", {"value": 2})),
+        (AtomicCommitment, COMMIT, ABORT, ("voted", {"txn": "t", "yes": False})),
+    ],
+)
+def test_a_contradiction_ends_a_run_and_a_note_that_may_still_come_does_not(
+    promise, note, contradiction, incomplete
+):
+    assert examiner(promise()).look(noted(note, contradiction)) is not None
+    assert examiner(promise()).look(noted(note, incomplete)) is None
+
+
+def test_notes_of_two_hosts_end_a_run_only_if_their_order_is_certain():
+    notes = noted(("holds", {"lock": "a", "token": 2}), ("holds", {"lock": "a", "token": 1}))
+    assert "acted as the holder" in examiner(MutualExclusion()).look(notes, {"n1": 5})
+    assert examiner(MutualExclusion()).look(notes, {"n1": 15}) is None

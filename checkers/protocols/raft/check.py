@@ -87,6 +87,8 @@ class RaftSafety(Promise):
         for each in self.decide(run.notes).violations:
             yield Broken(each.kind, each.summary, ())
 
+    check_so_far = check
+
     def decide(self, notes: Mapping[str, Sequence[NodeNote]]) -> CheckResult:
         """Decide whether the notes keep Raft's four invariants.
 
