@@ -55,8 +55,7 @@ FROM others LEFT JOIN moved ON what = others.finding WHERE others.finding <> ''
 """
 """How often each finding was seen, by what may explain it."""
 TOTALS = """
-SELECT system, bugs, count(*) AS runs FROM runs WHERE verdict NOT IN ('damaged', 'running')
-GROUP BY system, bugs
+SELECT system, bugs, runs FROM totals WHERE fault = '' AND verdict NOT IN ('damaged', 'running')
 UNION ALL SELECT system, bugs, sum(runs) FROM others GROUP BY system, bugs
 """
 EASIEST = """

@@ -8,6 +8,7 @@ runs that had no verdict when they were last read are read again.
     runs      a row for each run: what it was, its verdict, its measurements
     faults    for each run its kinds of faults, and the moment at which each struck: the effect of a node that
               set it off, or `planned`
+    totals    how many runs there are of each sort, and with each fault; SQLite keeps that up to date itself
     folders   the time of change of each system's folder
     others    runs that left no directory (`elsewhere.py`)
 
@@ -34,9 +35,23 @@ if TYPE_CHECKING:
 INDEX = "index.sqlite"
 VERDICTS = ("invalid", "unknown", "damaged", "running", "missed", "valid")
 """Worst first. `missed`: valid, but a bound that was asked for was not reached."""
-RUN = "SELECT id FROM runs WHERE path = ?"
 SETTLED = 2_000_000_000
 """Nanoseconds. A folder that changed so shortly ago may change again within one tick of its clock."""
+
+SORT = ("system", "bugs", "verdict", "fault", "moment")
+"""By what runs are counted beforehand; all of them under the fault ""."""
+
+
+def _counter(table: str, event: str) -> str:
+    """Return the trigger that keeps `totals` right when a row of `runs` or `faults` comes or goes."""
+    when, row, change = ("AFTER", "new", 1) if event == "INSERT" else ("BEFORE", "old", -1)
+    run, fault = ("id", "'', ''") if table == "runs" else ("run", f"{row}.fault, {row}.moment")
+    return f"""
+    CREATE TRIGGER {table}_{event} {when} {event} ON {table} BEGIN
+        INSERT INTO totals SELECT system, bugs, verdict, {fault}, {change} FROM runs WHERE id = {row}.{run}
+        ON CONFLICT ({", ".join(SORT)}) DO UPDATE SET runs = runs + excluded.runs;
+    END;"""  # noqa: S608  names of our own
+
 
 SCHEMA = f"""
 CREATE TABLE runs (
@@ -49,15 +64,17 @@ CREATE TABLE runs (
 CREATE INDEX by_start ON runs (started);
 CREATE INDEX by_verdict ON runs (verdict, system, started);
 CREATE INDEX by_system ON runs (system, started);
-CREATE INDEX by_bugs ON runs (system, bugs, verdict);
 CREATE INDEX by_seed ON runs (seed);
 CREATE INDEX undecided ON runs (path) WHERE operations IS NULL;
 CREATE INDEX by_finding ON runs (finding) WHERE finding <> '';
 CREATE TABLE faults (
     run INTEGER, fault TEXT, moment TEXT, times INTEGER, PRIMARY KEY (run, fault, moment)
 ) WITHOUT ROWID;
+CREATE TRIGGER forget BEFORE DELETE ON runs BEGIN DELETE FROM faults WHERE run = old.id; END;
+CREATE TABLE totals ({", ".join(SORT)}, runs INTEGER, PRIMARY KEY ({", ".join(SORT)})) WITHOUT ROWID;
+{"".join(_counter(table, event) for table in ("runs", "faults") for event in ("INSERT", "DELETE"))}
 CREATE TABLE folders (name TEXT PRIMARY KEY, changed INTEGER);
-{TABLES}"""
+{TABLES}"""  # noqa: S608  as above
 VERSION = crc32(SCHEMA.encode()) >> 1
 """An index with other tables is of another version. SQLite keeps 31 bits."""
 
@@ -86,6 +103,11 @@ class Query:
         asked = {field.name: getattr(self, field.name) for field in fields(self)}
         return {name: value for name, value in asked.items() if value is not None}
 
+    @property
+    def table(self) -> str:
+        """Where to look: a search for words reads every row, which is quickest in their own order."""
+        return "runs NOT INDEXED" if self.text else "runs"
+
     def condition(self) -> tuple[str, list[str]]:
         """Return the SQL condition and its parameters."""
         parts, values = ["1"], []
@@ -107,9 +129,9 @@ class Query:
             parts.append("started >= ?")
             values.append(self.since)
         for word in sorted((self.text or "").split(), key=len, reverse=True):  # long words are rare
-            parts.append("(path || ' ' || reason) LIKE ? ESCAPE '\\'")
+            parts.append("(reason LIKE ? ESCAPE '\\' OR path LIKE ? ESCAPE '\\')")
             escaped = word.replace("\\", "\\\\").replace("%", "\\%").replace("_", "\\_")
-            values.append(f"%{escaped}%")
+            values += [f"%{escaped}%"] * 2
         return " AND ".join(parts), values
 
 
@@ -133,7 +155,7 @@ class Index:
         """Take in what changed since the last look; `now` is the time in nanoseconds since 1970."""
         with self._database as database:
             if rebuild:
-                for table in ("runs", "faults", "folders", "others", "tried", "journals"):
+                for table in ("runs", "faults", "totals", "folders", "others", "tried", "journals"):
                     database.execute(f"DELETE FROM {table}")  # noqa: S608  names of our own
             known = dict(database.execute("SELECT name, changed FROM folders"))
             there = dict(_folders(self.store))
@@ -162,7 +184,6 @@ class Index:
         )
         known = {path for (path,) in rows}
         gone = [(path,) for path in known - there]
-        self._database.executemany(f"DELETE FROM faults WHERE run = ({RUN})", gone)  # noqa: S608  as above
         self._database.executemany("DELETE FROM runs WHERE path = ?", gone)
         return known & there
 
@@ -174,9 +195,9 @@ class Index:
             row, faults = row_of(directory)
             row = {"path": path, **row}
             names, places = ", ".join(row), ", ".join("?" * len(row))
-            self._database.execute(f"DELETE FROM faults WHERE run = ({RUN})", (path,))  # noqa: S608  as above
+            self._database.execute("DELETE FROM runs WHERE path = ?", (path,))
             made = self._database.execute(
-                f"REPLACE INTO runs ({names}) VALUES ({places})",  # noqa: S608  as above
+                f"INSERT INTO runs ({names}) VALUES ({places})",  # noqa: S608  as above
                 [*row.values()],
             )
             found = [(made.lastrowid, *each, times) for each, times in faults.items()]
@@ -191,7 +212,7 @@ class Index:
         condition, values = query.condition()
         order = "started, path" if oldest_first else "started DESC, path DESC"
         return self.ask(
-            f"SELECT * FROM runs WHERE {condition} ORDER BY {order} LIMIT ? OFFSET ?",  # noqa: S608  as above
+            f"SELECT * FROM {query.table} WHERE {condition} ORDER BY {order} LIMIT ? OFFSET ?",  # noqa: S608  as above
             [*values, limit, offset],
         )
 
@@ -216,11 +237,13 @@ class Index:
         """Count the runs that a query wants by columns: of a run, or `fault` and `moment`."""
         condition, values = query.condition()
         columns = ", ".join(by)
-        joined = " JOIN faults ON run = id" if {"fault", "moment"} & {*by} else ""
-        rows = self._database.execute(
-            f"SELECT {columns}, count(*) FROM runs{joined} WHERE {condition} GROUP BY {columns}",  # noqa: S608  as above
-            values,
-        )
+        by_fault = bool({"fault", "moment"} & {*by})
+        if query.words() or not {*by} <= {*SORT}:
+            joined = " JOIN faults ON run = id" if by_fault else ""
+            counted = f"count(*) FROM {query.table}{joined} WHERE {condition}"
+        else:
+            counted = f"sum(runs) FROM totals WHERE runs AND fault {'<>' if by_fault else '='} ''"
+        rows = self._database.execute(f"SELECT {columns}, {counted} GROUP BY {columns}", values)
         return {tuple(names): count for *names, count in rows}
 
 

@@ -86,6 +86,21 @@ def test_runs_that_come_and_go_are_noticed(make, index):
     assert paths(index) == []
 
 
+def test_totals_follow_runs_that_come_change_and_go(make, index):
+    def totals(**how):
+        index.refresh(LATER, **how)
+        return index.count(Query(), "verdict") | index.count(Query(), "fault", "verdict")
+
+    first = make("kv/run-01", faults=[("kill", None), ("kill", None), ("pause", None)])
+    second = make("kv/run-02", faults=[("kill", None)])
+    aside = (second / "verdict.json").rename(second / "aside")
+    assert totals()["kill", "unknown"] == totals()["kill", "valid"] == 1
+    aside.rename(second / "verdict.json")
+    assert totals() == totals(rebuild=True) == {("valid",): 2, ("kill", "valid"): 2, ("pause", "valid"): 1}
+    shutil.rmtree(first)
+    assert totals() == {("valid",): 1, ("kill", "valid"): 1}
+
+
 def test_a_run_without_a_verdict_is_looked_at_again(make, index):
     run = make("kv/run-01")
     verdict = (run / "verdict.json").read_text()
