@@ -13,6 +13,7 @@ finds its finding, and counts how many are in one that is mostly of their own bu
 from __future__ import annotations
 
 import argparse
+import re
 import time
 from collections import Counter, defaultdict
 from concurrent.futures import ProcessPoolExecutor
@@ -106,9 +107,15 @@ def fill(path: Path, failures: int, seconds: float, jobs: int) -> None:
                 keep(path, each)
 
 
+def wording(violations: list[dict[str, Any]]) -> frozenset[str]:
+    """Return all that a verdict says but for names and values: to see what finer findings would gain."""
+    return frozenset(re.sub(r'"[^"]*"|\[.*\]|\{.*\}|\S*\d\S*', "_", each["summary"]) for each in violations)
+
+
 def group(path: Path) -> bool:
     """Print how the failures fall into findings; tell whether enough are in one of their own bug."""
     findings: dict[str, Counter[str]] = defaultdict(Counter)
+    finest: dict[tuple[str, frozenset[str]], Counter[str]] = defaultdict(Counter)
     shapes, seen = {}, Counter[str]()
     for each in read(path):
         if "violations" in each:
@@ -116,6 +123,7 @@ def group(path: Path) -> bool:
             shapes[found.id] = f"{found.kind}: {found.shape or 'no more than that'}"
             findings[found.id][each["bug"]] += 1
             seen[f"{each['system']} {each['bug']}"] += 1
+            finest[found.id, wording(each["violations"])][each["bug"]] += 1
     total = seen.total()
     own = sum(counts.most_common(1)[0][1] for counts in findings.values())
     pure = sum(counts.total() for counts in findings.values() if len(counts) == 1)
@@ -124,7 +132,11 @@ def group(path: Path) -> bool:
     print(f"{total:,} failures of {len(seen)} bugs, {min(seen.values())} to {max(seen.values())} of each:")
     print(f"{len(findings)} findings, each bug in {several:.1f} of them.")
     print(f"{100 * own / total:.0f} % are in a finding that is mostly of their own bug ({WANTED} % wanted),")
-    print(f"{100 * pure / total:.0f} % in one of no other.\n")
+    print(f"{100 * pure / total:.0f} % in one of no other.")
+    best = sum(max(counts.values()) for counts in finest.values())
+    print(
+        f"By the wording of all violations besides: {100 * best / total:.0f} %, in {len(finest)} findings.\n"
+    )
     print("| finding | witness | bugs, and their failures in it |\n|---|---|---|")
     for name, counts in sorted(findings.items()):
         if len(counts) > 1:

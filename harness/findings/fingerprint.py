@@ -16,6 +16,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from hashlib import sha256
+from itertools import groupby, islice
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -74,7 +75,10 @@ def shape_of(violation: Mapping[str, Any]) -> str:
     if violation["kind"] == "CRASH":
         return _crash(evidence)
     if notes := evidence.get("notes"):
-        return " ".join(each["kind"] for each in notes)
+        # Two of a kind contradict each other; how many more there are is chance.
+        return " ".join(
+            kind for _, same in groupby(each["kind"] for each in notes) for kind in islice(same, 2)
+        )
     if anomaly := evidence.get("anomaly"):
         return str(anomaly)
     if circle := evidence.get("circle"):
