@@ -55,7 +55,7 @@ SHARES = {
 """How often a recipe is for these faults; all others 1. What only makes a network or a disk worse is
 also drawn for the whole run, with its environment."""
 
-FAVOURED_SHAPES = {"leader-alone": 6.0, "one-way": 3.0}
+FAVOURED_SHAPES = {"leader-alone": 3.0, "one-way": 3.0}
 """How often partitions have these shapes; all others 1."""
 
 MOST_FAULTS = 16
@@ -251,9 +251,7 @@ def _partition(own: Draws, cluster: Cluster) -> dict[str, Any]:
         if least <= len(nodes) and (shape != "leader-alone" or cluster.leaders)
     ]
     parameters: dict[str, Any] = {
-        "shape": own.weighted(
-            [(shape, 3.0 if shape in ("leader-alone", "one-way") else 1.0) for shape in shapes]
-        )
+        "shape": own.weighted([(shape, FAVOURED_SHAPES.get(shape, 1.0)) for shape in shapes])
     }
     if parameters["shape"] == "one-way":
         parameters["direction"] = own.choice(["in", "out"])
