@@ -256,11 +256,17 @@ class _Reader:
             if (known.finding is None) == (None in (known.system, known.kind)):
                 sentence = "what is known is a `finding`, or the `system` and the `kind` of a violation."
                 raise self.mistake(sentence, ("known", number))
-        backends = {}
+        backends, tested = {}, set()
         for number, entry in enumerate(plan.tests):
             for test in self._combinations(entry, number):
                 backends[test.on] = test
+                tested.add(registry.find("systems", test.system).value.name)
                 yield test
+        names = sorted({*tested, *registry.names("systems")})
+        for number, known in enumerate(plan.known):
+            if known.system is not None and known.system not in names:
+                sentence = f"there is no system {known.system!r}{meant(known.system, names)}; the plan tests "
+                raise self.mistake(f"{sentence}{', '.join(sorted(tested))}.", ("known", number, "system"))
         for number, canary in enumerate(plan.canary):
             with self._at("canary", number, "bug"):
                 yield self._canary(canary)

@@ -210,6 +210,8 @@ def shrink_finding(store: Path, finding: Finding, seconds: float) -> Path:
         workers=processors(),
     )
     write_shrunk(shrunk, output)
+    if not shrunk.complete:
+        click.echo(f"The {seconds:g} s were over first: `splitbrain shrink {output}` goes on.", err=True)
     return output
 
 

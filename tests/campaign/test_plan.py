@@ -77,6 +77,12 @@ def test_a_file_that_a_plan_names_is_looked_for_beside_it(tmp_path, monkeypatch)
         ('[[tests]]\nsystem = "kv"', 1, 3, "the plan never ends"),
         ('runs = 0\n[[tests]]\nsystem = "kv"', 1, 1, "`runs` must be a whole number of at least 1"),
         (HEAD + 'system = "kv"\n[[known]]\nfinding = "x"\nuntil = "soon"', 6, 10, "such as 2027-01-31"),
+        (
+            HEAD + 'system = "kv"\n[[known]]\nsystem = "rfat"\nkind = "LC"\nuntil = 2027-01-31',
+            5,
+            11,
+            "'raft'",
+        ),
     ],
 )
 def test_a_mistake_is_told_with_its_line_and_column(tmp_path, text, line, column, sentence):
