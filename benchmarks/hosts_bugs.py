@@ -5,18 +5,20 @@
 Each try is one run of the bug's own fault plan, with a seed of its own; it takes half a minute and mostly
 waits, so several go on at once. All bugs have their first try before any has its second. What is done is kept
 in --results, and --seconds ends early; the next call goes on. To be reached: a bug that is found on local
-processes is found on hosts as well, in 8 of 10 runs. `ssh` is five hosts with an sshd each.
+processes is found on hosts as well, in 8 of 10 runs; so the eighth that finds it is the last.
+`ssh` is five hosts with an sshd each.
 """
 
 from __future__ import annotations
 
 import argparse
 import json
+import shutil
 import subprocess
 import sys
 import tempfile
 import time
-from concurrent.futures import ThreadPoolExecutor, as_completed
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -31,42 +33,48 @@ if TYPE_CHECKING:
 
     from splitbrain.matrix.targets import Target
 
-SHARE = 0.8
+WANTED, TRIES = 8, 10
+SHARE = WANTED / TRIES
 LIMIT = 600
 """Seconds after which a run is given up."""
 
 
-def attempt(
-    target: Target, on: str, seed: int, options: Sequence[str], until: float
-) -> dict[str, Any] | None:
-    """Run a system with a bug once; return what the run came to, or None if it is too late to begin."""
-    if time.monotonic() > until:
-        return None
+def attempt(target: Target, on: str, seed: int, options: Sequence[str], misses: Path) -> dict[str, Any]:
+    """Run a system with a bug once; return what the run came to, and keep it if it missed."""
     bugs = [word for name in target.names for word in ("--bug", name)]
+    command = [COMMAND, "run", target.system, *bugs, *options, "--seed", str(seed), "--fail-fast", "--json"]
+    began = time.monotonic()
     with tempfile.TemporaryDirectory() as store:
-        command = [COMMAND, "run", target.system, *bugs, *options, "--seed", str(seed), "--fail-fast"]
         try:
             done = subprocess.run(
-                [*command, "--store", store, "--json"],
-                capture_output=True,
-                text=True,
-                timeout=LIMIT,
-                check=False,
+                [*command, "--store", store], capture_output=True, timeout=LIMIT, check=False
             )
             verdict = json.loads(done.stdout.splitlines()[-1])
         except (subprocess.TimeoutExpired, IndexError) as error:
             verdict = {"reason": f"{type(error).__name__}: no verdict"}
-    kinds = sorted({violation["kind"] for violation in verdict.get("violations", ())})
-    why = "" if kinds else verdict["reason"]
+        kinds = sorted({violation["kind"] for violation in verdict.get("violations", ())})
+        found = not set(kinds).isdisjoint(target.verdicts)
+        if not found:
+            kept = misses / "-".join([target.system, *target.names, on, str(seed)])
+            shutil.rmtree(kept, ignore_errors=True)
+            shutil.copytree(store, kept, symlinks=True)
     return {
         "system": target.system,
         "bugs": target.names,
         "on": on,
         "seed": seed,
-        "found": bool(set(kinds) & set(target.verdicts)),
+        "found": found,
         "kinds": kinds,
-        "why": why,
+        "why": "" if kinds else verdict["reason"],
+        "seconds": round(time.monotonic() - began, 1),
     }
+
+
+def is_needed(target: Target, on: str, seed: int, results: Path) -> bool:
+    """Tell whether a run has yet to be made, and can still decide whether the figure is reached."""
+    same = (target.system, list(target.names), on)
+    runs = [each for each in read(results) if (each["system"], each["bugs"], each["on"]) == same]
+    return all(each["seed"] != seed for each in runs) and sum(each["found"] for each in runs) < WANTED
 
 
 def name_of(found: dict[str, Any]) -> str:
@@ -104,27 +112,31 @@ def main() -> int:
     )
     parser.add_argument("systems", nargs="*", metavar="SYSTEM")
     parser.add_argument("--on", action="append", choices=["local", "netns", "ssh"])
-    parser.add_argument("--tries", type=int, default=10)
+    parser.add_argument("--tries", type=int, default=TRIES)
+    parser.add_argument("--bug", action="append", default=[], help="only this one")
+    parser.add_argument("--misses", type=Path, default=Path("store/misses"), help="for runs that missed")
     parser.add_argument("--jobs", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=float("inf"), help="begin no run after so long")
     parser.add_argument("--results", type=Path, default=Path("hosts-bugs.jsonl"))
     asked = parser.parse_args()
-    chosen = targets(asked.systems or registry.names("systems"))
-    done = {(name_of(each), each["on"], each["seed"]) for each in read(asked.results)}
+    chosen = targets(asked.systems or registry.names("systems"), asked.bug)
     until = time.monotonic() + asked.seconds
     with five_hosts() as hosts, ThreadPoolExecutor(asked.jobs) as pool:
-        options = {"ssh": ["--hosts", str(hosts.listed)]}
+
+        def run(seed: int, target: Target, on: str) -> None:
+            if time.monotonic() < until and is_needed(target, on, seed, asked.results):
+                options = ["--hosts", str(hosts.listed)] if on == "ssh" else ["--on", on]
+                keep(asked.results, attempt(target, on, seed, options, asked.misses))
+
         runs = [
-            pool.submit(attempt, target, on, seed, options.get(on, ["--on", on]), until)
+            pool.submit(run, seed, target, on)
             for seed in range(1, asked.tries + 1)
             for target in chosen
             for on in asked.on or ("netns", "ssh")
             if target.can_be_found_on(on)
-            and (f"{target.system} {' + '.join(target.names)}", on, seed) not in done
         ]
-        for run in as_completed(runs):
-            if run.result() is not None:
-                keep(asked.results, run.result())
+        for each in runs:
+            each.result()
     found = read(asked.results)
     print("\n".join([machine(), "", *table(found)]))
     bad = missed(found)

@@ -114,6 +114,7 @@ def prepare(options: RunOptions) -> Prepared:
         members=members,
         settings=defaults.get("settings", {}),
         workload=_workload(system, options.workload or defaults.get("workload")),
+        workload_options=defaults.get("workload_options", {}) if options.workload is None else {},
         concurrency=_first(options.concurrency, defaults.get("concurrency"), 2 * len(members)),
         rate=_first(options.rate, defaults.get("rate"), DEFAULT_RATE),
         operation_timeout=_first(options.operation_timeout, defaults.get("operation_timeout"), 1.0),

@@ -41,6 +41,9 @@ class TombstoneCollectedEarly(Replica):
         return bool(self.clock.wall - deleted[0] > PATIENCE)
 
 
+MANY_KEYS = {"rate": 200, "workload_options": {"keys": 100}}
+"""So that some keys rest from a partition until they are read."""
+
 BUGS = (
     Bug(
         name="no-anti-entropy",
@@ -50,7 +53,7 @@ BUGS = (
         verdicts=("CONV", "SESSION"),
         changes={"replica": NoAntiEntropy},
         plan="away-too-long.json",
-        options={"rate": 60},  # so that some keys rest for as long as a partition lasts
+        options=MANY_KEYS,
     ),
     Bug(
         name="session-token-ignored",
@@ -69,6 +72,6 @@ BUGS = (
         verdicts=("CONV", "SESSION"),
         changes={"replica": TombstoneCollectedEarly},
         plan="away-too-long.json",
-        options={"rate": 60},  # so that more keys rest for as long as a partition lasts
+        options=MANY_KEYS,
     ),
 )

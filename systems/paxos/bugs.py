@@ -50,6 +50,9 @@ class HighestValue(Proposer):
         return max([value for _, value in accepted if value is not None], default=own)
 
 
+LASTING = {"keys": 16, "proposals": 1000}
+"""Decisions that clients still ask for when a plan gets to its last step."""
+
 BUGS = (
     Bug(
         name="count-stale-promise",
@@ -59,7 +62,7 @@ BUGS = (
         verdicts=("AGR", "LIN"),
         changes={"proposer": CountStalePromise},
         plan="count-stale-promise.json",
-        options={"time_limit": 9, "rate": 40},
+        options={"time_limit": 9, "rate": 40, "workload_options": LASTING},
     ),
     Bug(
         name="reuse-ballot",
@@ -99,6 +102,6 @@ BUGS = (
         verdicts=("AGR", "LIN"),
         changes={"proposer": HighestValue},
         plan="highest-value.json",
-        options={"time_limit": 12, "rate": 20},
+        options={"time_limit": 9, "rate": 40, "workload_options": LASTING, "settings": {"patience": 2.0}},
     ),
 )

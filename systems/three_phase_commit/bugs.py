@@ -49,6 +49,7 @@ BUGS = (
         verdicts=("ATOM", "LIN"),
         changes={"participant": RejoinAfterCrash},
         plan="rejoin-after-crash.json",
-        options={"time_limit": 9, "rate": 60},
+        # Three rounds, since the transaction that is hit has to span participants.
+        options={"time_limit": 20, "rate": 60, "settings": {"patience": 1.2}},
     ),
 )

@@ -69,8 +69,8 @@ BUGS = (
         verdicts=("ES", "LIN", "LC", "SMS", "LM"),
         changes={"server": SplitVoteWrite},
         plan="split-vote-write.json",
-        # Two servers have to stand in one term, so their timeouts are close together.
-        options={"time_limit": 10, "nodes": 3, "settings": {"election": [1.0, 1.15]}},
+        # Two servers have to stand in the first term, so nobody may be elected before the plan begins.
+        options={"time_limit": 10, "nodes": 3, "settings": {"election": [2.0, 2.2]}},
     ),
     Bug(
         name="skip-log-check",
