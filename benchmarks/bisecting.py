@@ -1,7 +1,7 @@
 """Does `bisect` name the commit that brought a failure, however rarely it shows, and how soon?
 
     python benchmarks/bisecting.py chance [--tries 1000]
-    python benchmarks/bisecting.py runs [--tries 20] [--every 20]
+    python benchmarks/bisecting.py runs [--tries 20] [--every 12]
 
 `chance` searches lines of 200 commits with runs that fail by lot: the decisions alone. `runs` makes
 repositories of 200 commits with a store whose answers don't wait for the disk from one of them on (one
@@ -92,7 +92,7 @@ def main() -> int:
     )
     parser.add_argument("what", choices=["chance", "runs"])
     parser.add_argument("--tries", type=int, default=20)
-    parser.add_argument("--every", type=int, default=20)
+    parser.add_argument("--every", type=int, default=12)
     asked = parser.parse_args()
     print(f"{machine()}\n", flush=True)
     reached = by_chance(asked.tries) if asked.what == "chance" else with_runs(asked.tries, asked.every)

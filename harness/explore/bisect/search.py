@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from contextlib import closing
 from dataclasses import dataclass
+from functools import partial
 from itertools import chain, count, filterfalse, islice
 from math import ceil
 from time import monotonic
@@ -187,7 +188,16 @@ class _Search:
                 place = self._suspects.telling(runs, without=self._broken)
             if place is None or self._over():
                 return best
-            self._run(place, lambda _, passed: passed >= runs or self._over())  # noqa: B023  `runs` stays until then
+            self._run(place, partial(self._enough, place, runs))
+
+    def _enough(self, place: int, runs: int, _failed: int, passed: int) -> bool:
+        """Tell whether to leave a revision: not for itself, since processes take seconds to start."""
+        if self._over():
+            return True
+        if passed < runs or (passed - runs) % LEAST_RUNS:
+            return False
+        suspects = self._suspects
+        return suspects.chances().max() >= SURE or suspects.telling(runs, without=self._broken) != place
 
     def answer(self, best: int) -> Answer:
         """Return what is known by now."""
