@@ -1,48 +1,107 @@
-"""Whether random search ever accuses a system without a seeded bug.
+"""Whether a system without a seeded bug is ever accused.
 
-    python benchmarks/alarms.py [SYSTEM...] [--seeds 10000]
+    python benchmarks/alarms.py [SYSTEM...] [--seeds 10000] [--runs 10] [--results FILE]
 
-A row for each system, all registered ones when none is named. To be reached: no alarm in 10,000 seeds each.
+A row for each system, all registered ones when none is named: `--seeds` of random search, and `--runs` on
+local processes under the faults that it tolerates. That takes hours, so the systems take turns, what is done
+is kept in --results, and the next call goes on. To be reached: no alarm in 10,000 seeds and ten runs each.
 """
 
 from __future__ import annotations
 
 import argparse
+import json
+import subprocess
 import sys
+import tempfile
+from concurrent.futures import ProcessPoolExecutor, as_completed
+from multiprocessing import get_context
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
+from kept import keep, read
 from machine import machine
 from splitbrain import registry
 from splitbrain.explore.explore import explore, plan_campaign
 from splitbrain.explore.generate.space import Limits
 
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+COMMAND = str(Path(sys.executable).with_name("splitbrain"))
 FIRST = 500_000_000
 """The first seed: no other search has run it."""
+BATCH = 100
+"""Seeds of a system's turn."""
 
 
-def search(system: str, asked: argparse.Namespace) -> bool:
-    """Search a system, print its row and its alarms; tell whether there was none."""
-    task = plan_campaign(system, (), Limits(), sample=0)
-    campaign = explore(task, first=asked.seed, seeds=asked.seeds, jobs=asked.jobs, keep_going=True)
-    hours = campaign.virtual / 3.6e12
-    print(f"| {system} | {campaign.runs} | {hours:.1f} | {len(campaign.findings)} |", flush=True)
-    for found in campaign.findings:
-        print(f"  seed {found.seed}: {'; '.join(found.broken.values())}", flush=True)
-    return not campaign.findings and not campaign.unrepeated
+def simulated(system: str, first: int) -> dict[str, Any]:
+    """Search a batch of seeds."""
+    found = explore(plan_campaign(system, (), Limits(), sample=0), first=first, seeds=BATCH, keep_going=True)
+    alarms = {each.seed: "; ".join(each.broken.values()) for each in found.findings}
+    alarms |= dict.fromkeys(found.unrepeated, "a violation that did not come back")
+    return {"runs": found.runs, "alarms": alarms, "undecided": found.undecided}
+
+
+def on_processes(system: str, seed: int) -> dict[str, Any]:
+    """Run a system as a user does who gives no options."""
+    with tempfile.TemporaryDirectory() as store:
+        command = [COMMAND, "run", system, "--seed", str(seed), "--store", store, "--json"]
+        verdict = json.loads(subprocess.run(command, capture_output=True, check=False).stdout)
+    told = {seed: verdict["reason"]}
+    return {
+        "runs": 1,
+        "alarms": told if verdict["valid"] is False else {},
+        "undecided": {} if isinstance(verdict["valid"], bool) else told,
+    }
+
+
+WORK = {"sim": simulated, "local": on_processes}
+
+
+def table(found: Sequence[dict[str, Any]], systems: Sequence[str]) -> Iterator[str]:
+    """Yield a row for each system, and a line for each alarm."""
+    yield "| system | seeds | alarms | undecided | runs on processes | alarms | undecided |"
+    yield "|---" * 7 + "|"
+    for system in systems:
+        cells = []
+        for on in WORK:
+            turns = [each for each in found if (each["system"], each["on"]) == (system, on)]
+            cells.append(sum(each["runs"] for each in turns))
+            cells += [sum(len(each[what]) for each in turns) for what in ("alarms", "undecided")]
+        yield f"| {system} | {' | '.join(f'{cell:,}' for cell in cells)} |"
+    for each in found:
+        for seed, sentence in each["alarms"].items():
+            yield f"{each['system']}, {each['on']}, seed {seed}: {sentence}"
 
 
 def main() -> int:
-    """Search what was asked for; exit 1 if there was an alarm."""
+    """Do what is missing, and print a table of all; exit 1 if there was an alarm."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("systems", nargs="*", metavar="SYSTEM")
     parser.add_argument("--seeds", type=int, default=10_000)
-    parser.add_argument("--seed", type=int, default=FIRST, help="the first seed")
+    parser.add_argument("--runs", type=int, default=10)
     parser.add_argument("--jobs", type=int, default=2)
+    parser.add_argument("--results", type=Path, default=Path("alarms.jsonl"))
     asked = parser.parse_args()
-    print(f"{machine()}\n\n| system | seeds | virtual hours | alarms |\n|---|---|---|---|", flush=True)
-    silent = [search(each, asked) for each in asked.systems or registry.names("systems")]
-    return 0 if all(silent) else 1
+    systems = asked.systems or registry.names("systems")
+    done = {(each["system"], each["on"], each["seed"]) for each in read(asked.results)}
+    seeds = {"local": range(1, asked.runs + 1), "sim": range(FIRST, FIRST + asked.seeds, BATCH)}
+    with ProcessPoolExecutor(asked.jobs, get_context("spawn")) as pool:
+        turns = {
+            pool.submit(WORK[on], system, seed): {"system": system, "on": on, "seed": seed}
+            for on in seeds
+            for seed in seeds[on]
+            for system in systems
+            if (system, on, seed) not in done
+        }
+        for turn in as_completed(turns):
+            keep(asked.results, turns[turn] | turn.result())
+    found = [each for each in read(asked.results) if each["system"] in systems]
+    print("\n".join([machine(), "", *table(found, systems)]))
+    return any(each["alarms"] for each in found)
 
 
 if __name__ == "__main__":
