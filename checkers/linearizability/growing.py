@@ -199,7 +199,8 @@ class _Segment:
         self._offered: dict[Hashable, list[int]] = {}
         self._calls = Calls(None, [], [], [], [])
         operations = [each for each in operations if each.status == OK or self.matters(each)]
-        sought = self._sought(operations)
+        # A lost cas or append may be what leads from a lost write to the value that is read.
+        sought = self._sought([*operations, *(each.call for each in lost.values() if each.written is None)])
         for name, (operation, count, written) in lost.items():
             used = max((uses for each in alive for other, uses in each.used if other == name), default=0)
             needless = sought is not None and written is not None and written not in sought

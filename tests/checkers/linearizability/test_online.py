@@ -1,20 +1,21 @@
 """Checking while a run goes: the same verdict as afterwards, as soon as what happened proves it."""
 
 import random
+from itertools import combinations
 
 import pytest
 
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.online import Stream
-from splitbrain.checkers.models import CasRegister
+from splitbrain.checkers.models import CasRegister, Kv
 from splitbrain.histories import build_history
 
 FUNCTIONS = ("read", "write", "cas")
 
 
-def first_violation(lines, every=1):
+def first_violation(lines, every=1, model=CasRegister):
     """Return after how many lines a stream that looks at every so many of them finds something, or None."""
-    stream = Stream(CasRegister)
+    stream = Stream(model)
     for number, line in enumerate(lines, 1):
         stream.add(line)
         if (number % every == 0 or number == len(lines)) and stream.look() is not None:
@@ -97,3 +98,20 @@ def test_nemesis_lines_are_passed_over():
     stream = Stream(CasRegister)
     stream.add({"process": "nemesis", "type": "info", "f": "kill", "value": {"id": "kill-1"}})
     assert stream.look() is None
+
+
+CRASHED = [("put", "a"), ("delete", None), ("append", "b"), ("cas", ["a", "c"]), ("cas", ["c", "d"])]
+
+
+@pytest.mark.parametrize("found", [None, "a", "b", "c", "d", "ab", "cb", "xb", "ba"])
+def test_calls_that_crashed_long_ago_may_take_effect_one_upon_the_other(found):
+    for crashed in combinations(CRASHED, 3):
+        calls = [(f, value, "info", None) for f, value in crashed]
+        calls += [("put", "x", "ok", "x"), ("get", None, "ok", found)]
+        lines = [
+            {"process": process, "type": kind, "f": f, "value": told}
+            for process, (f, value, end, result) in enumerate(calls)
+            for kind, told in (("invoke", value), (end, result))
+        ]
+        afterwards = check_linearizable(build_history(lines), Kv)
+        assert (first_violation(lines, model=Kv) is None) is afterwards.valid, crashed
