@@ -80,6 +80,7 @@ BUGS = (
         verdicts=("LIN", "DUP"),
         changes={"server": NoDedupe},
         plan="no-dedupe.json",
-        options={"time_limit": 9, "workload": "kv"},
+        # Clients ask again before their command is chosen.
+        options={"time_limit": 9, "workload": "kv", "settings": {"attempt_timeout": 0.1}},
     ),
 )
