@@ -77,3 +77,10 @@ def test_nothing_can_be_assumed_of_lists():
 )
 def test_every_level_agrees_with_the_oracle(assume, versions, count):
     compare(range(count), lists=False, assume=assume, versions=versions, least=5)
+
+
+def test_a_search_that_ignores_versions_passes_no_history_that_has_them():
+    backwards = (0, ["w", "x", 1, {"version": 2}]), (1, ["w", "x", 2, {"version": 1}])
+    repeated = (0, ["w", "y", 1]), (0, ["w", "y", 1]), (0, ["r", "y", 1])
+    assert check_history(in_turn(*repeated), RwRegister).valid is True
+    assert check_history(in_turn(*backwards, *repeated), RwRegister).valid == "unknown"
