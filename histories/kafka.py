@@ -3,11 +3,14 @@
     [["send", "k", 5]]    completes as    [["send", "k", [12, 5]]]             5 has the offset 12
     [["poll"]]            completes as    [["poll", {"k": [[12, 5], ...]}]]    some entries of several logs
 
-What only moves a consumer is left out, so nobody is convicted by where a poll begins.
+A consumer goes on where it was, so a poll that skips offsets is read with the last entry of the one before:
+what lies between the two is then missing from it. That doesn't hold once the consumer was moved or missed an
+answer, nor where consumers subscribe: others of a group may have read on.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
@@ -23,7 +26,10 @@ if TYPE_CHECKING:
 
 OF_LOGS = frozenset({"send", "poll", "txn"})
 OF_CONSUMERS = frozenset({"assign", "subscribe", "crash", "debug-topic-partitions"})
-REMARK = "each send and poll was checked on its own log; where a consumer's polls begin was not"
+REMARK = (
+    "each send and poll was checked on its own log, a poll that skips offsets with the entry polled before; "
+    "what subscribers skip, and entries behind the last poll, are not missed"
+)
 
 
 def is_kafka(draft: Draft) -> bool:
@@ -43,8 +49,27 @@ def by_log(draft: Draft, source: str) -> Draft:
     Raises:
         HistoryError: an operation is no list of sends and polls.
     """
-    rows = (row for row, f in enumerate(draft.f) if draft.functions[f] in OF_LOGS)
-    return made_of(draft, [part for row in rows for part in _parts(draft, row, source)])
+    parts: list[Part] = []
+    polled: dict[int, dict[str, Any]] = defaultdict(dict)
+    subscribed = "subscribe" in draft.functions
+    for row, f in enumerate(draft.f):
+        last, of_logs = polled[draft.process[row]], draft.functions[f] in OF_LOGS
+        if not of_logs or draft.status[row] != OK:
+            last.clear()
+        if of_logs:
+            parts += (_continued(part, {} if subscribed else last) for part in _parts(draft, row, source))
+    return made_of(draft, parts)
+
+
+def _continued(part: Part, last: dict[str, Any]) -> Part:
+    """Return a poll with the entry before it, if it skips some; `last` has that of each log."""
+    if part.f != "poll" or not isinstance(part.result, list) or not part.result:
+        return part
+    before, last[part.key] = last.get(part.key), part.result[-1]
+    match before, part.result[0]:
+        case [int(was), _], [int(now), _] if now > was + 1:
+            return part._replace(result=[before, *part.result])
+    return part
 
 
 def _parts(draft: Draft, row: int, source: str) -> Iterator[Part]:
