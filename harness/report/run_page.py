@@ -102,7 +102,8 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
     resolved = resolve(spec)
     try:
         history = read_history(directory.history, format="jsonl", tolerate_torn=True)
-        notes = load_notes(directory.path, record.outcome.clock if record.outcome else 0)
+        clock, origins = (record.outcome.clock, record.outcome.origins) if record.outcome else (0, {})
+        notes = load_notes(directory.path, clock, origins)
     except (OSError, HistoryError) as error:
         raise UsageError(str(error)) from error
     outcome = record.outcome
