@@ -197,8 +197,9 @@ class Promise(ABC):
     def check_so_far(self, run: Run) -> Iterable[Broken]:
         """Yield what breaks the promise whatever is still to come: `--fail-fast` ends a run at it.
 
-        The run has no faults yet, and the notes of one node may be further on than those of another. So
-        lines that contradict each other count, and one that is missing doesn't.
+        The run has only members, operations and notes so far. Operations that are still open are "info" and
+        not `complete`, and the notes of one node may be further on than those of another. So lines that
+        contradict each other count, and an answer or a note that is missing doesn't.
         """
         del run
         return ()

@@ -94,7 +94,9 @@ def judge(
     remarks = [*outcome.remarks, *history.notes]
     windows = [(each.began, each.ended) for each in outcome.faults if each.began is not None]
     measurements = measure(history, windows)
-    ended = GOING_ON if going_on else UNFINISHED if record.outcome is None else _how_it_ended(outcome)
+    ended = (
+        GOING_ON if going_on else UNFINISHED if record.outcome is None else _how_it_ended(outcome, results)
+    )
     gates = [
         *evaluate_gates(
             history,
@@ -244,10 +246,12 @@ def _requirements(text: str | None, measurements: Mapping[str, Any]) -> list[Req
     ]
 
 
-def _how_it_ended(outcome: Outcome) -> str:
+def _how_it_ended(outcome: Outcome, results: Sequence[CheckResult]) -> str:
     """Say why a run did not go to its end; nothing if it did."""
     if outcome.lost:
         return outcome.lost
+    if outcome.stopped and not any(each.violations for each in results):
+        return f"The run was stopped by what its checks don't confirm: {outcome.stopped.rstrip('.')}."
     if outcome.stopped:
         return "The run was stopped at the first violation."
     return "The run was cut short." if outcome.interrupted else ""

@@ -62,13 +62,16 @@ class Lookout:
 
     Args:
         directory: where the run writes.
-        clocks: those of other hosts, as they were when the run began.
+        origin: what this machine's steady clock said when the run began.
+        clocks: those of other hosts at that time.
     """
 
-    def __init__(self, directory: RunDirectory, clocks: Sequence[HostClock]) -> None:
+    def __init__(self, directory: RunDirectory, origin: int, clocks: Sequence[HostClock]) -> None:
         context = multiprocessing.get_context("spawn")
         self._pipe, there = context.Pipe()
-        self._process = context.Process(target=_watch, args=(there, directory.path, clocks), daemon=True)
+        self._process = context.Process(
+            target=_watch, args=(there, directory.path, origin, clocks), daemon=True
+        )
         self._process.start()
         there.close()
         self._found: str | None = None
@@ -92,11 +95,11 @@ class Lookout:
         return self._found
 
 
-def _watch(pipe: Connection, directory: Path, clocks: Sequence[HostClock]) -> None:
+def _watch(pipe: Connection, directory: Path, origin: int, clocks: Sequence[HostClock]) -> None:
     """Look until something is found or the parent goes away; interrupts are its business."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    look = watcher(directory, clocks)
+    look = watcher(directory, origin, clocks)
     wait = SHORTEST_WAIT
     with contextlib.suppress(BrokenPipeError, ConnectionResetError):
         # The parent sends nothing: the pipe is ready only when it was closed.
@@ -109,7 +112,7 @@ def _watch(pipe: Connection, directory: Path, clocks: Sequence[HostClock]) -> No
             wait = max(SHORTEST_WAIT, SHARE * (monotonic() - began))
 
 
-def watcher(directory: Path, clocks: Sequence[HostClock]) -> Callable[[], str | None]:
+def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callable[[], str | None]:
     """Return a function that reads what was appended since its last call and tells the first violation."""
     spec = read_record(RunDirectory(directory)).spec
     resolved, began = resolve(spec), monotonic()
@@ -121,7 +124,7 @@ def watcher(directory: Path, clocks: Sequence[HostClock]) -> Callable[[], str | 
         examiner.add(next(lines))
         strayed = round(DRIFT * (monotonic() - began))
         margins = {node: host.margin + strayed for host in clocks for node in host.nodes}
-        return examiner.look(lambda: load_notes(directory, origins=origins), margins)
+        return examiner.look(lambda: load_notes(directory, origin, origins), margins)
 
     return look
 
@@ -177,8 +180,10 @@ class Examiner:
             return None
         run = Run(self._members, build_history(self._lines), notes(), margins=margins or {})
         for promise in self._promises:
-            # A mistake in anyone's own promise is told by the check afterwards.
-            with contextlib.suppress(UsageError), registry.answering_for(type(promise)):
-                for broken in promise.check_so_far(run):
-                    return broken.sentence
+            try:
+                with registry.answering_for(type(promise)):
+                    for broken in promise.check_so_far(run) or ():
+                        return broken.sentence
+            except UsageError as error:  # in anyone's own promise, which the verdict then tells
+                return str(error)
         return None

@@ -102,7 +102,7 @@ def _perform(
     try:
         backend.open()
         if fail_fast:
-            found = stack.enter_context(Lookout(directory, backend.clocks)).violation
+            found = stack.enter_context(Lookout(directory, backend.origin, backend.clocks)).violation
         interpreter = _interpreter(prepared, history)
         nemesis = Nemesis(
             spec.plan,

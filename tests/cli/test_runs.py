@@ -274,3 +274,26 @@ def test_fail_fast_lets_a_healthy_run_go_on_to_its_end(splitbrain):
     ended = splitbrain("run", "kv", "--faults", "none", "--seed", 1, "--fail-fast", "--time-limit", 2)
     assert ended.code == 0, ended.verdict.get("reason")
     assert ended.failed_gates == set()
+
+
+HASTY = """
+from splitbrain.systems.promise import Broken, Promise
+
+class Hasty(Promise):
+    name, summary = "hasty", "it objects to what it later finds in order"
+
+    def check(self, run):
+        return []
+
+    def check_so_far(self, run):
+        return [Broken("SOON", f"Before the run: {note.time < 0}.", ()) for note in run.noted("started")]
+"""
+
+
+def test_a_promise_sees_the_times_of_the_run_and_a_stop_that_is_not_confirmed_is_told(splitbrain, tmp_path):
+    (tmp_path / "hasty.py").write_text(HASTY)
+    ended = splitbrain(
+        "run", "kv", "--faults", "none", "--promise", f"{tmp_path}/hasty.py:Hasty", "--fail-fast"
+    )
+    assert ended.code == 2
+    assert "stopped by what its checks don't confirm: Before the run: True." in ended.verdict["reason"]
