@@ -81,7 +81,7 @@ def test_a_file_that_a_plan_names_is_looked_for_beside_it(tmp_path, monkeypatch)
             HEAD + 'system = "kv"\n[[known]]\nsystem = "rfat"\nkind = "LC"\nuntil = 2027-01-31',
             5,
             11,
-            "'raft'",
+            "did you mean raft?",
         ),
     ],
 )
