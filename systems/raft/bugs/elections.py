@@ -80,7 +80,8 @@ BUGS = (
         verdicts=("LC", "LIN", "SMS", "LM"),
         changes={"server": SkipLogCheck},
         plan="skip-log-check.json",
-        options={"time_limit": 10, "nodes": 3},
+        # The laggard has to reach the others, when they are back, before they stand themselves.
+        options={"time_limit": 10, "nodes": 3, "settings": {"election": [0.9, 1.2]}},
     ),
     Bug(
         name="prevote-refreshes-leader",
