@@ -25,7 +25,7 @@ def poll(process, n):
         pytest.param([(2, "subscribe", ["k"], "ok", ["k"]), poll(1, 2)], 0, id="in a group"),
     ],
 )
-def test_an_entry_between_two_polls_of_a_consumer_is_missed(tmp_path, then, code):
+def test_a_consumer_that_nothing_moved_skips_no_entry_between_two_polls(tmp_path, then, code):
     lines = [
         json.dumps({"process": process, "type": kind, "f": f, "value": value})
         for process, f, asked, end, answer in [*SENT, poll(1, 0), *then]
