@@ -68,15 +68,13 @@ class Sessions(Replication):
     def apply_committed(self) -> None:
         """Apply committed entries in the order of the log, and answer who waits for them (5.3)."""
         first, last = self.applied_index + 1, min(self.commit_index, self.applied_index + APPLY_LIMIT)
+        self.note("applied", first=first, digests=self.log.digests(first, last), term=self.term, after=None)
+        waiting = self.leadership.clients if self.leadership is not None else {}
         for index in range(first, last + 1):
             self.execute(self.log.command_at(index))
+            if index in waiting:  # at once: the session's next entry replaces the answer
+                self.answer_from_session(waiting.pop(index))
         self.applied_index = last
-        self.note("applied", first=first, digests=self.log.digests(first, last), term=self.term, after=None)
-        waiting = self.leadership.clients if self.leadership is not None else None
-        if waiting:
-            for index in range(first, last + 1):
-                if index in waiting:
-                    self.answer_from_session(waiting.pop(index))
         self.compact_log()
         if last < self.commit_index:
             self.timer("apply", delay=0)

@@ -29,3 +29,15 @@ def test_only_the_master_takes_a_wish(server):
 
 def test_a_client_may_talk_to_workers_alone():
     assert LockService.served_by(LockService.members()) == ("worker1", "worker2", "worker3")
+
+
+def test_a_wish_is_answered_though_a_sign_of_life_is_committed_with_it(server):
+    """Both come again at fixed intervals: if the one hid the other once, it might do so for ever."""
+    server.wait(1.0).hear("server2", "prevote", term=0, granted=True, **{"for": 1}).sync()
+    server.hear("server2", "vote", term=1, granted=True)
+    wishes = ["open", "acquire", "keep_alive"]
+    for number, wish in enumerate(wishes, 1):
+        server.hear("worker1", "ask", session="worker1.1.1", number=number, wish=wish, lock="x")
+    server.wait(0.01).sync().hear("server2", "appended", term=1, round=1, match=4)
+    told = [body["answer"]["type"] for _, body in server.sent if body["type"] == "told"]
+    assert told == [f"{wish}_ok" for wish in wishes]
