@@ -24,6 +24,7 @@ class Jobs(Workload):
     model: ClassVar[str] = ""
     functions: ClassVar[tuple[str, ...]] = ("word-count", "sort", "join")
     options: ClassVar[Mapping[str, Any]] = {"lines": 8}
+    most_operations: ClassVar[int] = 80  # a job takes dozens of messages
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         """Return the endless stream of jobs, each under a key of its own."""
