@@ -27,6 +27,7 @@ from ..simulate import simulate
 from .distributions import RUN, Draws, Seed, draws
 from .faults import draw_plan
 from .outages import has_blackouts
+from .scenarios import draw_scenario
 from .space import Limits, Space, learn, open_space
 
 if TYPE_CHECKING:
@@ -109,6 +110,9 @@ def draw(space: Space, seed: Seed) -> RunSpec:
     duration = round(shape.uniform(1.4, 2.0) * patience if lasting else shape.spread(1.2, 6.0), 3)
     names = tuple(each.name for each in members)
     cluster = Cluster(members, tuple(space.described.leaders))
+    scenario = draw_scenario(space, seed, cluster)
+    plan = scenario or draw_plan(space, seed, cluster, duration, patience=patience if lasting else None)
+    calm = lasting or scenario is not None
     load = draws(seed, "load")
     most = space.workloads[workload].most_operations
     return RunSpec(
@@ -118,16 +122,18 @@ def draw(space: Space, seed: Seed) -> RunSpec:
         members=places(members),
         workload=workload,
         seed=seed if isinstance(seed, int) else seed[RUN],
-        plan=draw_plan(space, seed, cluster, duration, patience=patience if lasting else None),
+        plan=plan,
         settings=_settings(space.described.variations, draws(seed, "settings")),
         concurrency=load.randint(2, 6) if load.sometimes(0.8) else load.randint(7, 12),
-        rate=round(min(load.spread(10.0, 1.05 * most), most / duration), 2),
+        rate=round(min(load.spread(10.0, 1.05 * most), most / plan.duration), 2),
         operation_timeout=round(load.spread(0.25, 2.5), 3),
         patience=patience,
         workload_options=_workload_options(space.workloads[workload].options, load),
-        environment=_environment(space, seed, names, even=lasting),
-        deviations=() if lasting else draw_deviations(space, seed, names),
-        crash_points=() if lasting else draw_crash_points(space, seed, names),
+        environment=_calm(space, names, hurried=scenario is not None)
+        if calm
+        else _environment(space, seed, names),
+        deviations=() if calm else draw_deviations(space, seed, names),
+        crash_points=() if calm else draw_crash_points(space, seed, names),
     )
 
 
@@ -149,10 +155,18 @@ def _workload_options(options: Mapping[str, Any], load: Draws) -> dict[str, Any]
     return {"keys": load.weighted([(1, 2.0), (2, 2.0), (3, 1.0), (5, 1.0)])}
 
 
-def _environment(space: Space, seed: Seed, names: tuple[str, ...], *, even: bool) -> Environment:
-    """Draw network, disks and clocks; an even one gives a system that makes no progress no excuse."""
-    if even:
-        return Environment(Network(spread=MILLISECOND), Disk(spread=MILLISECOND))
+def _calm(space: Space, names: tuple[str, ...], *, hurried: bool) -> Environment:
+    """Return an environment that gives a system that makes no progress no excuse.
+
+    If it is `hurried` all clocks run as fast as is borne: one that a fault slows is then furthest off.
+    """
+    bound = space.described.clock_bound
+    rates = dict.fromkeys(names, round(1 + bound, 6)) if hurried and bound else {}
+    return Environment(Network(spread=MILLISECOND), Disk(spread=MILLISECOND), rates=rates)
+
+
+def _environment(space: Space, seed: Seed, names: tuple[str, ...]) -> Environment:
+    """Draw network, disks and clocks."""
     disks = draws(seed, "disk")
     # Where the power fails for all, what is not yet written counts: slow disks have more of it.
     slow = disks.sometimes(0.7 if has_blackouts(seed) else 0.3)

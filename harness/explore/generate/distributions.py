@@ -21,6 +21,7 @@ RUN = "run"
 PARTS = (
     *(RUN, "shape", "load", "settings", "disk", "clock", "network", "crashes", "crash", "astray"),
     *("plan", "recipe", "sequence", "play", "fault", "churn", "blackout", "blackouts", "handover", "partial"),
+    "scenario",
 )
 """The parts of a case; `RUN` is the seed of the run itself."""
 

@@ -44,6 +44,8 @@ class Kind(NamedTuple):
     runs: int
     most: int
     fields: tuple[tuple[str, tuple[Any, ...]], ...]
+    nodes: tuple[str, ...]
+    """Who was seen to perform it."""
 
 
 class Vocabulary(NamedTuple):
@@ -65,16 +67,21 @@ def learn(outcomes: Iterable[Outcome]) -> Vocabulary:
     runs: Counter[str] = Counter()
     values: dict[str, dict[str, Counter[Any]]] = {}
     labels: dict[str, int] = {}
+    nodes: dict[str, set[str]] = {}
     for outcome in outcomes:
         assert outcome.trace is not None
         seen = set()
-        for _, name, fields in performed(outcome.trace.entries, outcome.notes):
+        for node, name, fields in performed(outcome.trace.entries, outcome.notes):
             seen.add(name)
+            nodes.setdefault(name, set()).add(node)
             _listen(values.setdefault(name, {}), fields, outcome.notes)
         runs.update(seen)
         for (_, label), count in (outcome.census or {}).items():
             labels[label] = max(labels.get(label, 0), count)
-    kinds = (Kind(name, runs[name], labels[name], _telling(values[name])) for name in sorted(runs))
+    kinds = (
+        Kind(name, runs[name], labels[name], _telling(values[name]), tuple(sorted(nodes[name])))
+        for name in sorted(runs)
+    )
     return Vocabulary(tuple(kinds), tuple(sorted(labels.items())))
 
 

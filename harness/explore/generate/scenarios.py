@@ -1,0 +1,137 @@
+"""Scenarios: one kind of trouble, by itself, in a cluster that is otherwise well.
+
+Where faults come thick and fast, few transactions get far, no timeout runs to its end, and the next fault
+mends what the last one broke. Rules that are for *one* failure at the worst moment are hardly tested so.
+A scenario leaves everything else out: network and disks are quick, and no other fault takes part.
+
+    held up       a node is taken out in the middle of its work, for longer than the others wait for it
+    short reigns  each new leader dies as soon as it has written something (figure 8 of the Raft paper)
+    faltering     a leader's links lose messages, and then it is gone (gaps: Lamport 2001, section 3)
+
+None of them knows a protocol: they wait for what nodes were seen to do (`space.Vocabulary`).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ...faults.plan import Plan, PlannedFault, Trigger
+from .distributions import draws
+from .faults import possible
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from ...faults.plan import Target
+    from ...faults.targets import Cluster
+    from .distributions import Draws, Seed
+    from .space import Space
+
+SHARE = 0.35
+"""How many of all cases are scenarios."""
+
+SETTLED = 0.9
+"""Seconds after which most systems are at work."""
+
+WAYS = {"partition": 6.0, "pause": 1.0, "kill": 2.0, "power-cut": 1.0}
+"""How a node is taken out, and how often."""
+
+VERBS = {"send": 4.0, "persist": 4.0}
+"""How often effects are waited for, all others 1: behind an answer nothing is half done."""
+
+
+def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Plan | None:
+    """Return the plan of a seed whose case is a scenario, None for any other."""
+    these = draws(seed, "scenario")
+    enough = space.vocabulary.effects and len(cluster.nodes) > 1 and WAYS.keys() & space.faults
+    if not (these.sometimes(SHARE) and enough):
+        return None
+    scenarios = [(_held_up, 2.0)]
+    if cluster.leaders and "kill" in space.faults and _writes(space):
+        scenarios.append((_short_reigns, 1.0))
+    if cluster.leaders and "lossy" in space.faults:
+        scenarios.append((_faltering, 0.5))
+    script = _Script(space, cluster, these)
+    duration = these.weighted(scenarios)(script, these)
+    recovery = these.uniform(0.1, 0.3) * space.described.recovery
+    faults = sorted(script.faults, key=lambda each: each.instant)
+    return Plan(these.getrandbits(32), round(duration, 3), round(recovery, 3), tuple(faults))
+
+
+class _Script:
+    """The faults of a scenario, as they are drawn."""
+
+    def __init__(self, space: Space, cluster: Cluster, these: Draws) -> None:
+        self.space, self.cluster, self._these = space, cluster, these
+        self.faults: list[PlannedFault] = []
+
+    def add(self, fault: str, start: float | Trigger, lasts: float, target: Target, **how: Any) -> None:
+        """Plan a fault, if the system may have it there."""
+        at, when = (None, start) if isinstance(start, Trigger) else (round(start, 4), None)
+        how |= {"shape": "one-node"} if fault == "partition" else {}
+        entry = PlannedFault(f"{fault}-{len(self.faults) + 1}", fault, round(lasts, 4), at, when, target, how)
+        if fault in self.space.faults and possible(self.space.faults[fault], entry, self.cluster):
+            self.faults.append(entry)
+
+    def way(self) -> str:
+        """Draw a way to take a node out."""
+        return self._these.weighted([each for each in WAYS.items() if each[0] in self.space.faults])
+
+    def effect(self, nodes: Collection[str]) -> str | None:
+        """Draw something that these nodes do in the course of their ordinary work."""
+        options = [
+            (each.effect, each.runs**2 * min(each.most, 30) * VERBS.get(each.effect.split()[0], 1.0))
+            for each in self.space.vocabulary.effects
+            if not set(each.nodes).isdisjoint(nodes)
+        ]
+        return self._these.weighted(options) if options else None
+
+
+def _held_up(script: _Script, these: Draws) -> float:
+    """Take one node after the other out for seconds, and return how long all that takes.
+
+    One that lives on has the slowest clock that is borne: it is the last to know that its time is up. One
+    that died may come back just as all others go, with nobody to ask what it has missed.
+    """
+    cluster, at = script.cluster, SETTLED
+    while at < 4.5:
+        role = these.choice(sorted({each.role for each in cluster.members}))
+        peers = [each.name for each in cluster.members if each.role == role]
+        node, effect, way = these.choice(peers), script.effect(peers), script.way()
+        lasts = these.uniform(0.8, 3.2)
+        start = Trigger(effect, {}, node, after=round(at, 4)) if effect else at
+        if way == "partition":
+            script.add("clock-skew", at, lasts, (node,), drift=-script.space.described.clock_bound)
+            script.add(way, start, lasts, (node,), hold=these.sometimes(0.4))
+        else:
+            script.add(way, start, lasts, (node,))
+        at += lasts
+        if way in ("kill", "power-cut") and these.sometimes(0.6):
+            script.add(way, at, lasts + 0.2, tuple(each for each in cluster.nodes if each != node))
+            at += lasts
+        at += 0.2
+    return at
+
+
+def _writes(space: Space) -> list[tuple[str, float]]:
+    """Return the records that nodes write, each with how often."""
+    return [
+        (each.effect, each.most) for each in space.vocabulary.effects if each.effect.startswith("persist ")
+    ]
+
+
+def _short_reigns(script: _Script, these: Draws) -> float:
+    """Kill several leaders in a row, each with a record that it alone has; return how long that may take."""
+    leader, effect = these.choice(script.cluster.leaders), these.weighted(_writes(script.space))
+    for _ in range(these.randint(3, 8)):
+        script.add("kill", Trigger(effect, {}, leader, after=SETTLED), these.uniform(0.3, 0.7), "triggered")
+    return 4.0
+
+
+def _faltering(script: _Script, these: Draws) -> float:
+    """Let a leader lose messages just before it goes, and return when it is back."""
+    leader = these.choice(script.cluster.leaders)
+    falters, lasts = these.spread(0.05, 0.3), these.uniform(0.8, 1.2)
+    script.add("lossy", SETTLED, falters, leader, loss=round(these.uniform(0.5, 0.8), 2))
+    script.add(script.way(), SETTLED + falters, lasts, leader)
+    return SETTLED + falters + lasts
