@@ -10,6 +10,7 @@ is kept in --results, and the next call goes on. To be reached: no alarm in 10,0
 from __future__ import annotations
 
 import argparse
+import gc
 import json
 import subprocess
 import sys
@@ -37,6 +38,8 @@ BATCH = 100
 
 def simulated(system: str, first: int) -> dict[str, Any]:
     """Search a batch of seeds."""
+    gc.disable()  # as in the workers of a search
+    gc.collect()
     found = explore(plan_campaign(system, (), Limits(), sample=0), first=first, seeds=BATCH, keep_going=True)
     alarms = {each.seed: "; ".join(each.broken.values()) for each in found.findings}
     alarms |= dict.fromkeys(found.unrepeated, "a violation that did not come back")
