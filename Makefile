@@ -14,11 +14,12 @@ WORKERS ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 # Tests start some hundred interpreters; each would compile the linked source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: always demo test lint nightly bench matrix site clean help
+.PHONY: always demo test test-all lint nightly bench matrix site clean help
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and convict a broken one"
-	@echo "make test     set up, then run the tests (20 to 25 minutes on two slow cores)"
+	@echo "make test     set up, then run the tests but the slow ones (7 minutes on two cores)"
+	@echo "make test-all the slow ones too, as CI does (20 minutes)"
 	@echo "make lint     ruff, strict mypy, the layer contract"
 	@echo "make nightly  the long tests"
 	@echo "make bench    the benchmarks; results are in docs/benchmarks.md"
@@ -50,7 +51,10 @@ demo: $(VENV)/linked
 	$(BIN)/splitbrain run raft --bug unconfirmed-read; test $$? -eq 1
 
 test: $(VENV)/installed
-	$(BIN)/pytest -m 'not nightly' -n $(WORKERS) --dist worksteal
+	$(BIN)/pytest -m 'not slow and not nightly' -n $(WORKERS) --dist worksteal
+
+test-all: test
+	$(BIN)/pytest -m 'slow and not nightly' -n $(WORKERS) --dist worksteal
 
 nightly: $(VENV)/installed
 	$(BIN)/pytest -m nightly --timeout 3600

@@ -83,6 +83,7 @@ def test_a_seeded_bug_of_a_plan_is_expected_and_missed_where_it_does_not_show(ca
     assert "was not found in 5 runs" in summary["reason"]
 
 
+@pytest.mark.slow
 def test_a_campaign_that_is_killed_goes_on_and_repeats_no_run(tmp_path, campaign):
     plan = 'runs = 60\n[[tests]]\nsystem = "kv"\nbug = "ack-before-sync"\n'
     (tmp_path / "night.toml").write_text(f"seed = 0\n{plan}")

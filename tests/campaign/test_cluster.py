@@ -27,6 +27,7 @@ def cluster(tmp_path):
         yield cluster
 
 
+@pytest.mark.slow
 def test_the_runs_of_a_worker_that_is_lost_are_done_again_and_failures_come_back(cluster, tmp_path):
     (tmp_path / "night.toml").write_text(f"runs = 60\nseed = 0\n{SEEDED}")
     campaign = open_campaign(tmp_path / "night.toml", tmp_path / "store", NOW)

@@ -38,6 +38,7 @@ def bisect(splitbrain, shop, *arguments, **options):
     return splitbrain("bisect", *arguments, "--allow", shop.path, cwd=shop.path, **options)
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(400)  # some ten interpreters are started
 def test_the_commit_is_named_with_two_commands_that_show_the_difference(splitbrain, shop):
     ended = bisect(splitbrain, shop, "lost-write.json", "--good", shop.commits[0])
@@ -55,6 +56,7 @@ def test_the_commit_is_named_with_two_commands_that_show_the_difference(splitbra
     assert {*git(shop.path, "status", "--short").splitlines()} == {"?? lost-write.json", f"?? {named}"}
 
 
+@pytest.mark.slow
 def test_a_good_revision_that_has_the_failure_is_told(splitbrain, shop):
     ended = bisect(splitbrain, shop, "lost-write.json", "--good", shop.commits[2], json_output=False)
     assert ended.code == 2
@@ -62,6 +64,7 @@ def test_a_good_revision_that_has_the_failure_is_told(splitbrain, shop):
     assert "Name an older one with --good." in " ".join(ended.out.split())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [

@@ -38,6 +38,7 @@ def plan(ended):
     return json.loads((ended.run / "run.json").read_text())["spec"]["plan"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("system", [*BY_DAY, *AT_NIGHT])
 def test_a_correct_system_keeps_the_same_promises_in_both(system, both):
     real, simulated = both(system, "--time-limit", 5)
@@ -47,6 +48,7 @@ def test_a_correct_system_keeps_the_same_promises_in_both(system, both):
     assert [each for each in checks[1] if each != "liveness"] == checks[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments", [(VOLATILE,), (COUNTERS, "--bug", "forgetful")], ids=["volatile", "forgetful"]
 )

@@ -278,6 +278,7 @@ def test_a_mistake_is_one_sentence_and_exit_64_before_anything_starts(
     assert not (mine.parent / "store").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "told"),
     [

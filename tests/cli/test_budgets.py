@@ -18,6 +18,7 @@ def _write(path, operations, f="write"):
     return str(path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operations", [1, 20_500])
 @pytest.mark.parametrize(
     ("option", "value", "says"),

@@ -26,6 +26,7 @@ def test_curves_and_events_come_as_json(splitbrain):
     assert {"same", "good", "silence"} == set(ended.verdict["curves"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [

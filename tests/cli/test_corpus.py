@@ -37,6 +37,7 @@ def verdicts():
     return [json.loads(line) for line in out.getvalue().splitlines()]
 
 
+@pytest.mark.slow
 def test_each_verdict_is_right_or_names_the_missing_option(verdicts):
     wrong = []
     for entry, verdict in zip(ENTRIES, verdicts, strict=True):

@@ -16,6 +16,7 @@ def explore(splitbrain, tmp_path):
     return call
 
 
+@pytest.mark.slow
 def test_a_sane_system_passes(explore):
     ended = explore("kv", "--seeds", 100)
     assert ended.code == 0
@@ -46,6 +47,7 @@ def test_every_crash_of_a_seed_s_case_names_the_points_that_do_harm(explore):
     assert case["crash_points"] == [violation["crash"]]
 
 
+@pytest.mark.slow
 def test_a_system_that_keeps_state_outside_its_nodes_is_not_searched(explore):
     system = Path(__file__).parents[1] / "explore" / "unfaithful.py"
     ended = explore(f"{system}:UnfaithfulSystem", "--bug", "module", "--seeds", 100)
@@ -60,6 +62,7 @@ def test_a_guided_search_convicts_too(explore):
     assert ended.kinds == {"LIN"}
 
 
+@pytest.mark.slow
 def test_people_are_told_what_was_reached(explore):
     ended = explore("kv", "--seeds", 20, "--coverage", json_output=False)
     assert ended.code == 2, "so few runs prove nothing"

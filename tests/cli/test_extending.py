@@ -115,6 +115,7 @@ class TestOnProcesses:
         assert followed == [entry["id"] for entry in planned["faults"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [COUNTER, PROMISE, PRIMARY], ids=["counter", "paxos", "primary-backup"])
 def test_the_systems_of_the_chapters_keep_their_promises(command, typed):
     ended = typed(command, *SIMULATED)
@@ -160,6 +161,7 @@ def test_the_fault_takes_effect_beside_ours_and_stands_in_the_plan(typed, exampl
     assert len(frozen) >= 2
 
 
+@pytest.mark.slow
 def test_a_plan_finds_its_fault_beside_itself_and_is_replayed_from_another_directory(
     typed, splitbrain, tmp_path
 ):

@@ -158,6 +158,7 @@ def untimed(lines):
     return [{name: each for name, each in line.items() if name != "time"} for line in by_client(lines)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("initial", [None, 0])
 @pytest.mark.parametrize("told", [list, transactions])
 def test_joined_logs_without_time_stamps_convict_nobody_by_their_order(initial, told, check):

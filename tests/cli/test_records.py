@@ -87,6 +87,7 @@ def test_a_history_that_was_cut_at_the_end_of_a_line_is_inconclusive_and_named(s
     assert named(verdict)[0].startswith("history.jsonl has ")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["emptied", "missing"])
 def test_without_the_notes_of_one_node_a_convicted_run_never_becomes_valid(how, convicted, judged):
     for notes in sorted(convicted.glob("nodes/*/notes.jsonl")):

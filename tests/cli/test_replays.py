@@ -94,6 +94,7 @@ def test_shrink_writes_a_smaller_replay_with_its_story_beside_it(splitbrain, rep
     assert (again.code, again.verdict["trace"]["recorded"]) == (1, True)
 
 
+@pytest.mark.slow
 def test_a_simulated_run_is_shrunk_into_its_own_directory_and_repeated_to_the_byte(splitbrain):
     first = splitbrain(
         "run", "kv", "--on", "sim", "--bug", "ack-before-sync", "--rate", 30, "--seed", 5, "--time-limit", 9

@@ -96,6 +96,7 @@ def test_a_run_in_which_hardly_anything_happened_is_inconclusive_and_names_the_g
     assert all(gate in ended.verdict["reason"] for gate in ended.failed_gates)
 
 
+@pytest.mark.slow
 def test_a_run_that_goes_on_is_told_from_one_that_was_interrupted(started, wait_until, tmp_path, splitbrain):
     """The interrupt heals, tears down, judges and exits 2."""
     run = started("raft", "--faults", "kill,pause", "--time-limit", 60, "--seed", 1)

@@ -27,6 +27,7 @@ def others():
                 yield pytest.param(name, bug.name, marks=pytest.mark.nightly)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("system", "bug"),
     [*BY_DAY, *others()],

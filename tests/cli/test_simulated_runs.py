@@ -33,6 +33,7 @@ def test_a_healthy_raft_is_valid_in_simulation_and_every_gate_holds(splitbrain):
     assert ended.verdict["trace"]
 
 
+@pytest.mark.slow
 def test_every_verdict_names_faults_that_the_system_does_not_promise_to_survive(
     shared_run, splitbrain, tmp_path
 ):
@@ -61,6 +62,7 @@ def test_a_run_that_is_judged_without_time_is_not_judged_valid(shared_run, split
     assert splitbrain("check", ended.verdict["run"], "--timeout", 0).code == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("system", "bug", "kinds"),
     [
@@ -76,6 +78,7 @@ def test_a_seeded_bug_is_convicted_in_simulation_by_the_plan_of_real_runs(shared
     assert ended.kinds <= kinds | {"LC", "SMS", "LM"}
 
 
+@pytest.mark.slow
 def test_one_seed_gives_one_history_and_one_trace_under_any_hash_seed(
     shared_run, splitbrain, planned, monkeypatch
 ):

@@ -39,6 +39,7 @@ def cases():
         }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["transactions", "keyless", "roles"])
 def test_a_case_of_any_workload_is_shrunk_told_and_repeated_from_another_folder(name, cases, tmp_path):
     case = cases[name]
@@ -54,6 +55,7 @@ def test_a_case_of_any_workload_is_shrunk_told_and_repeated_from_another_folder(
     assert render_lamport(again.case, again.outcome, again.assessment).startswith("<svg")
 
 
+@pytest.mark.slow
 def test_a_transaction_stays_what_the_workload_made(cases):
     small = shrink(cases["transactions"], seconds=None, runs=150).case
     cells = {step[1] for each in small.operations for step in each.value}

@@ -224,6 +224,7 @@ def elect(scene, term):
     return term + 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [1, 2, 3, 5, 7])
 def test_random_plans_bite_and_heal_on_a_cluster_that_elects_leaders(stage, size):
     kinds = [fault for fault in EVERY.values() if fault.minimum_nodes <= size]

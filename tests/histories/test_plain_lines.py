@@ -81,6 +81,7 @@ def disturbed(rng, lines):
     return text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_a_block_of_lines_is_read_as_its_lines_are(seed):
     rng = random.Random(seed)

@@ -39,6 +39,7 @@ def many(lists):
     return lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lists", [True, False])
 @pytest.mark.parametrize("options", [{}, {"separators": (",", ":")}])
 def test_a_scanned_file_is_the_history_that_its_lines_are(tmp_path, lists, options):

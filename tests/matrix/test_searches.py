@@ -30,6 +30,7 @@ def test_a_system_that_can_t_be_loaded_is_trouble_with_a_sentence(tmp_path):
     assert "no class 'Missing'" in searched("Missing", tmp_path).trouble
 
 
+@pytest.mark.slow
 @pytest.mark.cluster
 def test_a_run_that_finds_nothing_is_not_kept(tmp_path):
     search = Search(system="kv", on="local", seconds=1.0, faults=())

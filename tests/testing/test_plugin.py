@@ -20,6 +20,7 @@ def project(pytester):
     return pytester
 
 
+@pytest.mark.slow
 def test_the_seeds_of_the_command_line_win_over_those_of_the_call_and_of_the_ini_file(project):
     project.makeini("[pytest]\nsplitbrain_seeds = 3")
     project.makepyfile(
@@ -76,6 +77,7 @@ def test_loading_the_plugin_imports_nothing_of_the_harness():
     assert ended.stdout.strip() == "['splitbrain', 'splitbrain.testing', 'splitbrain.testing.plugin']"
 
 
+@pytest.mark.slow
 def test_the_example_of_the_guide_holds(pytester):
     name = "test_primary_backup.py"
     (pytester.path / name).write_text((EXAMPLES / name).read_text())

@@ -90,6 +90,7 @@ def test_a_node_class_by_itself_is_enough(stores):
     assert result.runs == 4
 
 
+@pytest.mark.slow
 def test_a_class_inside_a_function_works_and_two_of_one_name_are_not_confused(stores, tmp_path):
     def local(base):
         class Local(base):
@@ -132,6 +133,7 @@ def test_unseeded_randomness_is_noticed_in_a_class_that_no_other_process_can_loa
         simulate(Local, nodes=1, seeds=5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["Careless", "Once", "Numbered", "Late", "Hasty"])
 def test_a_node_that_loses_what_it_answered_is_convicted(stores, name, tmp_path):
     with pytest.raises(ViolationFound, match="LIN"):
@@ -146,6 +148,7 @@ def test_a_node_that_loses_what_it_answered_is_convicted(stores, name, tmp_path)
         )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "sentence"),
     [

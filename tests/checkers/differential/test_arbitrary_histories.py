@@ -139,6 +139,7 @@ def answers(lines, model, keyed, initial):
     decided(history, model, nil_reads="any", failed_cas="observed", **options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MODELS)
 def test_a_strange_history_is_refused_or_decided_and_proved(name):
     strange_histories(MODELS[name], FEW)
@@ -229,6 +230,7 @@ def alike(value, pattern):
     return json.dumps(value) == json.dumps(pattern)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TYPES)
 def test_a_history_that_was_changed_here_and_there_gets_the_oracles_verdict(name):
     near_histories(TYPES[name], FEW)

@@ -47,6 +47,7 @@ def mixed(name, tally):
         assert sum(tally.algorithms[algorithm]) == tally.different
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TYPES)
 def test_what_each_algorithm_says_is_true(name):
     mixed(name, compare(name, SAMPLE))
@@ -71,6 +72,7 @@ def test_what_each_algorithm_says_of_a_million_histories_is_true(model):
             mixed(name, sum(tallies, Tally()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TYPES)
 def test_both_oracles_agree(name):
     histories = Histories(TYPES[name])
@@ -91,6 +93,7 @@ def test_only_linearizations_explain_a_history():
     assert not histories.explains(drawn, (first, second, second, third))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TYPES)
 def test_what_an_algorithm_says_falsely_would_shrink(name):
     """The same with events from Hypothesis, which makes a disagreement as small as it can."""

@@ -47,6 +47,7 @@ def compare(name, method, seeds):
     return verdicts
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", METHODS)
 @pytest.mark.parametrize("name", TYPES)
 def test_an_algorithm_says_what_trying_all_orders_says(name, method):
@@ -64,6 +65,7 @@ def test_an_algorithm_says_what_trying_all_orders_says_all_night(name, method):
     compare(name, method, islice(count(SAMPLE), NIGHTLY))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TYPES)
 def test_a_disagreement_would_shrink(name):
     """The same with events from Hypothesis, which makes a disagreement as small as it can."""

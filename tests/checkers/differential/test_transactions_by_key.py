@@ -28,6 +28,7 @@ def columns_of(history, model):
     return normalised, model, state
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_what_is_refuted_by_one_key_is_refuted(name, monkeypatch):
     monkeypatch.setattr(transactions_by_key, "MANY", 0)

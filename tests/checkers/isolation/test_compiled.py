@@ -15,6 +15,7 @@ pytestmark = pytest.mark.timeout(600)  # it compiles, which takes a busy machine
 HISTORIES = 60
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "lists"), [(ListAppend, True), (RwRegister, False)])
 def test_compiled_code_says_of_every_level_what_plain_code_says(tmp_path, monkeypatch, model, lists):
     monkeypatch.setattr(transactions, "LARGE", 0)

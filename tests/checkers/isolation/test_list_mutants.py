@@ -92,6 +92,7 @@ def judged():
     return [(history, valid) for history, valid in verdicts if valid != "unknown"]  # nothing was tested there
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", MUTANTS)
 def test_without_a_rule_the_checker_errs(rule, judged, monkeypatch):
     module, piece, changed = MUTANTS[rule]

@@ -150,6 +150,7 @@ def _certificates(data_type, history, rng):
             }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", GROWING)
 def test_no_filtered_refutation_of_a_linearizable_history_is_accepted(name):
     data_type, rng = TYPES[name], random.Random(name)

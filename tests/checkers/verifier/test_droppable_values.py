@@ -106,6 +106,7 @@ def _linearizable(history, order_of, model, initial):
     )
 
 
+@pytest.mark.slow
 @BOUNDED
 @example([(0, "invoke", "push", 1), (0, "ok", "push", 1), (1, "invoke", "push", 2), (1, "ok", "push", 2),
           (2, "invoke", "pop", None), (2, "info", "pop", None), (3, "invoke", "pop", None),

@@ -117,6 +117,7 @@ def assert_answered(verification):
     assert "\n" not in verification.reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("odd", ODD)
 def test_any_part_may_be_anything(odd, history):
     notes = {node: [NodeNote(node, 0, 0, "elected", {"term": 1, "last": 0})] for node in ("n1", "n2")}

@@ -118,6 +118,7 @@ def test_appends_without_limit_end_with_the_budget(written, priced):
     assert verify(endless, history, Budget(configurations=2000)).holds == "unknown"
 
 
+@pytest.mark.slow
 def test_no_prices_refute_a_valid_history(small_valid, priced):
     for seed in range(2000):
         rng = random.Random(seed)

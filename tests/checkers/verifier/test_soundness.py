@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from itertools import permutations, product
 
+import pytest
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
@@ -83,6 +84,7 @@ def check_all(history, model, refuted_by, order_of, linearizable):
     assert accepted is truth
 
 
+@pytest.mark.slow
 @BOUNDED
 @example([(0, "invoke", "write", 1), (0, "ok", "write", 1), (0, "invoke", "write", 2), (0, "ok", "write", 2),
           (0, "invoke", "cas", [1, 2]), (0, "ok", "cas", [1, 2], {"applied": False})])  # fmt: skip
@@ -105,6 +107,7 @@ def test_whatever_is_accepted_about_a_key_value_store_is_true(
     check_all(written(*lines), "kv", refuted_by, order_of, linearizable)
 
 
+@pytest.mark.slow
 @BOUNDED
 @given(histories(REGISTER), st.integers(0, 7))
 def test_no_window_on_a_linearizable_register_is_refuted(written, refuted_by, linearizable, lines, future):
@@ -114,6 +117,7 @@ def test_no_window_on_a_linearizable_register_is_refuted(written, refuted_by, li
             assert verify(certificate, history).holds is False, certificate
 
 
+@pytest.mark.slow
 @BOUNDED
 @given(histories(KV), st.integers(0, 7))
 def test_no_window_on_a_linearizable_key_is_refuted(written, refuted_by, linearizable, lines, future):

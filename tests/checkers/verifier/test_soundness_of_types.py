@@ -52,6 +52,7 @@ def certificate(data_type, **changes):
     } | changes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TYPES)
 def test_no_refutation_of_a_linearizable_history_is_accepted(name):
     accepted = 0

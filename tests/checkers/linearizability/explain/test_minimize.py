@@ -124,6 +124,7 @@ LARGE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shape", LARGE)
 def test_a_large_history_with_wrong_reads_has_a_small_witness_that_is_confirmed(small, shape):
     model, profile, operations = LARGE[shape]
@@ -156,6 +157,7 @@ UNSOUND = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", [None, *UNSOUND])
 def test_an_unsound_relaxation_is_found_out(small, monkeypatch, rule):
     """Without a rule changed, every certificate is confirmed; with any changed, some are refused."""

@@ -41,6 +41,7 @@ def _judge(drawn, model, seed):
     return outcome, truth
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", MODELS)
 def test_each_algorithm_agrees_with_brute_force_where_it_answers(drawn, model):
     silent = refuted = 0

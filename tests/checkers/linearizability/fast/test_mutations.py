@@ -499,6 +499,7 @@ def test_the_unchanged_algorithms_are_right_on_the_histories_that_convict_the_mu
     assert not _goes_wrong(drawn, model, copies[ALGORITHM[model].__name__], range(1000))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", MUTANTS)
 def test_an_algorithm_with_a_rule_broken_is_wrong_about_some_small_history(drawn, rule):
     model, module, old, new = MUTANTS[rule]

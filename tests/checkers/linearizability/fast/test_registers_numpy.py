@@ -180,6 +180,7 @@ def mistake(small, history, asked, settled):
     return None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("profile", range(len(PROFILES)))
 def test_each_key_is_settled_as_over_lists_and_rightly(small, profile):
     counts = {"ordered": 0, "refuted": 0, "left": 0}
@@ -209,6 +210,7 @@ def test_each_key_is_settled_as_over_lists_and_rightly(small, profile):
     assert counts["refuted"] > 12, counts
 
 
+@pytest.mark.slow
 def test_every_verdict_over_columns_has_a_certificate_that_the_verifier_accepts(small):
     for seed in range(50000, 53000):
         name, lines = draw(small, seed)
@@ -494,6 +496,7 @@ def test_the_unchanged_algorithm_is_right_on_the_histories_that_convict_the_muta
         assert not is_convicted(small, mutated(zones, "return", "return", sparse), range(2000))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", MUTANTS)
 def test_the_algorithm_with_a_rule_broken_is_wrong_about_some_small_history(small, rule):
     changed = [mutated(*MUTANTS[rule], sparse) for sparse in (None, 0)]

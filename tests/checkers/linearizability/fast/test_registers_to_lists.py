@@ -90,6 +90,7 @@ def described(kinds, kind):
     )
 
 
+@pytest.mark.slow
 def test_calls_are_told_from_columns_as_they_are_from_lists(small):
     found = [difference(small, seed, to_lists.listed) for seed in range(4000)]
     assert [each for each in found if each] == []

@@ -117,6 +117,7 @@ def _agrees(small, algorithm, model, lines):
     return True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("algorithm", [run.decide, depth_first.decide], ids=["kernel", "depth-first"])
 @pytest.mark.parametrize("part", range(4))
 def test_both_agree_with_brute_force_and_refute_where_the_plain_walk_does(small, algorithm, part):

@@ -381,6 +381,7 @@ def test_the_unchanged_searches_are_right_on_the_histories_that_convict_the_muta
     assert not _goes_wrong(small, _mutated(registers, "return", "return"), algorithms, range(1500))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", MUTANTS)
 def test_a_search_with_a_rule_broken_is_wrong_about_some_small_history(small, rule):
     algorithms = ALGORITHMS.get(rule.split(":")[0], (registers, configuration_graph))

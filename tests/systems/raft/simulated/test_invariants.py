@@ -55,6 +55,7 @@ def torment(make_cluster, seed, **settings):
     return cluster
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("part", range(3))
 def test_crashes_power_cuts_partitions_loss_and_duplicates_break_no_invariant(make_cluster, part):
     """Figure 3: election safety, log matching, leader completeness and state-machine safety always hold."""
@@ -69,6 +70,7 @@ SNAPSHOTS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings", SNAPSHOTS, ids=str)
 def test_snapshots_every_few_entries_break_no_invariant(make_cluster, settings):
     """7: figure 3 holds through compaction, restarts from snapshots and installed ones."""
@@ -117,6 +119,7 @@ def test_all_nodes_hold_one_state_when_the_cluster_has_come_to_rest(make_cluster
     }
 
 
+@pytest.mark.slow
 def test_one_seed_gives_one_execution(make_cluster):
     """The node is deterministic: the same events give the same notes."""
     first, second = (torment(make_cluster, 7) for _ in range(2))

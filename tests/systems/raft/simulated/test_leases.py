@@ -52,6 +52,7 @@ def test_with_the_margin_the_lease_is_over_when_another_leader_is_elected(make_c
     assert cluster.answers("r", 1) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_lease_reads_are_linearizable_amid_partitions_restarts_and_drift(make_cluster, seed):
     """6.4.1: every read sees every append that was acknowledged before it began."""

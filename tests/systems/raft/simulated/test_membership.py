@@ -149,6 +149,7 @@ def change_at_random(cluster, seconds):
     cluster.run(2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("part", range(2))
 def test_changes_at_random_amid_faults_break_no_invariant(make_cluster, part):
     """Figure 3 holds through changes, crashes, partitions and snapshots, and changes get done afterwards."""

@@ -15,6 +15,7 @@ from splitbrain.systems.system import find_bug, node_classes
 BUGS = [bug.name for bug in RaftSystem.bugs]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_seeded_bug_survives_a_run_without_faults(make_cluster, settings, bug):
     cluster = make_cluster(bug, seed=3, **settings([bug]))
