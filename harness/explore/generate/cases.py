@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 MILLISECOND = 1_000_000
 PILOTS = 12
-"""Runs from which the vocabulary is learnt: about half a second of work."""
+"""Runs from which the vocabulary is learnt: up to a few seconds of work."""
 
 LASTING = 0.12
 """How often faults stay on for as long as a system may need to make progress. Such runs are long."""
