@@ -14,7 +14,7 @@ WORKERS ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 # Tests start some hundred interpreters; each would compile the linked source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: always demo test test-all lint nightly bench matrix site clean help
+.PHONY: always demo test test-all lint nightly bench matrix rates site clean help
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and convict a broken one"
@@ -24,7 +24,8 @@ help:
 	@echo "make nightly  the long tests"
 	@echo "make bench    the benchmarks; results are in docs/benchmarks.md"
 	@echo "make site     the documentation as a web site, in build/site"
-	@echo "make matrix   how often each seeded bug is found: a night; the rates go into docs/what-it-finds.md"
+	@echo "make matrix   which seeded bugs are found, one try each; the tables go into docs/what-it-finds.md"
+	@echo "make rates    how often and how soon, twenty tries each: for a night; into the same page"
 
 $(VENV)/bin/python:
 	$(PYTHON) -c 'import sys; sys.exit("splitbrain needs Python 3.11 or later; name one with make PYTHON=...") if sys.version_info < (3, 11) else None'
@@ -70,6 +71,9 @@ bench: $(VENV)/installed
 
 matrix: $(VENV)/installed
 	$(BIN)/python benchmarks/matrix.py --publish
+
+rates: $(VENV)/installed
+	$(BIN)/python benchmarks/rates.py --publish
 
 site: $(VENV)/linked
 	$(PIP) 'splitbrain[docs]'

@@ -12,6 +12,7 @@ from __future__ import annotations
 import argparse
 import gc
 import json
+import resource
 import subprocess
 import sys
 import tempfile
@@ -21,7 +22,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kept import keep, read
-from machine import machine
+from machine import machine, peak_memory_mb
 from splitbrain import registry
 from splitbrain.explore.explore import explore, plan_campaign
 from splitbrain.explore.generate.space import Limits
@@ -103,7 +104,8 @@ def main() -> int:
         for turn in as_completed(turns):
             keep(asked.results, turns[turn] | turn.result())
     found = [each for each in read(asked.results) if each["system"] in systems]
-    print("\n".join([machine(), "", *table(found, systems)]))
+    peak = f"peak memory of a process: {peak_memory_mb(resource.RUSAGE_CHILDREN):.0f} MB"
+    print("\n".join([f"{machine()}; {peak}", "", *table(found, systems)]))
     return any(each["alarms"] for each in found)
 
 

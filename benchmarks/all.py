@@ -3,7 +3,7 @@
     python benchmarks/all.py
 
 The long ones are pages.py, searches.py, priced.py (all seeds), runs.py (twenty healthy runs), matrix.py,
-alarms.py and shrinking.py.
+rates.py, alarms.py and shrinking.py.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""The kill matrix with rates: how often each seeded bug is found, and how soon.
+"""The kill matrix: which seeded bugs are found, in simulation and on processes, beside their controls.
 
-    python benchmarks/matrix.py [SYSTEM...] [--tries 20] [--on sim] [--publish]
+    python benchmarks/matrix.py [SYSTEM...] [--tries 1] [--on sim] [--publish]
 
-Twenty tries of every bug take a night. What is done is kept in --results, so a matrix that was cut short
+For rates of many tries see rates.py. What is done is kept in --results, so a matrix that was cut short
 goes on where it was. With --publish the tables in docs/what-it-finds.md are replaced. To be reached: at least
 95 % of the bugs found in simulation within 60 s, and 80 % of those that processes can show within 120 s.
 """
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 
 COMMAND = str(Path(sys.executable).with_name("splitbrain"))
 DOCUMENT = Path(__file__).parents[1] / "docs" / "what-it-finds.md"
-BEGIN, END = "<!-- kill matrix: benchmarks/matrix.py -->\n", "<!-- end of the kill matrix -->\n"
 WANTED = {"sim": 0.95, "local": 0.8, "netns": 0.8}
 
 
@@ -61,11 +60,11 @@ def tables(made: Mapping[str, Any], tries: int) -> Iterator[str]:
             yield f"| {' | '.join(told)} |"
 
 
-def publish(text: str) -> None:
-    """Put the tables into the document, in place of those that are there."""
-    document = DOCUMENT.read_text(encoding="utf-8")
-    before, _, rest = document.partition(BEGIN)
-    DOCUMENT.write_text(f"{before}{BEGIN}{text}{END}{rest.partition(END)[2]}", encoding="utf-8")
+def publish(script: str, text: str) -> None:
+    """Put the tables of a script into the document, in place of those that are there."""
+    begin, end = f"<!-- benchmarks/{script}.py -->\n", f"<!-- end of the {script} -->\n"
+    before, _, rest = DOCUMENT.read_text(encoding="utf-8").partition(begin)
+    DOCUMENT.write_text(f"{before}{begin}{text}{end}{rest.partition(end)[2]}", encoding="utf-8")
 
 
 def main() -> int:
@@ -74,7 +73,7 @@ def main() -> int:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("systems", nargs="*", metavar="SYSTEM")
-    parser.add_argument("--tries", type=int, default=20)
+    parser.add_argument("--tries", type=int, default=1)
     parser.add_argument("--on", action="append", default=[], choices=["sim", "local", "netns"])
     parser.add_argument("--seeds", type=int, help="runs that a try may take")
     parser.add_argument("--results", type=Path, default=Path("matrix-results.jsonl"))
@@ -85,7 +84,7 @@ def main() -> int:
     text = "\n".join(tables(made, asked.tries)) + "\n"
     print(text)
     if asked.publish:
-        publish(text)
+        publish("matrix", text)
     return 0 if made["valid"] is True else 1
 
 
