@@ -20,7 +20,7 @@ class NeverBlocks(Promise):
     def check(self, run: Run) -> Iterator[Broken]:
         """Find those that waited too long although nothing more happened."""
         for voted, until in doubts(run):
-            since = [each for each in run.disturbances if voted.time < each.time < until]
+            since = [each for each in run.disturbances if voted.time <= each.time < until]
             if any(voted.node in each.silent for each in since):
                 continue  # who crashed itself may have to wait for the others
             quiet = max(b - a for a, b in pairwise([voted.time, *(each.time for each in since), until]))

@@ -34,6 +34,8 @@ def decided(at):
         (run_of(VOTED, decided(9), silent=[(2, "coordinator")]), False),
         (run_of(VOTED, decided(9), silent=[(2, "coordinator"), (5, "coordinator", "participant2")]), True),
         (run_of(VOTED, decided(9), silent=[(2, "participant1"), (3,)]), True),
+        (run_of(VOTED, decided(9), silent=[(1, "participant1"), (8,)]), True),
+        (run_of(VOTED, decided(9), silent=[(1, "participant2"), (8,)]), False),
     ],
     ids=[
         "told soon",
@@ -41,6 +43,8 @@ def decided(at):
         "told late, though only the coordinator is gone",
         "told soon after the last crash",
         "it crashed itself",
+        "it crashed in the instant of its vote",
+        "another one did",
     ],
 )
 def test_whoever_stays_up_is_told_soon_whoever_else_is_gone(run, kept):
