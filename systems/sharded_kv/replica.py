@@ -27,6 +27,7 @@ class Replica(RaftNode):
     def setup(self) -> None:
         """Begin with the first map, and the group's share of empty shards."""
         super().setup()
+        self.proposed: dict[tuple[str, Json], tuple[int, int]] = {}  # by kind and shard: term and index
         number, _, owners = first_map(self.members)
         self.state_machine.adopt(self.me.group, number, owners)
         for shard, owner in enumerate(owners):
@@ -52,9 +53,13 @@ class Replica(RaftNode):
     # What the leader proposes.
 
     def propose_own(self, kind: str, **fields: Json) -> None:
-        """Have the group do something with its shards, if this server leads it."""
-        if self.leadership is not None:
-            self.propose(self.leadership, {"type": kind, "fields": fields})
+        """Have the group do something with its shards, if this server leads it and is not at it already.
+
+        All is said again until it is done: with an entry each time, a slow log would never catch up.
+        """
+        what = kind, fields.get("shard")
+        if self.leadership is not None and self.proposed.get(what, (0, 0)) <= (self.term, self.applied_index):
+            self.proposed[what] = self.term, self.propose(self.leadership, {"type": kind, "fields": fields})
 
     def on_shard_map(self, src: str, number: int, owners: list[str]) -> None:
         """Adopt a newer map."""

@@ -137,6 +137,30 @@ def test_a_shard_that_belongs_elsewhere_by_now_is_handed_on_at_once():
     assert (on["turn"], on["content"]) == (3, handover["content"])
 
 
+def test_what_is_said_again_while_the_group_is_at_it_gets_no_second_entry():
+    group, _, handover = moving()
+    for hearer, sender, kind, fields in (
+        (LedGroup(), "map1", "shard_map", ALL_TO_TWO),
+        (LedGroup("replica2-1"), "replica1-1", "shard", {"handover": handover}),
+        (group, "replica2-1", "shard_taken", {"shard": handover["shard"], "turn": 2}),
+    ):
+        before = hearer.node.log.last_index
+        hearer.hear(sender, kind, **fields).hear(sender, kind, **fields)
+        assert hearer.node.log.last_index == before + 1, kind
+
+
+def test_one_shard_does_not_wait_for_another():
+    other = LedGroup("replica2-1")
+    for handover in moving()[0].handed_over():
+        other.hear("replica1-1", "shard", handover=handover)
+    assert len(other.commit().node.state_machine.served) == SHARDS
+
+
+def test_a_newer_map_is_adopted_as_soon_as_the_last_one_is():
+    group = LedGroup().hear("map1", "shard_map", **ALL_TO_TWO).commit()
+    assert group.hear("map1", "shard_map", **ALL_TO_ONE).commit().node.state_machine.number == 3
+
+
 def test_an_older_map_changes_nothing():
     group, _, _ = moving()
     before = group.node.log.last_index
