@@ -4,7 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.explore.check_case import assess
-from splitbrain.explore.generate.cases import draw, surveyed
+from splitbrain.explore.generate.cases import CROWD, TIMEOUTS, draw, surveyed
 from splitbrain.explore.generate.scenarios import draw_scenario
 from splitbrain.explore.generate.space import Limits, open_space
 from splitbrain.explore.simulate import simulate
@@ -12,9 +12,9 @@ from splitbrain.faults.plan import validate_plan
 from splitbrain.runner.spec import is_quick
 
 
-def space_of(system, bugs=(), faults=None):
+def space_of(system, bugs=(), faults=None, nodes=None):
     vocabulary = surveyed(system, (), Limits()).vocabulary
-    return open_space(system, bugs, Limits(faults=faults)).with_vocabulary(vocabulary)
+    return open_space(system, bugs, Limits(faults=faults, nodes=nodes)).with_vocabulary(vocabulary)
 
 
 def scenarios(space, seeds=100):
@@ -57,6 +57,20 @@ def test_a_node_is_held_up_at_something_that_its_role_does():
     assert {each.node for each in awaited if each.effect == "send prepare"} == {"coordinator"}
 
 
+def test_a_crowd_finds_the_stale_reads_of_a_deposed_leader():
+    space = space_of("raft", ("unconfirmed-read",))
+    crowded = [case for case in scenarios(space) if case.operation_timeout == min(TIMEOUTS)]
+    assert {case.concurrency for case in crowded} == {CROWD}
+    assert any("LIN" in broken(space, case) for case in crowded)
+
+
+@pytest.mark.parametrize(("nodes", "changes"), [("3", 0), ("4", 2), ("5", 3)])
+def test_two_changes_are_asked_of_an_even_number_of_servers(nodes, changes):
+    """Of five, one is removed first. Any two majorities of three servers less one would share a server."""
+    plans = [case.plan for case in scenarios(space_of("raft", nodes=nodes))]
+    assert max(sum(each.fault == "membership" for each in plan.faults) for plan in plans) == changes
+
+
 @pytest.mark.slow
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize(
@@ -65,6 +79,7 @@ def test_a_node_is_held_up_at_something_that_its_role_does():
         ("lock-service", ("lease-without-margin",), "MUTEX"),
         ("multipaxos", ("gap-left-open",), "LIVE"),
         ("raft", ("commit-old-term", "no-leader-noop"), "LC"),
+        ("raft", ("early-config-change",), "SMS"),
         ("three-phase-commit", ("rejoin-after-crash",), "ATOM"),
     ],
 )

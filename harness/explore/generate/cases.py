@@ -52,6 +52,12 @@ SOUND = 0.5
 VARIED = (0.3, 0.7, 1.0)
 """The shares of the settings that vary; a case has one of these."""
 
+TIMEOUTS = (0.25, 2.5)
+"""The fewest and the most seconds that a client waits for an operation."""
+
+CROWD = 12
+"""So many clients that some are free while the others wait for a node that can't answer."""
+
 SECOND = 1_000_000_000
 CRASHES = ((0, 3.0), (1, 2.0), (3, 3.0), (8, 2.0))
 """How many crash points a case has, and how often."""
@@ -111,10 +117,18 @@ def draw(space: Space, seed: Seed) -> RunSpec:
     names = tuple(each.name for each in members)
     cluster = Cluster(members, tuple(space.described.leaders))
     scenario = draw_scenario(space, seed, cluster)
-    plan = scenario or draw_plan(space, seed, cluster, duration, patience=patience if lasting else None)
+    plan = (
+        scenario.plan
+        if scenario
+        else draw_plan(space, seed, cluster, duration, patience=patience if lasting else None)
+    )
     calm = lasting or scenario is not None
     load = draws(seed, "load")
     most = space.workloads[workload].most_operations
+    concurrency = load.randint(2, 6) if load.sometimes(0.8) else load.randint(7, 12)
+    rate, timeout = load.spread(10.0, 1.05 * most), load.spread(*TIMEOUTS)
+    if scenario and scenario.crowded:
+        concurrency, rate, timeout = CROWD, most, min(TIMEOUTS)
     return RunSpec(
         system=space.system,
         bugs=space.bugs,
@@ -124,9 +138,9 @@ def draw(space: Space, seed: Seed) -> RunSpec:
         seed=seed if isinstance(seed, int) else seed[RUN],
         plan=plan,
         settings=_settings(space.described.variations, draws(seed, "settings")),
-        concurrency=load.randint(2, 6) if load.sometimes(0.8) else load.randint(7, 12),
-        rate=round(min(load.spread(10.0, 1.05 * most), most / plan.duration), 2),
-        operation_timeout=round(load.spread(0.25, 2.5), 3),
+        concurrency=concurrency,
+        rate=round(min(rate, most / plan.duration), 2),
+        operation_timeout=round(timeout, 3),
         patience=patience,
         workload_options=_workload_options(space.workloads[workload].options, load),
         environment=_calm(space, names, hurried=scenario is not None)

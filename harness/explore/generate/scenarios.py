@@ -7,13 +7,15 @@ A scenario leaves everything else out: network and disks are quick, and no other
     held up       a node is taken out in the middle of its work, for longer than the others wait for it
     short reigns  each new leader dies as soon as it has written something (figure 8 of the Raft paper)
     faltering     a leader's links lose messages, and then it is gone (gaps: Lamport 2001, section 3)
+    deposed       a leader is cut off from its peers, while a crowd of clients asks it and its successor
+    two changes   each of two leaders is asked to change the membership (section 6 of the Raft paper)
 
 None of them knows a protocol: they wait for what nodes were seen to do (`space.Vocabulary`).
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...faults.plan import Plan, PlannedFault, Trigger
 from .distributions import draws
@@ -39,9 +41,19 @@ WAYS = {"partition": 6.0, "pause": 1.0, "kill": 2.0, "power-cut": 1.0}
 VERBS = {"send": 4.0, "persist": 4.0}
 """How often effects are waited for, all others 1: behind an answer nothing is half done."""
 
+DIVISIBLE = 4
+"""The fewest nodes that two changes can split into two majorities."""
 
-def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Plan | None:
-    """Return the plan of a seed whose case is a scenario, None for any other."""
+
+class Scenario(NamedTuple):
+    """The faults of a scenario. A `crowded` one is short, and needs many operations within a moment."""
+
+    plan: Plan
+    crowded: bool
+
+
+def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Scenario | None:
+    """Return the scenario of a seed whose case is one, None for any other."""
     these = draws(seed, "scenario")
     enough = space.vocabulary.effects and len(cluster.nodes) > 1 and WAYS.keys() & space.faults
     if not (these.sometimes(SHARE) and enough):
@@ -51,11 +63,17 @@ def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Plan | None:
         scenarios.append((_short_reigns, 1.0))
     if cluster.leaders and "lossy" in space.faults:
         scenarios.append((_faltering, 0.5))
-    script = _Script(space, cluster, these)
-    duration = these.weighted(scenarios)(script, these)
+    if cluster.leaders and "partition" in space.faults:
+        scenarios.append((_deposed, 1.0))
+    can_change = {"membership", "partition", "kill"} <= space.faults.keys() and _writes(space)
+    if cluster.leaders and can_change and len(cluster.nodes) >= DIVISIBLE:
+        scenarios.append((_two_changes, 1.0))
+    script, write = _Script(space, cluster, these), these.weighted(scenarios)
+    duration = write(script, these)
     recovery = these.uniform(0.1, 0.3) * space.described.recovery
     faults = sorted(script.faults, key=lambda each: each.instant)
-    return Plan(these.getrandbits(32), round(duration, 3), round(recovery, 3), tuple(faults))
+    plan = Plan(these.getrandbits(32), round(duration, 3), round(recovery, 3), tuple(faults))
+    return Scenario(plan, crowded=write is _deposed)
 
 
 class _Script:
@@ -68,7 +86,7 @@ class _Script:
     def add(self, fault: str, start: float | Trigger, lasts: float, target: Target, **how: Any) -> None:
         """Plan a fault, if the system may have it there."""
         at, when = (None, start) if isinstance(start, Trigger) else (round(start, 4), None)
-        how |= {"shape": "one-node"} if fault == "partition" else {}
+        how |= {"shape": "one-node"} if fault == "partition" and target else {}
         entry = PlannedFault(f"{fault}-{len(self.faults) + 1}", fault, round(lasts, 4), at, when, target, how)
         if fault in self.space.faults and possible(self.space.faults[fault], entry, self.cluster):
             self.faults.append(entry)
@@ -135,3 +153,37 @@ def _faltering(script: _Script, these: Draws) -> float:
     script.add("lossy", SETTLED, falters, leader, loss=round(these.uniform(0.5, 0.8), 2))
     script.add(script.way(), SETTLED + falters, lasts, leader)
     return SETTLED + falters + lasts
+
+
+def _deposed(script: _Script, these: Draws) -> float:
+    """Cut a leader off for about as long as it takes to replace it, and return when it is back.
+
+    Its clock is the slowest that is borne, so it is the last to know. Whatever it answers between the
+    election and that moment may be stale; the window is a tenth of a second, which takes a crowd to hit.
+    """
+    leader, lasts = these.choice(script.cluster.leaders), these.uniform(0.6, 1.0)
+    script.add("clock-skew", SETTLED - 0.1, lasts, leader, drift=-script.space.described.clock_bound)
+    script.add("partition", SETTLED, lasts, leader)
+    return SETTLED + lasts
+
+
+def _two_changes(script: _Script, these: Draws) -> float:
+    """Have two halves each remove a server of the other, and return when both had time to go on alone.
+
+    A leader that nobody hears takes the first change, and dies. As its successor takes office the cluster
+    falls apart, and the second change is asked for. Half of an even number is a majority of one fewer.
+    """
+    cluster, at = script.cluster, SETTLED
+    leader, effect = these.choice(cluster.leaders), these.weighted(_writes(script.space))
+    nodes, apart = these.sample(cluster.nodes, len(cluster.nodes)), these.uniform(2.0, 2.5)
+    if len(nodes) % 2:
+        script.add("membership", at, SETTLED + apart, (nodes[-1],))
+        at += SETTLED
+    ours, theirs = nodes[: len(nodes) // 2], nodes[len(nodes) // 2 :]
+    script.add("partition", at, 0.1, leader)
+    script.add("membership", at + 0.01, 0.1, (theirs[0],))
+    script.add("kill", at + 0.05, 1.0, leader)
+    in_office = Trigger(effect, {}, leader, after=round(at + 0.06, 4))
+    script.add("partition", in_office, apart, None, groups=[ours, theirs])
+    script.add("membership", at + 0.06, apart, (ours[0],))  # asked again and again, until somebody leads
+    return at + apart
