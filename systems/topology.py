@@ -84,10 +84,11 @@ def _is(count: int) -> str:
 class Part:
     """The members of one role, or of the whole system, that are up.
 
-    True if any is. `all` and `majority` hold if they do in each group.
+    True if any is. `all` and `majority` hold if they do in each group. `settings` are those of the role.
     """
 
     def __init__(self, members: Sequence[Member], up: Collection[str]) -> None:
+        self.settings = members[0].settings
         self._total = Counter((each.role, each.group) for each in members)
         self._up = Counter((each.role, each.group) for each in members if each.name in up)
 

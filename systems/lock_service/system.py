@@ -35,6 +35,7 @@ class LockService(RaftSystem):
     workloads: ClassVar[tuple[str, ...]] = ("register", "kv")
     settings: ClassVar[Mapping[str, Json]] = {
         **RaftSystem.settings,
+        "access": {},  # for a lock, the workers that may have it; one that isn't named is for all
         "lease": 1.0,  # seconds that a session lasts without a sign of life
         "retry": 0.1,  # seconds until a step is tried again
     }
@@ -60,8 +61,9 @@ class LockService(RaftSystem):
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Serve while the locks, the files and anyone who works on them are there."""
-        return up.server.majority and up.resource.all and bool(up.worker)
+        """Serve while the locks, the files and, for each, anyone who may work on it are there."""
+        permitted = all(up.names.intersection(each) for each in up.server.settings["access"].values())
+        return up.server.majority and up.resource.all and bool(up.worker) and permitted
 
     @classmethod
     def served_by(cls, members: Sequence[Member]) -> tuple[str, ...]:

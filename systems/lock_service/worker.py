@@ -59,6 +59,14 @@ class Worker(Node):
                 self.token = answer["token"]
                 self.go_on("fetch")
 
+    def on_denied(self, src: str, lock: str) -> None:
+        """Send a file's clients to another worker: this one never gets its lock (2.3)."""
+        current = lock == next(iter(self.jobs), None)
+        for request in self.jobs.pop(lock, ()):
+            self.redirect(request)
+        if current:
+            self.begin_anew()
+
     def end_session(self) -> None:
         """Open another session. The lock is lost with the old one."""
         self.started()

@@ -5,6 +5,14 @@ from one_node import OneNode
 
 from splitbrain.systems.errors import NOT_SUPPORTED
 from splitbrain.systems.lock_service import LockService
+from splitbrain.systems.topology import Up
+
+ONLY_WORKER2 = {"access": {"x": ["worker2"]}}
+
+
+def elected(server):
+    server.wait(1.0).hear("server2", "prevote", term=0, granted=True, **{"for": 1}).sync()
+    return server.hear("server2", "vote", term=1, granted=True)
 
 
 @pytest.fixture
@@ -33,11 +41,29 @@ def test_a_client_may_talk_to_workers_alone():
 
 def test_a_wish_is_answered_though_a_sign_of_life_is_committed_with_it(server):
     """Both come again at fixed intervals: if the one hid the other once, it might do so for ever."""
-    server.wait(1.0).hear("server2", "prevote", term=0, granted=True, **{"for": 1}).sync()
-    server.hear("server2", "vote", term=1, granted=True)
+    elected(server)
     wishes = ["open", "acquire", "keep_alive"]
     for number, wish in enumerate(wishes, 1):
         server.hear("worker1", "ask", session="worker1.1.1", number=number, wish=wish, lock="x")
     server.wait(0.01).sync().hear("server2", "appended", term=1, round=1, match=4)
     told = [body["answer"]["type"] for _, body in server.sent if body["type"] == "told"]
     assert told == [f"{wish}_ok" for wish in wishes]
+
+
+@pytest.mark.parametrize(
+    ("worker", "lock", "denied"), [("worker1", "x", True), ("worker2", "x", False), ("worker1", "y", False)]
+)
+def test_a_lock_with_an_access_list_is_for_those_on_it(worker, lock, denied):
+    """Section 2.3."""
+    server = elected(OneNode(LockService, "server1", settings=ONLY_WORKER2).sync())
+    logged = server.node.log.last_index
+    server.hear(worker, "ask", session=f"{worker}.1.1", number=1, wish="acquire", lock=lock)
+    assert ((worker, {"type": "denied", "lock": lock}) in server.sent) is denied
+    assert server.node.log.last_index == logged + (not denied)
+
+
+def test_it_claims_to_serve_only_while_somebody_on_each_access_list_is_up():
+    members = LockService.members(settings=ONLY_WORKER2)
+    everyone = {each.name for each in members}
+    assert LockService.serves(Up(members, everyone - {"worker1", "worker3"}))
+    assert not LockService.serves(Up(members, everyone - {"worker2"}))

@@ -4,6 +4,7 @@ import pytest
 from one_node import OneNode
 
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.errors import TEMPORARILY_UNAVAILABLE
 from splitbrain.systems.lock_service import LockService
 
 ENDED = {"type": "error", "code": 22, "text": "the session has ended"}
@@ -105,3 +106,15 @@ def test_it_asks_for_no_lock_before_its_session_is_open():
     worker.hear("c0", "write", msg_id=1, key="x", value=5).wait(0.5)
     assert questions(worker, "acquire") == []
     assert questions(told(worker, "open"), "acquire")
+
+
+def test_the_clients_of_a_file_that_it_may_not_lock_are_sent_elsewhere(worker):
+    """Section 2.3."""
+    worker.hear("c1", "write", msg_id=1, key="y", value=6).hear("server1", "denied", lock="x").sync()
+    assert [(client, body["code"]) for client, _, body in worker.replies] == [("c0", TEMPORARILY_UNAVAILABLE)]
+    assert questions(worker, "acquire")[-1]["lock"] == "y"
+
+
+def test_a_late_denial_does_not_interrupt_the_work_on_another_file(worker):
+    granted(worker).hear("server2", "denied", lock="y")
+    assert touched(worker.hear("resource", "fetched", file="x", token=1, content={})) == ["fetch", "store"]
