@@ -10,22 +10,19 @@ is kept in --results, and the next call goes on. To be reached: no alarm in 10,0
 from __future__ import annotations
 
 import argparse
-import gc
 import json
 import resource
 import subprocess
 import sys
 import tempfile
-from concurrent.futures import ProcessPoolExecutor, as_completed
-from multiprocessing import get_context
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kept import keep, read
 from machine import machine, peak_memory_mb
+from one_core import search, side_by_side
 from splitbrain import registry
-from splitbrain.explore.explore import explore, plan_campaign
-from splitbrain.explore.generate.space import Limits
+from splitbrain.explore.worker_pool import cores
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -39,9 +36,7 @@ BATCH = 100
 
 def simulated(system: str, first: int) -> dict[str, Any]:
     """Search a batch of seeds."""
-    gc.disable()  # as in the workers of a search
-    gc.collect()
-    found = explore(plan_campaign(system, (), Limits(), sample=0), first=first, seeds=BATCH, keep_going=True)
+    found = search(system, (), first, BATCH)
     alarms = {each.seed: "; ".join(each.broken.values()) for each in found.findings}
     alarms |= dict.fromkeys(found.unrepeated, "a violation that did not come back")
     return {"runs": found.runs, "alarms": alarms, "undecided": found.undecided}
@@ -61,6 +56,12 @@ def on_processes(system: str, seed: int) -> dict[str, Any]:
 
 
 WORK = {"sim": simulated, "local": on_processes}
+
+
+def take(turn: tuple[str, str, int]) -> dict[str, Any]:
+    """Take a system's turn: a batch of seeds, or a run on processes."""
+    system, on, seed = turn
+    return {"system": system, "on": on, "seed": seed, **WORK[on](system, seed)}
 
 
 def table(found: Sequence[dict[str, Any]], systems: Sequence[str]) -> Iterator[str]:
@@ -87,22 +88,18 @@ def main() -> int:
     parser.add_argument("systems", nargs="*", metavar="SYSTEM")
     parser.add_argument("--seeds", type=int, default=10_000)
     parser.add_argument("--runs", type=int, default=10)
-    parser.add_argument("--jobs", type=int, default=2)
+    parser.add_argument("--jobs", type=int, default=cores())
     parser.add_argument("--results", type=Path, default=Path("alarms.jsonl"))
     asked = parser.parse_args()
     systems = asked.systems or registry.names("systems")
     done = {(each["system"], each["on"], each["seed"]) for each in read(asked.results)}
     seeds = {"local": range(1, asked.runs + 1), "sim": range(FIRST, FIRST + asked.seeds, BATCH)}
-    with ProcessPoolExecutor(asked.jobs, get_context("spawn")) as pool:
-        turns = {
-            pool.submit(WORK[on], system, seed): {"system": system, "on": on, "seed": seed}
-            for on in seeds
-            for seed in seeds[on]
-            for system in systems
-            if (system, on, seed) not in done
-        }
-        for turn in as_completed(turns):
-            keep(asked.results, turns[turn] | turn.result())
+    turns = [(system, on, seed) for on in seeds for seed in seeds[on] for system in systems]
+    try:
+        for taken in side_by_side(take, [turn for turn in turns if turn not in done], asked.jobs):
+            keep(asked.results, taken)
+    except KeyboardInterrupt:
+        sys.exit(f"Interrupted; the same command goes on from {asked.results}.")
     found = [each for each in read(asked.results) if each["system"] in systems]
     peak = f"peak memory of a process: {peak_memory_mb(resource.RUSAGE_CHILDREN):.0f} MB"
     print("\n".join([f"{machine()}; {peak}", "", *table(found, systems)]))

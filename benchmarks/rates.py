@@ -2,10 +2,10 @@
 
     python benchmarks/rates.py [SYSTEM...] [--tries 20] [--publish]
 
-A try is a search of the kill matrix, with the same seeds and the same 60 s. But the matrix starts a command
-for each, which learns the system's messages anew, and runs controls: twenty rounds of that outlast a night.
-Here a system is learnt once, and the controls are left to alarms.py. What is done is kept in --results, and
-the next call goes on if the code is the same. With --publish the table in docs/what-it-finds.md is replaced.
+A try is a search of the kill matrix, with the same seeds. But it ends after 1,000 of them and not after 60 s,
+so that any machine finds the same; it has one core, so that no seed behind the first failure is counted; and
+the controls are left to alarms.py. What is done is kept in --results, and the next call goes on if the
+code is the same. With --publish the table in docs/what-it-finds.md is replaced.
 """
 
 from __future__ import annotations
@@ -13,17 +13,15 @@ from __future__ import annotations
 import argparse
 import resource
 import sys
-from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from machine import machine, peak_memory_mb
 from matrix import publish
+from one_core import search, side_by_side
 from splitbrain import registry
 from splitbrain.errors import UsageError
-from splitbrain.explore.explore import explore, plan_campaign
-from splitbrain.explore.generate.space import Limits
 from splitbrain.explore.worker_pool import cores
 from splitbrain.matrix.matrix import Column, Results, searches
 from splitbrain.matrix.searches import APART, Found, Search
@@ -35,17 +33,16 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
 SIMULATED = [Column("sim")]
+SEEDS = 1000
+"""What two cores get through within the matrix's 60 s, roughly, where a system is as slow as Raft."""
 
 
-def carry_out(search: Search, kept: Results) -> Found:
-    """Search until the bug is convicted or the time is up, and keep what that came to."""
-    task = replace(plan_campaign(search.system, (), Limits()), bugs=search.bugs)
-    done = explore(task, first=(search.number - 1) * APART, seconds=search.seconds, jobs=cores())
-    if done.interrupted:
-        raise KeyboardInterrupt  # half a try must not count as one that found nothing
-    found = Found(search=search, runs=done.runs, seconds=done.seconds, kinds=tuple(done.by_kind()))
-    kept.add(found)
-    return found
+def carry_out(one: Search) -> Found:
+    """Make a try. Violations that don't convict the bug don't count."""
+    done = search(one.system, one.bugs, (one.number - 1) * APART, SEEDS)
+    convicting = set(targets([one.system], one.bugs[:1])[0].verdicts)
+    kinds = next((each.kinds for each in done.findings if convicting.intersection(each.kinds)), ())
+    return Found(search=one, runs=done.runs, seconds=done.seconds, kinds=kinds)
 
 
 def table(bugs: Sequence[Mapping[str, Any]]) -> Iterator[str]:
@@ -54,12 +51,13 @@ def table(bugs: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     found, tries = (sum(cell[what] for cell in cells) for what in ("found", "tries"))
     share = f"{found:,} of {tries:,} tries found their bug, {found / tries:.1%}"
     yield f"{datetime.now(UTC):%Y-%m-%d}, {machine()}: {share}.\n"
-    yield "| bug | tries that found it | runs that failed | median time | convicted as |"
-    yield "|---|---|---|---|---|"
+    yield "| bug | tries that found it | seeds | runs that failed | median time on one core | convicted as |"
+    yield "|---|---|---|---|---|---|"
     for bug, cell in zip(bugs, cells, strict=True):
         name = f"{bug['system']} {' + '.join(bug['bugs'])}"
-        time = "-" if cell["median"] is None else f"{cell['median']:.1f} s"
-        told = (name, f"{cell['found']} of {cell['tries']}", rate_of(cell), time, verdict_of(bug, cell))
+        time = "-" if cell["median"] is None else f"{cell['median']:.2f} s"
+        counts = (f"{cell['found']} of {cell['tries']}", f"{cell['runs']:,}")
+        told = (name, *counts, rate_of(cell), time, verdict_of(bug, cell))
         yield f"| {' | '.join(told)} |"
 
 
@@ -70,14 +68,18 @@ def main() -> int:
     )
     parser.add_argument("systems", nargs="*", metavar="SYSTEM")
     parser.add_argument("--tries", type=int, default=20)
+    parser.add_argument("--jobs", type=int, default=cores())
     parser.add_argument("--results", type=Path, default=Path("rates.jsonl"))
     parser.add_argument("--publish", action="store_true", help="replace the table in docs/what-it-finds.md")
     asked = parser.parse_args()
     systems = asked.systems or registry.names("systems")
     try:
         bugs, kept = targets(systems), Results(asked.results, systems)
-        listed = searches(bugs, SIMULATED, tries=asked.tries, controls=())
-        found = [kept.find(search) or carry_out(search, kept) for search in listed]
+        listed = searches(bugs, SIMULATED, tries=asked.tries, seeds=SEEDS, controls=())
+        found = [known for each in listed if (known := kept.find(each))]
+        for new in side_by_side(carry_out, [each for each in listed if not kept.find(each)], asked.jobs):
+            kept.add(new)
+            found.append(new)
     except UsageError as error:
         parser.error(str(error))
     except KeyboardInterrupt:
