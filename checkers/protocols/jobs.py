@@ -22,7 +22,7 @@ from splitbrain.systems.promise import Broken, Promise
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from splitbrain.systems.promise import Run
+    from splitbrain.systems.promise import ClientOperation, Run
 
 
 class Jobs(Promise):
@@ -30,18 +30,27 @@ class Jobs(Promise):
 
     name: ClassVar[str] = "jobs"
     summary: ClassVar[str] = "the output of a job has everything that its input leads to, exactly once"
+    method: ClassVar[str] = "operations"
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the jobs with a wrong output, in the order of the history."""
-        for operation in run.operations:
-            if operation.f in ELEMENTS and operation.status == "ok" and _are_lines(operation.value):
-                found = _difference(operation.f, operation.value, operation.result)
-                if found is not None:
-                    kind, sentence = found
-                    told = f"The {operation.f} job at line {operation.invoke} {sentence}."
-                    yield Broken(kind, told, ((operation, "its output is wrong"),))
+        for operation in filter(_is_done_job, run.operations):
+            found = _difference(operation.f, operation.value, operation.result)
+            if found is not None:
+                kind, sentence = found
+                told = f"The {operation.f} job at line {operation.invoke} {sentence}."
+                yield Broken(kind, told, ((operation, "its output is wrong"),))
 
     check_so_far = check
+
+    def untested(self, run: Run) -> str:
+        """Ask for a job that has an output."""
+        done = any(map(_is_done_job, run.operations))
+        return "" if done else f"No job ({', '.join(ELEMENTS)}) returned an output"
+
+
+def _is_done_job(operation: ClientOperation) -> bool:
+    return operation.f in ELEMENTS and operation.status == "ok" and _are_lines(operation.value)
 
 
 def _difference(f: str, lines: Sequence[str], output: Any) -> tuple[str, str] | None:

@@ -44,6 +44,7 @@ class Timestamps(Promise):
     summary: ClassVar[str] = (
         "timestamps go on, follow their causes and are as exact as they say; ids are unique"
     )
+    method: ClassVar[str] = "operations"
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield what breaks each rule."""
@@ -53,6 +54,15 @@ class Timestamps(Promise):
         if run.epoch is not None:
             yield from _further_off(given, run.epoch)
         yield from _given_twice(run)
+
+    def untested(self, run: Run) -> str:
+        """Ask for a timestamp or an id."""
+        got = any(_given(each) or _got_id(each) for each in run.operations)
+        return "" if got else "No operation returned a timestamp or an id"
+
+
+def _got_id(operation: ClientOperation) -> bool:
+    return operation.f == "id" and operation.status == "ok" and isinstance(operation.result, str)
 
 
 def _given(operation: ClientOperation) -> _Given | None:
@@ -127,12 +137,11 @@ def _further_off(given: list[_Given], epoch: int) -> Iterator[Broken]:
 def _given_twice(run: Run) -> Iterator[Broken]:
     """DUP."""
     first: dict[str, ClientOperation] = {}
-    for operation in run.operations:
-        if operation.f == "id" and operation.status == "ok" and isinstance(operation.result, str):
-            other = first.setdefault(operation.result, operation)
-            if other is not operation:
-                yield Broken(
-                    "DUP",
-                    f"The id {operation.result} was given twice.",
-                    ((other, "it gets this id"), (operation, "so does this one")),
-                )
+    for operation in filter(_got_id, run.operations):
+        other = first.setdefault(operation.result, operation)
+        if other is not operation:
+            yield Broken(
+                "DUP",
+                f"The id {operation.result} was given twice.",
+                ((other, "it gets this id"), (operation, "so does this one")),
+            )

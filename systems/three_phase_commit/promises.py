@@ -16,6 +16,7 @@ class NeverBlocks(Promise):
 
     name = "never-blocks"
     summary = "participants that stay up never wait for one that is gone"
+    about = "voted"
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Find those that waited too long although nothing more happened."""

@@ -76,19 +76,20 @@ def verify_kept(certificate: Mapping[str, Any], evidence: Evidence, budget: Budg
     if rule is None:
         return _unknown(certificate, f"the run has the {plural(total, 'note')} that were looked at")
     if not _tested(rule, evidence):
-        missing = f"No node noted {rule.tested_by!r}" if rule.tested_by else "No operation was ok"
+        missing = f"No node noted {rule.tested_by!r}" if rule.tested_by else "No operation of its kind was ok"
         raise RejectedError(f"{missing}, so nothing was tested.")
     for _, sentence in rule.broken(evidence, budget):
         raise RejectedError(f"The run shows that {sentence}.")
+    count, what = (total, "note") if rule.tested_by else (len(evidence.operations), "operation")
     return Verification(
-        holds=True, reason=f"The {plural(total, 'note')} of the run show no {rule.kept}.", checked=total
+        holds=True, reason=f"The {plural(count, what)} of the run show no {rule.kept}.", checked=count
     )
 
 
 def _tested(rule: Rule, evidence: Evidence) -> bool:
     if rule.tested_by:
         return any(note.kind == rule.tested_by for own in evidence.notes.values() for note in own)
-    return any(operation.status == "ok" for operation in evidence.operations)
+    return any(operation.status == "ok" and rule.judges(operation) for operation in evidence.operations)
 
 
 def _unknown(certificate: Mapping[str, Any], found: str) -> Verification:

@@ -63,4 +63,10 @@ def _job(about: NodeNote | Operation) -> Any:
     return getattr(about, "invoke", None)
 
 
-RULE = Rule("jobs", broken, _job, "job whose output differs from what its input leads to")
+RULE = Rule(
+    "jobs",
+    broken,
+    _job,
+    "job whose output differs from what its input leads to",
+    judges=lambda operation: operation.f in PROGRAMS,
+)

@@ -45,4 +45,5 @@ class Rule(NamedTuple):
     subject: Callable[[NodeNote | Operation], Any]
     kept: str
     tested_by: str = ""
-    """The kind of note without which nothing was tested; none: any operation that was ok."""
+    """The kind of note without which nothing was tested; none: an ok operation that it `judges`."""
+    judges: Callable[[Operation], bool] = lambda _operation: True

@@ -91,4 +91,5 @@ RULE = Rule(
     broken,
     _line,
     "timestamp that went back, preceded its cause or was further off than it claims",
+    judges=lambda operation: operation.f == "id" or bool(_stamp(operation)),
 )

@@ -79,7 +79,7 @@ def test_any_other_output_breaks_it_and_says_how(job, output, kind, told):
 
 
 def test_nobody_knows_what_a_job_without_an_answer_would_have_returned():
-    assert checked(*COUNT, None, kind="info").valid is True
+    assert checked(*COUNT, None, kind="info").valid == "unknown"
 
 
 @given(st.sampled_from(sorted(LINES)), st.randoms(use_true_random=False), st.integers(0, 3))
