@@ -55,18 +55,20 @@ class Coordinator(Node):
     # The life of a job (section 3.1).
 
     def serve_run(self, request: Request, program: str, lines: list[str]) -> None:
-        """Split the input into one piece for each map task."""
+        """Split the input into one piece for each map task, unless too many jobs are under way."""
         if program not in PROGRAMS or not all(isinstance(line, str) for line in lines):
             self.refuse(request, MALFORMED_REQUEST, f"it takes lines of text, for {', '.join(PROGRAMS)}")
-            return
-        maps, reduces = self.settings["maps"], self.settings["reduces"]
-        self.jobs[self.new_id()] = Job(
-            request,
-            program,
-            [lines[number::maps] for number in range(maps)],
-            [Task("map", number) for number in range(maps)],
-            [Task("reduce", number) for number in range(reduces)],
-        )
+        elif len(self.jobs) >= self.settings["most_jobs"]:
+            self.redirect(request)  # each ping repeats the tasks of all jobs, also of those nobody waits for
+        else:
+            maps, reduces = self.settings["maps"], self.settings["reduces"]
+            self.jobs[self.new_id()] = Job(
+                request,
+                program,
+                [lines[number::maps] for number in range(maps)],
+                [Task("map", number) for number in range(maps)],
+                [Task("reduce", number) for number in range(reduces)],
+            )
 
     def end_step(self) -> None:
         """Assign what is idle: reduce tasks need the output of all map tasks."""

@@ -8,6 +8,7 @@ from collections import Counter
 import pytest
 from one_node import OneNode
 
+from splitbrain.systems.errors import TEMPORARILY_UNAVAILABLE
 from splitbrain.systems.map_reduce import MapReduce
 
 WORKERS = ("worker1", "worker2", "worker3")
@@ -163,3 +164,11 @@ def test_what_is_no_job_is_refused_and_nobody_works_on_it(coordinator, body):
     coordinator.hear("c2", "run", msg_id=1, **body)
     assert coordinator.replies[0][2]["code"] == 12
     assert coordinator.sent == []
+
+
+def test_a_job_beyond_the_most_that_are_under_way_is_to_be_asked_for_again(coordinator):
+    most = MapReduce.settings["most_jobs"]
+    for number in range(most):
+        coordinator.hear(f"other{number}", "run", msg_id=1, program="sort", lines=LINES).sync()
+    refused = [(client, body["code"]) for client, _, body in coordinator.replies]
+    assert refused == [(f"other{most - 1}", TEMPORARILY_UNAVAILABLE)]
