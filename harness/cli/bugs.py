@@ -78,7 +78,8 @@ def bugs(systems: tuple[str, ...], store: Path, *, matrix: bool, json_output: bo
     """List the known bugs that can be put into each SYSTEM, or into any, to see them found.
 
     With --matrix each is searched for, and so are violations of the systems without a bug. Exit code 0 if
-    every bug was found, 2 if some survived, 1 if a system without a bug broke a promise.
+    every bug was found, 2 if some were not, 1 if a system without a bug broke a promise under faults that it
+    claims to survive.
     """
     if matrix:
         return _matrix(systems or tuple(registry.names("systems")), store, options, json_output=json_output)
@@ -118,6 +119,20 @@ def _list(systems: tuple[str, ...], *, json_output: bool) -> None:
         emit("\n".join(f"  {kind:<{widest}}  {words}" for kind, words in KINDS.items() if kind in violated))
 
 
+def _refuse_mistakes(systems: list[str], options: dict[str, Any]) -> None:
+    """Refuse at once what would else fail search after search, or after the last one."""
+    from ..explore.generate.space import Limits, open_space  # noqa: PLC0415  keeps --help fast
+    from .output_files import check_writable  # noqa: PLC0415  as above
+
+    if options["html"] is not None:
+        check_writable("--html", options["html"])
+    for faults in options["faults"]:
+        for name in faults:
+            registry.find("faults", name)
+        for system in systems if "sim" in (options["backends"] or ("sim",)) else ():
+            open_space(system, (), Limits(faults=faults))
+
+
 def _matrix(systems: tuple[str, ...], store: Path, options: dict[str, Any], *, json_output: bool) -> int:
     from ..explore.worker_pool import cores  # noqa: PLC0415  keeps --help fast
     from ..matrix.matrix import Column, Results, carry_out_all, searches  # noqa: PLC0415  as above
@@ -126,6 +141,7 @@ def _matrix(systems: tuple[str, ...], store: Path, options: dict[str, Any], *, j
     from ..report.matrix import MatrixLine, render_matrix  # noqa: PLC0415  as above
 
     chosen = targets(systems, options["only"])
+    _refuse_mistakes(list(dict.fromkeys(each.system for each in chosen)), options)
     columns = [
         Column(on, faults)
         for on in options["backends"] or ("sim", "local")

@@ -56,13 +56,22 @@ class Files:
                 raise UsageError(f"{option} takes one file at a time.")
             if target.exists() and histories[0].exists() and target.samefile(histories[0]):
                 raise UsageError(f"{option} would overwrite the history {target}.")
-            folder = target.absolute().parent
-            if not folder.is_dir():
-                raise UsageError(f"{option}: {target} can't be written: there is no folder {folder}.")
-            if target.is_dir() or not os.access(target if target.exists() else folder, os.W_OK):
-                raise UsageError(f"{option}: {target} can't be written.")
+            check_writable(option, target)
         if len({target.absolute() for target in given.values()}) < len(given):
             raise UsageError(f"{' and '.join(given)} name the same file.")
+
+
+def check_writable(option: str, target: Path) -> None:
+    """Check that the file of an option can be written, before the work is done that is to fill it.
+
+    Raises:
+        UsageError: it can't.
+    """
+    folder = target.absolute().parent
+    if not folder.is_dir():
+        raise UsageError(f"{option}: {target} can't be written: there is no folder {folder}.")
+    if target.is_dir() or not os.access(target if target.exists() else folder, os.W_OK):
+        raise UsageError(f"{option}: {target} can't be written.")
 
 
 @dataclass(frozen=True)

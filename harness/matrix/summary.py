@@ -24,7 +24,9 @@ NEVER = float("inf")
 
 SURVIVED, OTHERWISE, FOUND, NOT_TRIED = "survived", "other verdict", "found", "not tried"
 """What became of a bug: never found; found as what doesn't convict it; found; not to be found there."""
-WORST_FIRST = (SURVIVED, OTHERWISE, FOUND, NOT_TRIED)
+MASKED = "fails anyway"
+"""The system breaks the same promise without the bug, so a failure says nothing about the bug."""
+WORST_FIRST = (SURVIVED, OTHERWISE, MASKED, FOUND, NOT_TRIED)
 
 
 def summarise(
@@ -65,6 +67,8 @@ def judge(
     troubled = sorted({each["system"] for each in controls if each["trouble"]})
     if troubled:
         return "unknown", f"{told}, and the controls of {_listed(troubled)} had trouble."
+    if not tried:
+        return "unknown", "There was no seeded bug to search for."
     return (True if results[FOUND] == tried else "unknown"), f"{told}."
 
 
@@ -103,12 +107,18 @@ def _cell(target: Target, column: Column, found: Sequence[Found]) -> dict[str, A
     kinds = Counter(kind for each in hits for kind in each.kinds)
     plan = target.names[0] if column.on != "sim" else ""
     controls = [each for each in here if not each.search.bugs and each.search.plan_of == plan]
+    anyway = {kind for each in controls for kind in each.kinds}
+    # A faithful protocol is its own control, and is meant to fail.
+    telling = [
+        each for each in good if target.is_faithful or (set(target.verdicts) - anyway) & set(each.kinds)
+    ]
+    results = {FOUND: telling, MASKED: good, OTHERWISE: hits, SURVIVED: tries}
     return {
         "on": column.on,
         "faults": column.faults,
-        "result": FOUND if good else OTHERWISE if hits else SURVIVED if tries else NOT_TRIED,
+        "result": next((result for result, some in results.items() if some), NOT_TRIED),
         "tries": len(tries),
-        "found": len(good),
+        "found": len(telling),
         "runs": runs,
         "failures": len(hits),
         "per_1000": round(1000 * len(hits) / runs, 2) if runs else None,
@@ -118,7 +128,7 @@ def _cell(target: Target, column: Column, found: Sequence[Found]) -> dict[str, A
         "replay": next((each.replay for each in good or hits), ""),
         "control": {
             "runs": sum(each.runs for each in controls),
-            "kinds": sorted({kind for each in controls for kind in each.kinds}),
+            "kinds": sorted(anyway),
             "trouble": next((each.trouble for each in controls if each.trouble), ""),
         },
     }

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from .progress import LiveLine
-from .text import render_table, terminal_width, wrap
+from .text import plural, render_table, terminal_width, wrap
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -37,7 +37,7 @@ def render_matrix(matrix: Mapping[str, Any]) -> str:
         reached.sort(key=lambda row: row["never reached"] == "-")
         lines += [""] if lines[-1] else []
         lines += [
-            "What the systems did without a bug (--html has it by workload and fault):",
+            "What the systems did without a bug (rules in a sample of the runs; --html has more):",
         ]
         lines += ["", render_table(reached, list(reached[0]))]
     return "\n".join(lines).rstrip()
@@ -47,8 +47,9 @@ def _reached(system: str, coverage: Mapping[str, Any]) -> dict[str, str]:
     """Return how much of a system its controls reached."""
     row = {"system": system}
     for kind in ("milestones", "rules"):
-        counts = coverage[kind].values()
-        row[kind] = f"{sum(map(bool, counts))} of {len(counts)}"
+        names = coverage[kind].keys()
+        row[kind] = f"{len(names - set(coverage['unreached']))} of {len(names)}"
+    row["rules"] += f" in {plural(coverage['runs'], 'run')}"
     return {**row, "never reached": ", ".join(coverage["unreached"]) or "-"}
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from .coverage import reached_under, short, workloads_of
 from .matrix import WORDS, control_of, rate_of, result_of, tell_control, verdict_of, where
 from .pages import render
-from .text import printable
+from .text import plural, printable
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -73,10 +73,16 @@ def _coverage(system: str, coverage: Mapping[str, Any]) -> dict[str, Any]:
     ordered = sorted(things.items(), key=lambda each: sum(map(bool, each[1])))
     return {
         "name": system,
+        "runs": plural(coverage["runs"], "run"),
         "unreached": coverage["unreached"],
         "workloads": [{"name": name, "faults": faults} for name, faults, _ in tables],
         "rows": [
-            {"kind": kind, "name": name, "reached": any(counts), "counts": [short(each) for each in counts]}
+            {
+                "kind": kind,
+                "name": name,
+                "reached": any(counts) or name not in coverage["unreached"],
+                "counts": [short(each) for each in counts],
+            }
             for (kind, name), counts in ordered
         ],
     }

@@ -35,3 +35,20 @@ def test_options_of_a_matrix_are_refused_without_one(splitbrain):
     ended = splitbrain("bugs", "kv", "--tries", 3)
     assert ended.code == 64
     assert "--matrix" in ended.err
+
+
+@pytest.mark.parametrize(
+    ("option", "value", "told"),
+    [
+        ("--faults", "bogus", "no fault 'bogus'"),
+        ("--faults", "partition", "needs at least 2 nodes; kv has 1"),
+        ("--html", "nowhere/matrix.html", "there is no folder"),
+    ],
+)
+def test_a_mistake_is_refused_before_the_first_search(splitbrain, tmp_path, option, value, told):
+    results = tmp_path / "results.jsonl"
+    arguments = ["--on", "sim", "--seeds", 1, "--results", results, "--store", tmp_path]
+    ended = splitbrain("bugs", "kv", "--matrix", *arguments, option, value)
+    assert ended.code == 64
+    assert told in ended.err
+    assert not results.exists()

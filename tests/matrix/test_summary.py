@@ -85,10 +85,13 @@ def test_bugs_that_do_harm_only_together_are_one_target():
     assert [each for each in names if "commit-old-term" in each] == [("commit-old-term", "no-leader-noop")]
 
 
-def test_what_breaks_under_faults_beyond_the_promise_accuses_nobody():
+def test_what_breaks_under_faults_beyond_the_promise_accuses_neither_the_system_nor_its_bugs():
     beyond = Column("sim", ("lost-sync", "power-cut"))
     found = {"ack_before_sync": FOUND, "torn_tail_as_data": FOUND, "control": FOUND}
-    assert matrix((beyond,), **found)["valid"] is True
+    made = matrix((beyond,), **found)
+    assert (made["valid"], made["reason"]) == ("unknown", "0 of 2 searches found their bug.")
+    assert {row["worst"] for row in made["bugs"]} == {"fails anyway"}
+    assert matrix((beyond,), **{**found, "control": {"kinds": ("LIVE",)}})["valid"] is True
     assert matrix((Column("sim", ("power-cut",)),), **found)["valid"] is False
 
 
@@ -106,3 +109,10 @@ def test_one_control_serves_all_bugs_in_simulation_and_each_plan_has_its_own():
     assert alone == [each for each in listed if each.bugs]
     without_bugs = searches([], [SIM, LOCAL], controls=["bug-free"])
     assert [(each.system, each.on) for each in without_bugs] == [("bug-free", "sim")]
+
+
+def test_a_matrix_without_a_bug_is_not_valid():
+    assert (
+        summarise([], [SIM], outcomes(searches([], [SIM], controls=["kv"])), cut_short=False)["valid"]
+        == "unknown"
+    )

@@ -196,6 +196,9 @@ def _faults(described: type[System], bugs: Sequence[str], limits: Limits) -> Map
     for name, fault in found.items():
         check_usable(name, fault, "sim", described)
         nodes = len(described.members(read_sizes(described, limits.nodes or "")))
-        if limits.faults is not None and limits.nodes is not None and fault.minimum_nodes > nodes:
-            raise UsageError(f"The fault {name} needs at least {fault.minimum_nodes} nodes, not {nodes}.")
+        if limits.faults is not None and fault.minimum_nodes > nodes:
+            least = f"The fault {name} needs at least {fault.minimum_nodes} nodes"
+            raise UsageError(
+                f"{least}, not {nodes}." if limits.nodes else f"{least}; {described.name} has {nodes}."
+            )
     return found
