@@ -54,7 +54,11 @@ HOUR = 3600 * 1_000_000_000
 @click.option("--case", metavar="FILE|SEED", help="The case for --every-crash [default: a small one].")
 @click.option("--guided", is_flag=True, help="Let Hypothesis steer towards what was not reached yet.")
 @click.option("--keep-going", is_flag=True, help="Go on after the first violation.")
-@click.option("--coverage", is_flag=True, help="Show how often each rule ran while each fault was on.")
+@click.option(
+    "--coverage",
+    is_flag=True,
+    help="Count in every run, and show, how often each rule ran while each fault was on. Half as fast.",
+)
 @store_option
 @json_option
 def explore(store: Path, *, json_output: bool, **options: Any) -> int:
@@ -85,6 +89,7 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
 
 def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_output: bool) -> int:
     from ..explore.explore import (  # noqa: PLC0415  as above
+        SAMPLE,
         Campaign,
         plan_campaign,
         repeats,
@@ -97,7 +102,9 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
     seconds = options["seconds"]
     if seconds is None and options["seeds"] is None:
         seconds = DEFAULT_SECONDS
-    task = plan_campaign(options["system"], options["bugs"], limits)
+    task = plan_campaign(
+        options["system"], options["bugs"], limits, sample=1 if options["coverage"] else SAMPLE
+    )
     with ExplorationLine() as line:
 
         def progress(tally: Tally) -> None:

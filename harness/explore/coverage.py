@@ -23,7 +23,7 @@ from splitbrain.systems.node import Node as NodeOfHandlers
 from .simulate import simulate
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Collection, Iterable
 
     from splitbrain.systems.system import NotePattern, System
 
@@ -69,11 +69,14 @@ class Coverage:
             if not any(counts.values())
         )
 
-    def to_json(self) -> dict[str, Any]:
-        """Return it as plain data, what nothing reached first; counts are by workload, then by fault."""
+    def to_json(self, seen: Collection[str] = ()) -> dict[str, Any]:
+        """Return it as plain data, what nothing reached first; counts are by workload, then by fault.
+
+        `seen` are milestones that any run reached, whether or not it was one of those that were counted.
+        """
         return {
             "runs": self.runs,
-            "unreached": list(self.unreached),
+            "unreached": [name for name in self.unreached if name not in seen],
             "milestones": _by_workload(self.milestones),
             "rules": _by_workload(self.rules),
             "notes": _by_workload(self.notes),

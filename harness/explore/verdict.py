@@ -66,7 +66,9 @@ def verdict_of(campaign: Campaign, files: Mapping[int, str]) -> dict[str, Any]:
             ],
         },
         "milestones": dict(campaign.milestones),
-        "coverage": campaign.coverage.to_json(),
+        "coverage": campaign.coverage.to_json(
+            seen=[name for name, runs in campaign.milestones.items() if runs]
+        ),
         "interrupted": campaign.interrupted,
     }
 

@@ -68,7 +68,7 @@ def render_coverage(coverage: Mapping[str, Any], *, table: bool = False) -> list
             f"{sum(row.kind == 'rule' and row.counts.get(fault, 0) > 0 for row in rows)} under {fault}"
             for fault in faults
         ]
-        told = f"Of {plural(len(rules), 'rule')}, with the workload {workload}"
+        told = f"Rules that ran with the workload {workload}, of {len(rules)}"
         lines += wrap(f"{told}: {', '.join(ran)}.", width, rest="  ")
     return lines
 

@@ -68,6 +68,14 @@ def test_people_are_told_what_was_reached(explore):
     assert ended.code == 2, "so few runs prove nothing"
     assert "No violation in 20 runs" in ended.out
     assert "node.wrote_operation" in ended.out
+    assert "counted in 20 runs" in ended.out
+
+
+def test_a_milestone_that_only_uncounted_runs_saw_is_not_called_unreached(explore):
+    verdict = explore("kv", "--seeds", 40, "--jobs", 1).verdict
+    assert verdict["milestones"]["torn record"]
+    assert not verdict["coverage"]["milestones"]["torn record"]
+    assert verdict["coverage"]["unreached"] == []
 
 
 @pytest.mark.parametrize(
