@@ -52,7 +52,8 @@ def members_of(
         if role.fixed and count != role.count:
             raise ValueError(f"there {_is(role.count)} {name}, and that can't be changed")
         if count < role.least:
-            raise ValueError(f"the role {name!r} needs at least {role.least} members, not {count}")
+            least = "a member" if role.least == 1 else f"{role.least} members"
+            raise ValueError(f"the role {name!r} needs at least {least}, not {count}")
     members = []
     for name, role in roles.items():
         stem, count = "n" if len(roles) == 1 else name, counts.get(name, role.count)

@@ -80,7 +80,7 @@ hosts_option = click.option(
 @click.option(
     "--nodes",
     metavar="N|ROLE=N,...",
-    help="How many nodes to deploy [default: the system's usual number].",
+    help="How many nodes to deploy; of a role that has groups, in each [default: the system's usual number].",
 )
 @click.option(
     "--workload",

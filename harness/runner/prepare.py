@@ -331,6 +331,8 @@ def _plan(
         return _read_plan(_plan_path(system, options.plan))
     if bugs and options.faults is None:
         plan = plan_of(system, bugs[0])
+        if options.nodes is not None:
+            _check_fits(plan, bugs[0], spec)
         return replace(plan, duration=_first(options.time_limit, plan.duration))
     faults = _faults(options, system, spec.on, len(spec.members))
     if not faults:
@@ -346,6 +348,19 @@ def _plan(
             serves=system.serves,
             clock_bound=system.clock_bound,
         )
+
+
+def _check_fits(plan: Plan, bug: Bug, spec: RunSpec) -> None:
+    """Check that a bug's plan suits the size that the caller chose, who has never seen that plan."""
+    planned = replace(spec, plan=plan)
+    resolved = resolve(planned)
+    try:
+        validate_plan(plan, resolved.faults, resolved.cluster(planned))
+    except UsageError as error:
+        raise UsageError(
+            f"The plan of {bug.name} doesn't fit {len(spec.members)} nodes ({str(error).removesuffix('.')}); "
+            "leave out --nodes, or name --faults."
+        ) from error
 
 
 def _read_plan(path: Path) -> Plan:

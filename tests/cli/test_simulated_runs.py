@@ -152,3 +152,9 @@ def test_fail_fast_ends_a_simulated_run_at_its_first_violation(shared_run, split
 def test_fail_fast_leaves_a_healthy_simulated_run_as_it_is(shared_run, splitbrain, planned):
     ended = splitbrain("run", *planned, "--seed", 9, "--fail-fast")
     assert ended.verdict["trace"] == shared_run(*planned, "--seed", 9).verdict["trace"]
+
+
+def test_a_size_that_a_bugs_plan_does_not_fit_is_refused_by_that_plans_name(splitbrain):
+    ended = splitbrain("run", "quorum-kv", "--bug", "small-quorum", "--nodes", 3, "--on", "sim")
+    assert ended.code == 64
+    assert "The plan of small-quorum doesn't fit 3 nodes" in ended.err
