@@ -1,8 +1,8 @@
 """How often random search finds each seeded bug, and how soon.
 
-    python benchmarks/rates.py [SYSTEM...] [--tries 20] [--publish]
+    python benchmarks/rates.py [SYSTEM...] [--tries 20] [--seeds 1000] [--publish]
 
-A try is a search of the kill matrix, with the same seeds. But it ends after 1,000 of them and not after 60 s,
+A try is a search of the kill matrix, with the same seeds. But it ends after --seeds and not after 60 s,
 so that any machine finds the same; it has one core, so that no seed behind the first failure is counted; and
 the controls are left to alarms.py. What is done is kept in --results, and the next call goes on if the
 code is the same. With --publish the table in docs/what-it-finds.md is replaced.
@@ -33,23 +33,22 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
 SIMULATED = [Column("sim")]
-SEEDS = 1000
-"""What two cores get through within the matrix's 60 s, roughly, where a system is as slow as Raft."""
 
 
 def carry_out(one: Search) -> Found:
     """Make a try. Violations that don't convict the bug don't count."""
-    done = search(one.system, one.bugs, (one.number - 1) * APART, SEEDS)
+    assert one.seeds is not None
+    done = search(one.system, one.bugs, (one.number - 1) * APART, one.seeds)
     convicting = set(targets([one.system], one.bugs[:1])[0].verdicts)
     kinds = next((each.kinds for each in done.findings if convicting.intersection(each.kinds)), ())
     return Found(search=one, runs=done.runs, seconds=done.seconds, kinds=kinds)
 
 
-def table(bugs: Sequence[Mapping[str, Any]]) -> Iterator[str]:
+def table(bugs: Sequence[Mapping[str, Any]], seeds: int) -> Iterator[str]:
     """Yield the share of the tries that found their bug, and a row for each bug."""
     cells = [bug["cells"][0] for bug in bugs]
     found, tries = (sum(cell[what] for cell in cells) for what in ("found", "tries"))
-    share = f"{found:,} of {tries:,} tries found their bug, {found / tries:.1%}"
+    share = f"{found:,} of {tries:,} tries found their bug within {seeds:,} seeds, {found / tries:.1%}"
     yield f"{datetime.now(UTC):%Y-%m-%d}, {machine()}: {share}.\n"
     yield "| bug | tries that found it | seeds | runs that failed | median time on one core | convicted as |"
     yield "|---|---|---|---|---|---|"
@@ -68,6 +67,7 @@ def main() -> int:
     )
     parser.add_argument("systems", nargs="*", metavar="SYSTEM")
     parser.add_argument("--tries", type=int, default=20)
+    parser.add_argument("--seeds", type=int, default=1000, help="that a try may take")
     parser.add_argument("--jobs", type=int, default=cores())
     parser.add_argument("--results", type=Path, default=Path("rates.jsonl"))
     parser.add_argument("--publish", action="store_true", help="replace the table in docs/what-it-finds.md")
@@ -75,7 +75,7 @@ def main() -> int:
     systems = asked.systems or registry.names("systems")
     try:
         bugs, kept = targets(systems), Results(asked.results, systems)
-        listed = searches(bugs, SIMULATED, tries=asked.tries, seeds=SEEDS, controls=())
+        listed = searches(bugs, SIMULATED, tries=asked.tries, seeds=asked.seeds, controls=())
         found = [known for each in listed if (known := kept.find(each))]
         for new in side_by_side(carry_out, [each for each in listed if not kept.find(each)], asked.jobs):
             kept.add(new)
@@ -86,7 +86,7 @@ def main() -> int:
         sys.exit(f"Interrupted; the same command goes on from {asked.results}.")
     if not found:
         parser.error("there is nothing to do: ask for a try at least, of a system that has seeded bugs.")
-    text = "\n".join(table(summarise(bugs, SIMULATED, found, cut_short=False)["bugs"])) + "\n"
+    text = "\n".join(table(summarise(bugs, SIMULATED, found, cut_short=False)["bugs"], asked.seeds)) + "\n"
     print(text)
     print(
         f"peak memory of a process: {max(peak_memory_mb(), peak_memory_mb(resource.RUSAGE_CHILDREN)):.0f} MB"
