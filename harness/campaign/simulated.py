@@ -42,7 +42,6 @@ def simulate_one(test: Test, run: Run, store: Path) -> Run:
     if test.canary:
         return replace(run, verdict="invalid")
     verdict, directory = keep_case(case, store, datetime.fromisoformat(run.started))
-    directory.release()
     found = fingerprint(run.system, verdict.to_json()["violations"])
     return replace(
         run, verdict="invalid", findings=(found.id,), reason=found.sentence, where=str(directory.path)

@@ -36,7 +36,8 @@ class RunDirectory:
     """The paths inside one run directory. Whoever carries the run out holds a lock on it (`create_run`)."""
 
     path: Path
-    lock: int | None = field(default=None, compare=False, repr=False)
+    lock: contextlib.ExitStack = field(default_factory=contextlib.ExitStack, compare=False, repr=False)
+    """Not a bare descriptor: once that is closed, its number is the next file's that any thread opens."""
 
     def __post_init__(self) -> None:
         """Go by the run's own name: what is told of `latest` today would be false of it tomorrow."""
@@ -44,10 +45,8 @@ class RunDirectory:
             object.__setattr__(self, "path", self.path.parent / self.path.readlink())
 
     def release(self) -> None:
-        """Give the lock up: the run is over. If its process dies, the system does."""
-        if self.lock is not None:
-            with contextlib.suppress(OSError):
-                os.close(self.lock)
+        """Give the lock up: the run is over. If its process dies, the system does. Idempotent."""
+        self.lock.close()
 
     def is_going_on(self) -> bool:
         """Tell whether a process on this machine still carries the run out."""
@@ -176,15 +175,13 @@ def withdraw(directory: RunDirectory) -> None:
             (base / "latest").unlink()
 
 
-def _locked(path: Path) -> int | None:
-    """Lock a run directory for as long as this process lives, if the file system has locks."""
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
+def _locked(path: Path) -> contextlib.ExitStack:
+    """Lock a run directory until what is returned is closed, if the file system has locks."""
+    lock, descriptor = contextlib.ExitStack(), os.open(path, os.O_RDONLY)
+    lock.callback(os.close, descriptor)
+    with contextlib.suppress(OSError):
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError:
-        os.close(descriptor)
-        return None
-    return descriptor
+    return lock
 
 
 def _fresh_directory(base: Path, stamp: str) -> Path:

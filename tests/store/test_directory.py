@@ -21,3 +21,13 @@ def test_of_a_run_that_a_host_refused_nothing_is_kept(tmp_path, capsys):
 def test_where_no_run_is_left_none_is_the_latest(tmp_path):
     assert main([*NOWHERE, "--store", str(tmp_path)]) == 64
     assert not list((tmp_path / "kv").iterdir())
+
+
+def test_a_run_that_is_released_twice_closes_nobody_elses_file(tmp_path):
+    directory = create_run(tmp_path, "kv", 1, datetime(2026, 1, 1, tzinfo=UTC))
+    assert directory.is_going_on()
+    directory.release()
+    assert not directory.is_going_on()
+    with (tmp_path / "other").open("wb", buffering=0) as other:  # the lowest free descriptor: the lock's
+        directory.release()
+        assert other.write(b"open") == 4
