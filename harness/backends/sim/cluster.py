@@ -101,7 +101,7 @@ class SimulatedCluster:
             # One that a crash point hit in its first step comes back by itself.
             if not self.processes.start(host) and not host.returning:
                 exits = [event for event in self._queue.events if isinstance(event, NodeExited)]
-                status = exits[-1] if exits else None
+                status = exits[-1].status if exits else "its log is corrupt"
                 raise HarnessError(f"The simulated node {host.name} did not come up: {status}.")
 
     def draw_anew(self, seed: int, environment: Environment) -> None:

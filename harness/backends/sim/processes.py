@@ -332,7 +332,7 @@ class Processes:
                 self._set_timer(host, name, now + max(0, int((due - now) * former / rate)))
 
     def _set_timer(self, host: Host, name: str, due: int) -> None:
-        host.timers[name] = due
+        host.timers[name] = due = max(due, self._queue.time)  # what is due in the past would turn time back
         self._queue.at(due, self._fire, host, name, due)
 
     def _fire(self, host: Host, name: str, due: int) -> None:

@@ -322,6 +322,14 @@ def test_a_clock_that_runs_fast_fires_timers_early_and_never_jumps_back(stage):
     assert after["wall"] < wall, "the wall clock was put right, and so jumped back"
 
 
+def test_a_timer_that_is_overdue_when_it_is_set_fires_at_once_and_time_does_not_go_back(stage):
+    world = stage()
+    world.run(2.0)
+    world.tell("n1", ("timer", "late", -SECOND))
+    world.run(0.1)
+    assert world.times("n1", "fired") == [pytest.approx(2 * SECOND, abs=5_000_000)]
+
+
 def test_a_rate_that_changes_moves_the_timers_that_are_set(stage):
     world = stage()
     world.tell("n1", ("timer", "one", SECOND))
