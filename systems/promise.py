@@ -210,6 +210,11 @@ class Promise(ABC):
             return f"No node noted {self.about!r}"
         return ""
 
+    def unjudged(self, run: Run) -> str:
+        """Say in a sentence for the verdict which part of it a run can't show, or "" if there is none."""
+        del run
+        return ""
+
     def measure(self, run: Run) -> Mapping[str, float]:
         """Return what is worth telling of a run that kept it, in seconds or counts, by name."""
         del run

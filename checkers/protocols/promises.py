@@ -46,7 +46,7 @@ def decide(promise: Promise, run: Run) -> CheckResult:
         promise.name,
         valid=True,
         method=method,
-        reason=f"The {seen} show no broken promise.",
+        reason=f"The {seen} show no broken promise. {promise.unjudged(run)}".strip(),
         certificate={"kind": "promise-kept", "promise": promise.name, "notes": counts},
     )
 

@@ -60,6 +60,12 @@ class Timestamps(Promise):
         got = any(_given(each) or _got_id(each) for each in run.operations)
         return "" if got else "No operation returned a timestamp or an id"
 
+    def unjudged(self, run: Run) -> str:
+        """Own up to BOUND."""
+        if run.epoch is not None or not any(map(_given, run.operations)):
+            return ""
+        return "The error that timestamps claim was not judged: only a simulation knows true time."
+
 
 def _got_id(operation: ClientOperation) -> bool:
     return operation.f == "id" and operation.status == "ok" and isinstance(operation.result, str)

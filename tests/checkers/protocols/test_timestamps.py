@@ -91,5 +91,8 @@ def test_each_rule_can_be_broken(operations, kind, sentence):
     assert [(each.kind, each.summary) for each in result.violations] == [(kind, sentence)]
 
 
-def test_where_nobody_knows_true_time_no_bound_is_wrong():
-    assert checked(stamp(5, 7, 100, error=1), epoch=None).valid is True
+def test_where_nobody_knows_true_time_no_bound_is_wrong_and_the_verdict_says_that_none_was_judged():
+    result = checked(stamp(5, 7, 100, error=1), epoch=None)
+    assert result.valid is True
+    assert "The error that timestamps claim was not judged" in result.reason
+    assert "not judged" not in checked(stamp(5, 7, 6, error=1)).reason
