@@ -17,6 +17,8 @@ class TwoPhaseCommit(System):
     settings = {"vote_timeout": 0.3, "retry": 0.1}
     variations = {"vote_timeout": (0.05,), "retry": (0.02, 0.5)}
     promises = ("strict-serializable", "atomic-commitment", "./promises.py:BlocksOnlyWithoutCoordinator")
+    tolerates = (*System.tolerates, "reorder", "clock-jump", "clock-skew")
+    clock_bound = 0.2  # of progress alone: decisions depend on no clock
     recovery = 2.0
     progress = (NotePattern("decided", {"outcome": "commit"}),)
     milestones = {outcome: NotePattern("decided", {"outcome": outcome}) for outcome in ("commit", "abort")}

@@ -37,8 +37,8 @@ def test_a_healthy_raft_is_valid_in_simulation_and_every_gate_holds(splitbrain):
 def test_every_verdict_names_faults_that_the_system_does_not_promise_to_survive(
     shared_run, splitbrain, tmp_path
 ):
-    said = "two-phase-commit doesn't promise to survive the fault clock-skew."
-    few = ("two-phase-commit", "--faults", "clock-skew")
+    said = "primary-backup doesn't promise to survive the fault clock-skew."
+    few = ("primary-backup", "--faults", "clock-skew")
     valid = shared_run(*few, "--on", "sim", "--time-limit", 5, "--seed", 1, "--rate", 30)
     assert valid.code == 0
     for ended in (valid, splitbrain("check", valid.run), splitbrain("replay", valid.run)):
