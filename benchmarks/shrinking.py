@@ -26,7 +26,7 @@ from splitbrain.explore.shrink.shrinker import Shrunk, shrink
 from splitbrain.explore.simulate import simulate
 from splitbrain.explore.worker_pool import cores
 from splitbrain.faults.plan import read_plan
-from splitbrain.runner.prepare import read_sizes
+from splitbrain.runner.members import read_members
 from splitbrain.runner.resolve import resolve
 from splitbrain.runner.spec import RunSpec, places
 
@@ -44,7 +44,7 @@ def failing(name: str, system: type[System], bug: Bug) -> RunSpec | None:
     options = bug.options
     base = RunSpec(
         system=name,
-        members=places(system.members(read_sizes(system, str(options.get("nodes", ""))))),
+        members=places(read_members(system, str(options.get("nodes", "")))),
         workload=options.get("workload", system.workloads[0]),
         seed=7,
         plan=read_plan(folder / bug.plan),

@@ -15,7 +15,7 @@ from .. import registry
 from ..errors import HarnessError, UsageError
 from .check import exit_code
 from .options import SECONDS, emit
-from .run import fault_names, json_option, promise_option, store_option
+from .run import fault_names, json_option, promise_option, setting_option, store_option
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -42,6 +42,7 @@ HOUR = 3600 * 1_000_000_000
 )
 @click.option("--jobs", type=click.IntRange(min=1), metavar="J", help="Processes [default: one a core].")
 @click.option("--nodes", metavar="N|ROLE=N,...", help="How many nodes [default: drawn].")
+@setting_option
 @click.option("--workload", help="Which operations [default: drawn among the system's].")
 @click.option(
     "--faults",
@@ -74,9 +75,8 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
 
     system = registry.find("systems", options["system"]).value
     options["bugs"] = tuple(bug.name for bug in named_bugs(system, options["bugs"]))
-    limits = Limits(
-        options["nodes"], options["workload"], options["faults"], find_promises(options["promises"])
-    )
+    promises = find_promises(options["promises"])
+    limits = Limits(options["nodes"], options["workload"], options["faults"], promises, options["settings"])
     options["jobs"] = options["jobs"] or cores()
     if options["case"] is not None and not options["every_crash"]:
         raise UsageError("--case is for --every-crash.")
@@ -255,4 +255,6 @@ def _case(limits: Limits, options: dict[str, Any]) -> RunSpec:
     for name in ("nodes", "workload", "faults"):
         if options[name] is not None:
             raise UsageError(f"The case in {given} has its own {name}; leave out --{name}.")
+    if limits.settings:
+        raise UsageError(f"The case in {given} has its own settings; leave out --setting.")
     return replace(case, bugs=bugs) if bugs else case

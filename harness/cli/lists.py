@@ -41,6 +41,7 @@ def systems(systems: tuple[str, ...], *, json_output: bool) -> None:
                 "name": name,
                 "summary": system.summary,
                 "members": ", ".join(_members(each, role) for each, role in system.roles.items()),
+                "settings": ", ".join(map(_setting, system.settings.items())),
                 "workloads": ", ".join(system.workloads),
                 "promises": ", ".join(_promise(system, each) for each in system.promises),
                 "tolerates": ", ".join(system.tolerates),
@@ -53,12 +54,18 @@ def systems(systems: tuple[str, ...], *, json_output: bool) -> None:
     shown = rows if json_output else [{name: row[name] for name in SYSTEM_BRIEF} for row in rows]
     show("systems", shown, json_output=json_output)
     if not json_output:
-        emit("\n`splitbrain systems SYSTEM` tells its workloads, promises, faults and bugs.")
+        emit("\n`splitbrain systems SYSTEM` tells its settings, workloads, promises, faults and bugs.")
 
 
 def _members(name: str, role: Role) -> str:
     total = role.count * role.groups
     return f"{total} {name}{'' if total == 1 else 's'}"
+
+
+def _setting(setting: tuple[str, Any]) -> str:
+    """Return a setting as --setting takes it."""
+    name, value = setting
+    return f"{name}={value if isinstance(value, str) else json.dumps(value, separators=(',', ':'))}"
 
 
 def _promise(system: type[System], name: str) -> str:

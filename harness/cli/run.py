@@ -53,6 +53,13 @@ promise_option = click.option(
     metavar="NAME",
     help="Hold SYSTEM to a further promise, from `splitbrain promises`, or ./file.py:Class. Can be repeated.",
 )
+setting_option = click.option(
+    "--setting",
+    "settings",
+    multiple=True,
+    metavar="NAME=VALUE",
+    help="Change a setting of the nodes, from `splitbrain systems SYSTEM`. Can be repeated.",
+)
 
 
 host_option = click.option(
@@ -82,6 +89,7 @@ hosts_option = click.option(
     metavar="N|ROLE=N,...",
     help="How many nodes to deploy; of a role that has groups, in each [default: the system's usual number].",
 )
+@setting_option
 @click.option(
     "--workload",
     metavar="NAME",

@@ -86,6 +86,7 @@ def scenario(space: Space, seed: int = 0) -> RunSpec:
         bugs=space.bugs,
         promises=space.limits.promises,
         members=places(space.described.members(sizes)),
+        settings=space.settings,
         workload=next(iter(space.workloads)),
         seed=seed,
         plan=Plan(seed, SCENARIO_SECONDS, space.described.recovery / 3),

@@ -31,6 +31,7 @@ from ..generators import lift
 from ..source_files import is_ours
 from ..store.directory import RunDirectory, is_run
 from .measurements import parse_requirements
+from .members import read_members, read_settings
 from .record import read_record
 from .resolve import LINEARIZABLE, Resolved, resolve
 from .spec import RunSpec, places
@@ -64,6 +65,7 @@ class RunOptions:
     system: str
     on: str | None = None
     nodes: str | None = None
+    settings: tuple[str, ...] = ()
     workload: str | None = None
     faults: tuple[str, ...] | None = None
     time_limit: float | None = None
@@ -100,7 +102,7 @@ def prepare(options: RunOptions) -> Prepared:
     # The plan that exposes a bug does so under these conditions, and so they are those of its control.
     whose = (options.plan or "").partition("bug:")[2]
     defaults = _bug_defaults(bugs or named_bugs(system, [whose] if whose else []))
-    members = places(_members(system, _first(options.nodes, defaults.get("nodes"), "")))
+    members = places(read_members(system, str(_first(options.nodes, defaults.get("nodes"), ""))))
     seed = random.SystemRandom().randrange(2**31) if options.seed is None else options.seed
     on = _first(options.on, "ssh" if options.hosts else None, defaults.get("on"), "local")
     if (on == "ssh") != bool(options.hosts):
@@ -112,7 +114,7 @@ def prepare(options: RunOptions) -> Prepared:
         system=found.reference if found.file else options.system,
         bugs=tuple(bug.name for bug in bugs),
         members=members,
-        settings=defaults.get("settings", {}),
+        settings={**defaults.get("settings", {}), **read_settings(system, options.settings)},
         workload=_workload(system, options.workload or defaults.get("workload")),
         workload_options=defaults.get("workload_options", {}) if options.workload is None else {},
         concurrency=_first(options.concurrency, defaults.get("concurrency"), 2 * len(members)),
@@ -256,36 +258,6 @@ def _bug_defaults(bugs: Sequence[Bug]) -> dict[str, Any]:
     for bug in reversed(bugs):
         merged.update(bug.options)
     return merged
-
-
-def _members(system: type[System], sizes: str | int) -> Any:
-    try:
-        return system.members(read_sizes(system, str(sizes)))
-    except ValueError as error:
-        raise UsageError(f"{system.name}: {str(error).removesuffix('.')}.") from error
-
-
-def read_sizes(system: type[System], text: str) -> dict[str, int]:
-    """Return how many members each role has, from "5" or "participant=5,coordinator=1".
-
-    A number alone is for the one role that can have another size.
-
-    Raises:
-        UsageError: it is neither, or several roles could have that size.
-    """
-    sizes: dict[str, int] = {}
-    for part in filter(None, (each.strip() for each in text.split(","))):
-        name, equals, number = part.rpartition("=")
-        if not number.isdecimal() or (equals and not name):
-            raise UsageError(f"--nodes takes a number, or ROLE=NUMBER with commas between, not {text!r}.")
-        if not name:
-            free = [each for each, role in system.roles.items() if not role.fixed] or list(system.roles)
-            if len(free) != 1:
-                example = ",".join(f"{each}={role.count}" for each, role in system.roles.items())
-                raise UsageError(f"{system.name} has several roles; say --nodes {example}.")
-            name = free[0]
-        sizes[name] = int(number)
-    return sizes
 
 
 def _faults(options: RunOptions, system: type[System], on: str, nodes: int) -> dict[str, Fault]:

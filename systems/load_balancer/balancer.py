@@ -16,6 +16,8 @@ from .. import Heartbeats, Node
 if TYPE_CHECKING:
     from .. import Json, Request
 
+POLICIES = ("weighted", "random", "round-robin", "least-loaded")
+
 
 class Sent(NamedTuple):
     """A request that is not answered yet, and the server that it belongs to."""
@@ -33,6 +35,8 @@ class Balancer(Node):
         """Have nothing under way."""
         self.sent: dict[str, Sent] = {}  # by client, since each has one request at a time
         self.turn = 0
+        if self.settings["policy"] not in POLICIES:
+            raise ValueError(f"the policy has to be one of {', '.join(POLICIES)}")
 
     def started(self) -> None:
         """Take all servers for healthy, until they prove otherwise, and ask after what was under way."""

@@ -15,7 +15,7 @@ class LoadBalancer(System):
     client = Requests("request")
     workloads = ("requests",)
     settings = {
-        "policy": "weighted",  # or "random", "round-robin", "least-loaded"
+        "policy": "weighted",
         "weights": [8, 4, 2, 1],
         "heartbeat": 0.05,
         "patience": 0.3,

@@ -8,7 +8,8 @@ from splitbrain.backends.abilities import backends_with
 from splitbrain.errors import UsageError
 from splitbrain.faults.base import check_usable
 from splitbrain.registry import find, names
-from splitbrain.runner.prepare import RunOptions, prepare, read_sizes
+from splitbrain.runner.members import read_sizes
+from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.topology import Role

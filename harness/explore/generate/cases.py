@@ -137,7 +137,7 @@ def draw(space: Space, seed: Seed) -> RunSpec:
         workload=workload,
         seed=seed if isinstance(seed, int) else seed[RUN],
         plan=plan,
-        settings=_settings(space.described.variations, draws(seed, "settings")),
+        settings={**_settings(space.described.variations, draws(seed, "settings")), **space.settings},
         concurrency=concurrency,
         rate=round(min(rate, most / plan.duration), 2),
         operation_timeout=round(timeout, 3),

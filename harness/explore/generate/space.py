@@ -17,7 +17,8 @@ from ... import registry
 from ...backends.sim.trace import performed
 from ...errors import UsageError
 from ...faults.base import check_usable
-from ...runner.prepare import named_bugs, plan_of, read_sizes
+from ...runner.members import read_members, read_settings, read_sizes
+from ...runner.prepare import named_bugs, plan_of
 from ...runner.resolve import Resolved, resolve_parts
 
 if TYPE_CHECKING:
@@ -115,6 +116,8 @@ class Limits:
     workload: str | None = None
     faults: tuple[str, ...] | None = None
     promises: tuple[str, ...] = ()
+    settings: tuple[str, ...] = ()
+    """Each as NAME=VALUE."""
 
 
 @dataclass(frozen=True)
@@ -122,6 +125,7 @@ class Space:
     """Everything that drawing and running cases of one system needs, found once.
 
     `resolved` is by workload; each holds all `faults`, by the names that the system or the user gave.
+    `settings` are those that the user fixed.
     """
 
     system: str
@@ -131,6 +135,7 @@ class Space:
     workloads: Mapping[str, type[Workload]]
     faults: Mapping[str, Fault]
     resolved: Mapping[str, Resolved]
+    settings: Mapping[str, Any]
     vocabulary: Vocabulary = field(default_factory=Vocabulary)
 
     def sizes(self) -> dict[str, tuple[int, ...]]:
@@ -161,10 +166,8 @@ def open_space(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
         UsageError: something does not exist, or can't be had with so few nodes.
     """
     described: type[System] = registry.find("systems", system).value
-    try:
-        described.members(read_sizes(described, limits.nodes or ""))
-    except ValueError as error:
-        raise UsageError(f"{described.name}: {str(error).removesuffix('.')}.") from error
+    read_members(described, limits.nodes or "")
+    settings = read_settings(described, limits.settings)
     names = described.workloads if limits.workload is None else (limits.workload,)
     own = limits.workload is None or limits.workload in described.workloads
     found = {name: registry.find("workloads", name, beside=described if own else None) for name in names}
@@ -174,7 +177,7 @@ def open_space(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
         name: resolve_parts(described, bugs, workload, faults, limits.promises)
         for name, workload in workloads.items()
     }
-    return Space(system, bugs, limits, described, workloads, faults, resolved)
+    return Space(system, bugs, limits, described, workloads, faults, resolved, settings)
 
 
 def _faults(described: type[System], bugs: Sequence[str], limits: Limits) -> Mapping[str, Fault]:
@@ -195,7 +198,7 @@ def _faults(described: type[System], bugs: Sequence[str], limits: Limits) -> Map
     }
     for name, fault in found.items():
         check_usable(name, fault, "sim", described)
-        nodes = len(described.members(read_sizes(described, limits.nodes or "")))
+        nodes = len(read_members(described, limits.nodes or ""))
         if limits.faults is not None and fault.minimum_nodes > nodes:
             least = f"The fault {name} needs at least {fault.minimum_nodes} nodes"
             raise UsageError(

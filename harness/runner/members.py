@@ -1,0 +1,110 @@
+"""The members of a cluster as the caller asks for them: how many of each role, and with which settings."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.topology import Up
+
+from ..errors import UsageError, meant
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from splitbrain.systems.contract import Member
+    from splitbrain.systems.system import System
+
+SORTS = {
+    bool: "true or false",
+    int: "a number",
+    float: "a number",
+    list: "a JSON list",
+    tuple: "a JSON list",
+    dict: "a JSON object",
+}
+"""What a setting takes, by the type of its default."""
+
+
+def read_members(system: type[System], sizes: str) -> tuple[Member, ...]:
+    """Return the members of a cluster of these sizes.
+
+    Raises:
+        UsageError: the sizes can't be read, or the protocol makes no sense with them.
+    """
+    try:
+        return system.members(read_sizes(system, sizes))
+    except ValueError as error:
+        raise UsageError(f"{system.name}: {str(error).removesuffix('.')}.") from error
+
+
+def read_sizes(system: type[System], text: str) -> dict[str, int]:
+    """Return how many members each role has, from "5" or "participant=5,coordinator=1".
+
+    A number alone is for the one role that can have another size.
+
+    Raises:
+        UsageError: it is neither, or several roles could have that size.
+    """
+    sizes: dict[str, int] = {}
+    for part in filter(None, (each.strip() for each in text.split(","))):
+        name, equals, number = part.rpartition("=")
+        if not number.isdecimal() or (equals and not name):
+            raise UsageError(f"--nodes takes a number, or ROLE=NUMBER with commas between, not {text!r}.")
+        if not name:
+            free = [each for each, role in system.roles.items() if not role.fixed] or list(system.roles)
+            if len(free) != 1:
+                example = ",".join(f"{each}={role.count}" for each, role in system.roles.items())
+                raise UsageError(f"{system.name} has several roles; say --nodes {example}.")
+            name = free[0]
+        sizes[name] = int(number)
+    return sizes
+
+
+def read_settings(system: type[System], words: Iterable[str]) -> dict[str, Any]:
+    """Return settings from words such as "policy=random" and "election=[0.2, 0.4]".
+
+    Only those that the system declares can be set: a misspelt one would leave a run to test the default.
+
+    Raises:
+        UsageError: the system has no such setting, its default is of another sort, or a node refuses it.
+    """
+    defaults, settings = system.settings, {}
+    for word in words:
+        name, equals, text = word.partition("=")
+        if not equals:
+            raise UsageError(f"--setting takes NAME=VALUE, not {word!r}.")
+        if name not in defaults:
+            known = ", ".join(sorted(defaults)) or "none"
+            raise UsageError(f"{system.name} has no setting {name!r}{meant(name, defaults)}; it has {known}.")
+        settings[name] = _value(name, text, defaults[name])
+    if settings:
+        _try_out(system, settings)
+    return settings
+
+
+def _try_out(system: type[System], settings: Mapping[str, Any]) -> None:
+    """Build all nodes, and ask whether they would serve: only the system knows which values make sense."""
+    members = system.members(settings=settings)
+    try:
+        for each in members:
+            system.roles[each.role].node(each, members)
+        system.serves(Up(members, [each.name for each in members]))
+    except Exception as error:
+        told = ", ".join(f"{name}={json.dumps(value)}" for name, value in settings.items())
+        raise UsageError(f"{system.name} can't work with {told}: {str(error).removesuffix('.')}.") from error
+
+
+def _value(name: str, text: str, default: Any) -> Any:
+    """Read a text as JSON, unless the default is a text. Where the default is null, anything goes."""
+    if isinstance(default, str):
+        return text
+    try:
+        value = json.loads(text)
+        json.dumps(value, allow_nan=False)  # a run's record could hold neither NaN nor infinity
+    except (ValueError, RecursionError):
+        value = text
+    sort = SORTS.get(type(default))
+    if sort not in (None, SORTS.get(type(value))):
+        raise UsageError(f"The setting {name} takes {sort}, such as {json.dumps(default)}, not {text!r}.")
+    return value
