@@ -33,6 +33,10 @@ if TYPE_CHECKING:
 
     from .contract import Json, Member
 
+    Field = type | tuple[Json, ...]
+    """What a field of a note holds: a type of JSON's (`object` for any), or one of these values."""
+    Reads = Mapping[str, Mapping[str, Field]]
+
 
 class NodeNote(NamedTuple):
     """One note of one node, as its `notes.jsonl` holds it: `line` is the line in that file, from zero.
@@ -185,8 +189,9 @@ class Promise(ABC):
 
     name: ClassVar[str]
     summary: ClassVar[str]
-    about: ClassVar[str] = ""
-    """The kind of note without which a run tested nothing of it."""
+    reads: ClassVar[Reads] = {}
+    """The kinds of notes that it reads, with their fields. Without the first kind a run tested nothing of it,
+    and one such note that doesn't fit leaves it undecided."""
     method: ClassVar[str] = "notes"
     """What it is decided from, in a word that verdicts tell."""
 
@@ -206,9 +211,8 @@ class Promise(ABC):
 
     def untested(self, run: Run) -> str:
         """Say why a run tested nothing of it, or "" if it did."""
-        if self.about and next(run.known(self.about), None) is None:
-            return f"No node noted {self.about!r}"
-        return ""
+        about = next(iter(self.reads), None)
+        return f"No node noted {about!r}" if about and next(run.known(about), None) is None else ""
 
     def unjudged(self, run: Run) -> str:
         """Say in a sentence for the verdict which part of it a run can't show, or "" if there is none."""

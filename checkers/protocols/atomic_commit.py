@@ -28,7 +28,7 @@ from splitbrain.systems.promise import Broken, Promise
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from splitbrain.systems.promise import NodeNote, Run
+    from splitbrain.systems.promise import NodeNote, Reads, Run
 
 KIND = "ATOM"
 
@@ -38,18 +38,18 @@ class AtomicCommitment(Promise):
 
     name: ClassVar[str] = "atomic-commitment"
     summary: ClassVar[str] = "all members commit a transaction, or none does"
-    about: ClassVar[str] = "decided"
+    reads: ClassVar[Reads] = {
+        "decided": {"txn": str, "outcome": ("commit", "abort")},
+        "voted": {"txn": str, "yes": bool},
+    }
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield contradictions, transaction by transaction in the order of their first decisions."""
         decisions: dict[str, list[NodeNote]] = {}
         for note in sorted(run.known("decided"), key=lambda note: note.time):
-            if isinstance(note.fields.get("txn"), str) and "outcome" in note.fields:
-                decisions.setdefault(note.fields["txn"], []).append(note)
+            decisions.setdefault(note.fields["txn"], []).append(note)
         votes: dict[tuple[str, str], list[NodeNote]] = {}
         for note in run.known("voted"):
-            if not isinstance(note.fields.get("txn"), str) or "yes" not in note.fields:
-                continue  # a damaged note, or one of another protocol
             votes.setdefault((note.fields["txn"], note.node), []).append(note)
         refused: dict[str, NodeNote] = {
             txn: notes[0]

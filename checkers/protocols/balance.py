@@ -22,10 +22,12 @@ from typing import TYPE_CHECKING, ClassVar
 
 from splitbrain.systems.promise import Broken, Promise
 
+from .reading import UnreadableError
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from splitbrain.systems.promise import NodeNote, Run
+    from splitbrain.systems.promise import NodeNote, Reads, Run
 
 LEAST_SHARE = 25
 """Servers that should have got fewer requests than this are left out: chance alone tells little of them."""
@@ -41,7 +43,7 @@ class Balance(Promise):
 
     name: ClassVar[str] = "balance"
     summary: ClassVar[str] = "requests are spread over the healthy servers by their weights"
-    about: ClassVar[str] = "routed"
+    reads: ClassVar[Reads] = {"routed": {"to": str, "among": list}, "weights": {"weights": dict}}
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Judge whoever spreads requests, one after the other."""
@@ -80,7 +82,7 @@ class Balance(Promise):
 
 def _took(run: Run, balancer: str, note: NodeNote) -> int | None:
     """Return how long a server had been gone, or back, when its balancer saw to it; None if it was not."""
-    server, gone = note.fields.get("server"), note.kind == "ejected"
+    server, gone = note.fields["server"], note.kind == "ejected"
     since: int | None = None
     before = False
     for each in run.disturbances:
@@ -100,7 +102,11 @@ def count(notes: Iterable[NodeNote]) -> tuple[dict[str, float], Counter[str], No
     for note in notes:
         if note.kind == "weights":
             weights = note.fields["weights"]
+            if not all(isinstance(each, (int, float)) and each >= 0 for each in weights.values()):
+                raise UnreadableError(note, "with a weight that is no number from 0 up")
         elif note.kind == "routed":
+            if not all(isinstance(each, str) and each in weights for each in note.fields["among"]):
+                raise UnreadableError(note, "before it had noted `weights` for all servers `among`")
             among = {each: weights[each] for each in note.fields["among"]}
             if not among.get(note.fields["to"]):
                 return {}, got, note

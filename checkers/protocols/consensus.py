@@ -33,7 +33,7 @@ from ..values import freeze, show
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator
 
-    from splitbrain.systems.promise import NodeNote, Run
+    from splitbrain.systems.promise import NodeNote, Reads, Run
 
 
 class Consensus(Promise):
@@ -41,19 +41,23 @@ class Consensus(Promise):
 
     name: ClassVar[str] = "consensus"
     summary: ClassVar[str] = "one value is chosen for each key or slot, and one that was proposed"
-    about: ClassVar[str] = "chosen"
+    reads: ClassVar[Reads] = {
+        "chosen": {"value": object},
+        "proposed": {"value": object},
+        "issued": {"ballot": object, "value": object},
+    }
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the first contradiction of each decision, in the order of their first notes."""
-        proposed = {(_decision(note), freeze(note.fields.get("value"))) for note in run.known("proposed")}
+        proposed = {(_decision(note), freeze(note.fields["value"])) for note in run.known("proposed")}
         first: dict[Hashable, NodeNote] = {}
         broken = set()
         for note in sorted(run.known("chosen"), key=lambda note: note.time):
-            decision, value = _decision(note), note.fields.get("value")
+            decision, value = _decision(note), note.fields["value"]
             other = first.setdefault(decision, note)
             if decision in broken:
                 continue
-            if freeze(other.fields.get("value")) != freeze(value):
+            if freeze(other.fields["value"]) != freeze(value):
                 yield _disagreement(other, note)
             elif proposed and (decision, freeze(value)) not in proposed:
                 sentence = f"{note.node} learnt {show(value)}{_of(note)}, which nobody had proposed."
@@ -67,24 +71,30 @@ class Consensus(Promise):
         """Leave out validity: the note of a proposal may be on its way."""
         return (each for each in self.check(run) if each.kind != "VALIDITY")
 
+    def unjudged(self, run: Run) -> str:
+        """Own up to validity."""
+        if next(run.known("proposed"), None) is not None:
+            return ""
+        return "No node noted 'proposed', so whether the chosen values had been proposed was not judged."
+
 
 def _reused_ballots(run: Run) -> Iterator[Broken]:
     """Yield the first ballot of each decision that stood for two values."""
     first: dict[Hashable, NodeNote] = {}
     broken = set()
     for note in sorted(run.known("issued"), key=lambda note: note.time):
-        decision, ballot, value = _decision(note), note.fields.get("ballot"), note.fields.get("value")
+        decision, ballot, value = _decision(note), note.fields["ballot"], note.fields["value"]
         other = first.setdefault((decision, freeze(ballot)), note)
-        if decision not in broken and freeze(other.fields.get("value")) != freeze(value):
+        if decision not in broken and freeze(other.fields["value"]) != freeze(value):
             broken.add(decision)
-            one, two = show(other.fields.get("value")), show(value)
+            one, two = show(other.fields["value"]), show(value)
             sentence = f"Ballot {show(ballot)} stood for {one} and for {two}{_of(note)}."
             yield Broken("BALLOT", sentence, ((other, f"it proposes {one}"), (note, f"it proposes {two}")))
 
 
 def _disagreement(one: NodeNote, other: NodeNote) -> Broken:
     """Agreement, or integrity where it is the same node."""
-    first, second = show(one.fields.get("value")), show(other.fields.get("value"))
+    first, second = show(one.fields["value"]), show(other.fields["value"])
     who = "later" if one.node == other.node else f"{other.node} learnt"
     sentence = f"{one.node} learnt that {first} was chosen{_of(one)}, and {who} that {second} was."
     return Broken("AGR", sentence, ((one, f"it learns {first}"), (other, f"it learns {second}")))

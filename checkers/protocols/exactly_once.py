@@ -21,7 +21,7 @@ from splitbrain.systems.promise import Broken, Promise
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from splitbrain.systems.promise import ClientOperation, NodeNote, Run
+    from splitbrain.systems.promise import ClientOperation, NodeNote, Reads, Run
 
 
 class ExactlyOnce(Promise):
@@ -29,7 +29,12 @@ class ExactlyOnce(Promise):
 
     name: ClassVar[str] = "exactly-once"
     summary: ClassVar[str] = "each request has its effect, and has it once"
-    about: ClassVar[str] = "executed"
+    reads: ClassVar[Reads] = {
+        "executed": {"key": object},
+        "routed": {"key": object, "to": str},
+        "ejected": {"server": str},
+        "readmitted": {"server": str},
+    }
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the requests that were lost or repeated, in the order of the history."""
@@ -56,7 +61,7 @@ def _effects(run: Run) -> dict[str, list[NodeNote]]:
     """Return who carried out each request, and when: a note for each time."""
     effects: dict[str, list[NodeNote]] = {}
     for note in sorted(run.known("executed"), key=lambda note: note.time):
-        done = effects.setdefault(str(note.fields.get("key")), [])
+        done = effects.setdefault(str(note.fields["key"]), [])
         # A crash may have lost the first note, so one that recovery made stands for it.
         if not note.again or all(each.node != note.node for each in done):
             done.append(note)
@@ -95,9 +100,9 @@ def _sent_in_vain(run: Run) -> dict[str, tuple[NodeNote, NodeNote]]:
             if note.kind == "started":
                 gone.clear()
             elif note.kind == "ejected":
-                gone[str(note.fields.get("server"))] = note
+                gone[str(note.fields["server"])] = note
             elif note.kind == "readmitted":
-                gone.pop(str(note.fields.get("server")), None)
-            elif note.kind == "routed" and str(note.fields.get("to")) in gone:
-                found[str(note.fields.get("key"))] = gone[str(note.fields["to"])], note
+                gone.pop(str(note.fields["server"]), None)
+            elif note.kind == "routed" and str(note.fields["to"]) in gone:
+                found[str(note.fields["key"])] = gone[str(note.fields["to"])], note
     return found

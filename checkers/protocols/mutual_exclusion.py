@@ -25,7 +25,7 @@ from splitbrain.systems.promise import Broken, Promise
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from splitbrain.systems.promise import NodeNote, Run
+    from splitbrain.systems.promise import NodeNote, Reads, Run
 
 KIND = "MUTEX"
 
@@ -35,7 +35,7 @@ class MutualExclusion(Promise):
 
     name: ClassVar[str] = "mutual-exclusion"
     summary: ClassVar[str] = "a lock has one holder at a time, and former ones change nothing"
-    about: ClassVar[str] = "holds"
+    reads: ClassVar[Reads] = {"holds": {"lock": str, "token": int}, "guarded": {"lock": str, "token": int}}
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the first breach of each rule, lock by lock."""
@@ -52,8 +52,7 @@ def _by_lock(run: Run, kind: str) -> dict[str, list[NodeNote]]:
     """Return the notes of each lock in order of time, those of one node in their own."""
     found: dict[str, list[NodeNote]] = {}
     for note in run.noted(kind):
-        if isinstance(note.fields.get("lock"), str) and type(note.fields.get("token")) is int:
-            found.setdefault(note.fields["lock"], []).append(note)
+        found.setdefault(note.fields["lock"], []).append(note)
     return {lock: sorted(notes, key=lambda note: note.time) for lock, notes in found.items()}
 
 

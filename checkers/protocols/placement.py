@@ -14,10 +14,12 @@ from typing import TYPE_CHECKING, ClassVar
 
 from splitbrain.systems.promise import Broken, Promise
 
+from .reading import UnreadableError
+
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from splitbrain.systems.promise import Run
+    from splitbrain.systems.promise import Reads, Run
 
 KIND = "BALANCE"
 
@@ -27,14 +29,14 @@ class Placement(Promise):
 
     name: ClassVar[str] = "placement"
     summary: ClassVar[str] = "groups have equally many shards, give or take one, and no others move"
-    about: ClassVar[str] = "placed"
+    reads: ClassVar[Reads] = {"placed": {"groups": list, "owners": list, "before": list}}
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield placements that are uneven, or moved more shards than necessary."""
         for note in run.known("placed"):
-            groups, owners, before = (note.fields.get(name) for name in ("groups", "owners", "before"))
-            if not groups or not isinstance(owners, (list, tuple)) or not isinstance(before, (list, tuple)):
-                continue  # a note of another protocol, or a damaged one
+            groups, owners, before = (note.fields[name] for name in ("groups", "owners", "before"))
+            if not groups or not all(isinstance(each, str) for each in groups) or len(owners) != len(before):
+                raise UnreadableError(note, "without names of `groups`, or not as many `owners` as `before`")
             loads = {group: owners.count(group) for group in groups}
             most, least = max(loads, key=loads.__getitem__), min(loads, key=loads.__getitem__)
             if sum(loads.values()) < len(owners):

@@ -12,6 +12,7 @@ from splitbrain.systems.promise import NodeNote
 
 from ..result import CheckResult, Violation
 from .notes import cited_notes
+from .reading import UnreadableError, readable
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -32,8 +33,12 @@ def decide(promise: Promise, run: Run) -> CheckResult:
     """Decide whether a run kept a promise. Without any note of the nodes nothing is known."""
     if isinstance(promise, DecidesAlone) and type(promise).__module__.startswith("splitbrain."):
         return promise.decide(run.notes)
-    method, violations = promise.method, [_violation(promise.name, each) for each in promise.check(run) or ()]
-    counts = {node: len(notes) for node, notes in run.notes.items()}
+    method, counts = promise.method, {node: len(notes) for node, notes in run.notes.items()}
+    try:
+        run = readable(promise, run)
+        violations = [_violation(promise.name, each) for each in promise.check(run) or ()]
+    except UnreadableError as error:
+        return CheckResult(promise.name, "unknown", method, f"{error}, so {promise.name} can't be judged.")
     if violations:
         certificate = violations[0].evidence["certificate"]
         return CheckResult(promise.name, False, method, violations[0].summary, violations, certificate)

@@ -16,10 +16,12 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from splitbrain.systems.promise import Broken, Promise
 
+from .reading import UnreadableError
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from splitbrain.systems.promise import NodeNote, Run
+    from splitbrain.systems.promise import NodeNote, Reads, Run
 
 
 class ShardOwnership(Promise):
@@ -27,19 +29,18 @@ class ShardOwnership(Promise):
 
     name: ClassVar[str] = "shard-ownership"
     summary: ClassVar[str] = "no shard is served, and no operation carried out, by two groups"
-    about: ClassVar[str] = "owns"
+    reads: ClassVar[Reads] = {
+        "owns": {"group": str, "shards": list},
+        "took-effect": {"group": str, "client": object, "msg_id": object},
+    }
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the shards that two groups served in one turn, then the operations that two carried out."""
-        served = [
-            (note, shard, turn) for note in run.known("owns") for shard, turn in note.fields.get("shards", ())
-        ]
+        served = [(note, shard, turn) for note in run.known("owns") for shard, turn in _shards(note)]
         for shard, turn, one, two in _claimed_twice(served):
             sentence = f"{_group(one)} and {_group(two)} both served shard {shard} in its turn {turn}."
             yield Broken("OWNER", sentence, ((one, "its group serves it"), (two, "so does this one")))
-        effects = [
-            (note, note.fields.get("client"), note.fields.get("msg_id")) for note in run.known("took-effect")
-        ]
+        effects = [(note, note.fields["client"], note.fields["msg_id"]) for note in run.known("took-effect")]
         for client, msg_id, one, two in _claimed_twice(effects):
             sentence = (
                 f"Operation {msg_id} of {client} took effect in {_group(one)} and again in {_group(two)}."
@@ -47,6 +48,15 @@ class ShardOwnership(Promise):
             yield Broken("DUP", sentence, ((one, "it takes effect"), (two, "and again")))
 
     check_so_far = check
+
+
+def _shards(note: NodeNote) -> Iterator[tuple[int | str, int]]:
+    for each in note.fields["shards"]:
+        match each:
+            case (int() | str() as shard, int() as turn):
+                yield shard, turn
+            case _:
+                raise UnreadableError(note, "with `shards` that are not pairs of a shard and its turn")
 
 
 def _claimed_twice(claims: list[tuple[NodeNote, Any, Any]]) -> Iterator[tuple[Any, Any, NodeNote, NodeNote]]:
@@ -61,4 +71,4 @@ def _claimed_twice(claims: list[tuple[NodeNote, Any, Any]]) -> Iterator[tuple[An
 
 
 def _group(note: NodeNote) -> Any:
-    return note.fields.get("group")
+    return note.fields["group"]

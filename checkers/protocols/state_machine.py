@@ -20,7 +20,7 @@ from ..values import freeze, show
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from splitbrain.systems.promise import NodeNote, Run
+    from splitbrain.systems.promise import NodeNote, Reads, Run
 
 KIND = "SMS"
 
@@ -30,11 +30,11 @@ class StateMachineSafety(Promise):
 
     name: ClassVar[str] = "state-machine-safety"
     summary: ClassVar[str] = "all replicas carry out the same commands in the same order"
-    about: ClassVar[str] = "applied"
+    reads: ClassVar[Reads] = {"applied": {"slot": int, "value": object}}
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the first slot that each replica left out, then each slot with two commands."""
-        applied = [note for note in run.known("applied") if type(note.fields.get("slot")) is int]
+        applied = list(run.known("applied"))
         last: dict[str, NodeNote] = {}
         skipped = set()
         for note in applied:
@@ -46,7 +46,7 @@ class StateMachineSafety(Promise):
         first: dict[int, NodeNote] = {}
         for note in sorted(applied, key=lambda note: note.time):
             other = first.setdefault(note.fields["slot"], note)
-            if freeze(other.fields.get("value")) != freeze(note.fields.get("value")):
+            if freeze(other.fields["value"]) != freeze(note.fields["value"]):
                 yield _difference(other, note)
 
     check_so_far = check
@@ -62,7 +62,7 @@ def _skipped(before: NodeNote, note: NodeNote) -> Broken:
 
 
 def _difference(one: NodeNote, other: NodeNote) -> Broken:
-    first, second = show(one.fields.get("value")), show(other.fields.get("value"))
+    first, second = show(one.fields["value"]), show(other.fields["value"])
     sentence = (
         f"{one.node} carried out {first} in slot {one.fields['slot']}, and {other.node} carried out {second}."
     )

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.models import ModelError, ModelMismatch
 from splitbrain.checkers.protocols.notes import load_notes
+from splitbrain.checkers.protocols.reading import UnreadableError, readable
 from splitbrain.checkers.sensitivity.score import measure_sensitivity
 from splitbrain.histories import HistoryError, read_history
 
@@ -184,8 +185,8 @@ def _measured(resolved: Resolved, remains: Remains) -> dict[str, float]:
     for promise in resolved.promises:
         try:
             with registry.answering_for(type(promise)):
-                measured.update(promise.measure(run))
-        except UsageError:
+                measured.update(promise.measure(readable(promise, run)))
+        except (UsageError, UnreadableError):
             continue  # its check has failed as well, and says so
     return measured
 

@@ -23,6 +23,7 @@ import orjson
 
 from splitbrain.checkers.linearizability.online import Stream
 from splitbrain.checkers.protocols.notes import load_notes
+from splitbrain.checkers.protocols.reading import UnreadableError, readable
 from splitbrain.histories import build_history
 from splitbrain.systems.promise import Promise, Run
 
@@ -182,8 +183,10 @@ class Examiner:
         for promise in self._promises:
             try:
                 with registry.answering_for(type(promise)):
-                    for broken in promise.check_so_far(run) or ():
+                    for broken in promise.check_so_far(readable(promise, run)) or ():
                         return broken.sentence
+            except UnreadableError:
+                continue  # the verdict tells it, unless notes to come show that this was another protocol's
             except UsageError as error:  # in anyone's own promise, which the verdict then tells
                 return str(error)
         return None

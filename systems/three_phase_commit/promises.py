@@ -16,7 +16,7 @@ class NeverBlocks(Promise):
 
     name = "never-blocks"
     summary = "participants that stay up never wait for one that is gone"
-    about = "voted"
+    reads = {"voted": {"txn": str, "yes": bool}, "decided": {"txn": str}}
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Find those that waited too long although nothing more happened."""

@@ -15,7 +15,7 @@ class BlocksOnlyWithoutCoordinator(Promise):
 
     name = "blocks-only-without-coordinator"
     summary = "participants in doubt wait only while the coordinator is gone"
-    about = "voted"
+    reads = {"voted": {"txn": str, "yes": bool}, "decided": {"txn": str}}
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Find those that waited too long while the coordinator was there."""

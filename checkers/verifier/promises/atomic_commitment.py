@@ -62,5 +62,5 @@ RULE = Rule(
     broken,
     _transaction,
     "transaction that was committed by some and not by all",
-    tested_by="decided",
+    notes={"decided": {"txn": str, "outcome": ("commit", "abort")}, "voted": {"txn": str, "yes": bool}},
 )

@@ -99,5 +99,9 @@ def _balancer(about: NodeNote | Operation) -> Any:
 
 
 RULE = Rule(
-    "balance", broken, _balancer, "balancer that strayed from the shares of its servers", tested_by="routed"
+    "balance",
+    broken,
+    _balancer,
+    "balancer that strayed from the shares of its servers",
+    notes={"routed": {"to": str, "among": list}, "weights": {"weights": dict}},
 )

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from functools import cache
 from importlib import import_module
+from itertools import product
 from pkgutil import iter_modules
 from typing import TYPE_CHECKING, Any
 
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from splitbrain.histories.history import Operation
+    from splitbrain.systems.promise import Field
 
     from ...budget import Budget
     from .rule import Evidence, Rule
@@ -49,6 +51,7 @@ def verify_broken(certificate: Mapping[str, Any], evidence: Evidence, budget: Bu
     rule = rules().get(str(certificate.get("promise")))
     if rule is None:
         return _unknown(certificate, f"{_counted(cited)} can be found")
+    _check_notes(rule, evidence)
     broken = dict(rule.broken(evidence, budget))
     about = [subject for subject in map(rule.subject, cited) if subject in broken]
     if not about:
@@ -71,25 +74,44 @@ def verify_kept(certificate: Mapping[str, Any], evidence: Evidence, budget: Budg
             raise RejectedError(f"The node {show(node)} noted {count} events, not {show(claimed)}.")
     total = sum(map(len, notes.values()))
     rule = rules().get(str(certificate.get("promise")))
-    if not total and (rule is None or rule.tested_by or not evidence.operations):
+    if not total and (rule is None or rule.notes or not evidence.operations):
         raise RejectedError("The run has no notes, so nothing was tested.")
     if rule is None:
         return _unknown(certificate, f"the run has the {plural(total, 'note')} that were looked at")
-    if not _tested(rule, evidence):
-        missing = f"No node noted {rule.tested_by!r}" if rule.tested_by else "No operation of its kind was ok"
-        raise RejectedError(f"{missing}, so nothing was tested.")
+    _check_tested(rule, evidence)
+    _check_notes(rule, evidence)
     for _, sentence in rule.broken(evidence, budget):
         raise RejectedError(f"The run shows that {sentence}.")
-    count, what = (total, "note") if rule.tested_by else (len(evidence.operations), "operation")
+    count, what = (total, "note") if rule.notes else (len(evidence.operations), "operation")
     return Verification(
         holds=True, reason=f"The {plural(count, what)} of the run show no {rule.kept}.", checked=count
     )
 
 
-def _tested(rule: Rule, evidence: Evidence) -> bool:
-    if rule.tested_by:
-        return any(note.kind == rule.tested_by for own in evidence.notes.values() for note in own)
-    return any(operation.status == "ok" and rule.judges(operation) for operation in evidence.operations)
+def _check_tested(rule: Rule, evidence: Evidence) -> None:
+    kind = next(iter(rule.notes), None)
+    if kind is None and not any(each.status == "ok" and rule.judges(each) for each in evidence.operations):
+        raise RejectedError("No operation of its kind was ok, so nothing was tested.")
+    if kind is not None and not any(note.kind == kind for own in evidence.notes.values() for note in own):
+        raise RejectedError(f"No node noted {kind!r}, so nothing was tested.")
+
+
+def _check_notes(rule: Rule, evidence: Evidence) -> None:
+    """Reject notes that the rule would misread. One with none of several fields may not be meant for it."""
+    for kind, fields in rule.notes.items():
+        every = [note for own in evidence.notes.values() for note in own if note.kind == kind]
+        meant = [note for note in every if len(fields) == 1 or fields.keys() & note.fields.keys()]
+        for note, (name, wanted) in product(meant or every, fields.items()):
+            if name not in note.fields or not _is(note.fields[name], wanted):
+                raise RejectedError(
+                    f"Line {note.line} of {show(note.node)} has no `{name}` that can be read."
+                )
+
+
+def _is(value: Any, wanted: Field) -> bool:
+    if isinstance(wanted, tuple):
+        return value in wanted
+    return wanted in (object, list if isinstance(value, tuple) else type(value))
 
 
 def _unknown(certificate: Mapping[str, Any], found: str) -> Verification:

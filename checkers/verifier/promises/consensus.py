@@ -60,5 +60,9 @@ RULE = Rule(
     broken,
     _decision,
     "decision with two values, with one that nobody had proposed, or with a ballot for two",
-    tested_by="chosen",
+    notes={
+        "chosen": {"value": object},
+        "proposed": {"value": object},
+        "issued": {"ballot": object, "value": object},
+    },
 )

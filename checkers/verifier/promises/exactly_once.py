@@ -62,4 +62,15 @@ def _key(about: NodeNote | Operation) -> str:
     return str(about.fields.get("key") if isinstance(about, NodeNote) else about.key)
 
 
-RULE = Rule("exactly-once", broken, _key, "request that was lost or carried out twice", tested_by="executed")
+RULE = Rule(
+    "exactly-once",
+    broken,
+    _key,
+    "request that was lost or carried out twice",
+    notes={
+        "executed": {"key": object},
+        "routed": {"key": object, "to": str},
+        "ejected": {"server": str},
+        "readmitted": {"server": str},
+    },
+)

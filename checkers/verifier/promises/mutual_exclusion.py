@@ -79,4 +79,10 @@ def _lock(about: NodeNote | Operation) -> Any:
     return getattr(about, "fields", {}).get("lock")
 
 
-RULE = Rule("mutual-exclusion", broken, _lock, "lock that had two holders at a time", tested_by="holds")
+RULE = Rule(
+    "mutual-exclusion",
+    broken,
+    _lock,
+    "lock that had two holders at a time",
+    notes={"holds": {"lock": str, "token": int}, "guarded": {"lock": str, "token": int}},
+)

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
+from ..answer import RejectedError
 from .rule import Evidence, Rule
 
 if TYPE_CHECKING:
@@ -25,8 +26,10 @@ def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
     """Yield each placement that is uneven or moved too much, by the note that tells of it."""
     for note in evidence.every_note(budget):
         groups, owners, before = (_names(note, name) for name in ("groups", "owners", "before"))
-        if note.kind != "placed" or not groups or not owners or len(owners) != len(before):
+        if note.kind != "placed" or note.fields.keys().isdisjoint(("groups", "owners", "before")):
             continue
+        if not groups or len(owners) != len(before):
+            raise RejectedError(f"The note {note.line} of {note.node} tells of no whole placement.")
         budget.charge(len(owners) + len(groups))
         sizes = [len(owners) // len(groups) + (at < len(owners) % len(groups)) for at in range(len(groups))]
         now, then = Counter(owners), Counter(before)
@@ -48,4 +51,10 @@ def _line(about: NodeNote | Operation) -> Any:
     return getattr(about, "node", None), getattr(about, "line", None)
 
 
-RULE = Rule("placement", broken, _line, "placement that is uneven or moved too much", tested_by="placed")
+RULE = Rule(
+    "placement",
+    broken,
+    _line,
+    "placement that is uneven or moved too much",
+    notes={"placed": {"groups": list, "owners": list, "before": list}},
+)

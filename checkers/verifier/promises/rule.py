@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from splitbrain.histories.history import Operation
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.promise import NodeNote, Reads
 
     from ...budget import Budget
 
@@ -44,6 +44,7 @@ class Rule(NamedTuple):
     broken: Callable[[Evidence, Budget], Iterator[tuple[Any, str]]]
     subject: Callable[[NodeNote | Operation], Any]
     kept: str
-    tested_by: str = ""
-    """The kind of note without which nothing was tested; none: an ok operation that it `judges`."""
+    notes: Reads = MappingProxyType({})
+    """The notes that it reads. Nothing was tested without one of the first kind; if it reads none, without an
+    ok operation that it `judges`."""
     judges: Callable[[Operation], bool] = lambda _operation: True

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ..answer import RejectedError
 from .rule import Evidence, Rule
 
 if TYPE_CHECKING:
@@ -31,7 +32,9 @@ def _claims(note: NodeNote) -> list[str]:
     """Return what a note says to belong to its group."""
     shards = note.fields.get("shards")
     if note.kind == "owns" and isinstance(shards, (list, tuple)):
-        return [f"shard and turn {list(each)}" for each in shards if isinstance(each, (list, tuple))]
+        if not all(isinstance(each, (list, tuple)) and len(each) == 2 for each in shards):
+            raise RejectedError(f"The note {note.line} of {note.node} has shards without their turns.")
+        return [f"shard and turn {list(each)}" for each in shards]
     if note.kind == "took-effect":
         return [f"operation {note.fields.get('msg_id')!r} of {note.fields.get('client')!r}"]
     return []
@@ -41,4 +44,13 @@ def _line(about: NodeNote | Operation) -> Any:
     return getattr(about, "node", None), getattr(about, "line", None)
 
 
-RULE = Rule("shard-ownership", broken, _line, "shard or operation that two groups had", tested_by="owns")
+RULE = Rule(
+    "shard-ownership",
+    broken,
+    _line,
+    "shard or operation that two groups had",
+    notes={
+        "owns": {"group": str, "shards": list},
+        "took-effect": {"group": str, "client": object, "msg_id": object},
+    },
+)

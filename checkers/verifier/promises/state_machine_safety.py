@@ -46,5 +46,5 @@ RULE = Rule(
     broken,
     _slot,
     "replica that left out a command, or carried out another one than the others",
-    tested_by="applied",
+    notes={"applied": {"slot": int, "value": object}},
 )

@@ -88,7 +88,7 @@ def test_a_no_that_a_crash_made_its_node_forget_does_not_contradict_a_commit():
 def test_a_run_without_a_transaction_tested_nothing():
     notes = {"n1": [NodeNote("n1", 0, 0, "started", {}), NodeNote("n1", 1, 0, "decided", {})]}
     assert decide(AtomicCommitment(), Run((), (), {"n1": notes["n1"][:1]})).valid == "unknown"
-    assert list(AtomicCommitment().check(Run((), (), notes))) == []  # a damaged note says nothing
+    assert decide(AtomicCommitment(), Run((), (), notes)).valid == "unknown"
 
 
 def test_two_transactions_may_end_differently():

@@ -1,0 +1,81 @@
+"""Which notes a promise can read: it says what it reads (`Promise.reads`), and sees no others of these kinds.
+
+A note with a misspelt field can't be skipped. It may be the very one that breaks the promise, and the run
+would pass; or the one that excuses another, and the run would be convicted. So nothing is decided.
+
+Protocols that are stacked may use one word, though: Raft notes `voted`, and so does a commit protocol on top
+of it. A note is taken for another protocol's if it has none of several fields, and others of its kind have.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from ..values import show
+
+if TYPE_CHECKING:
+    from splitbrain.systems.promise import Field, NodeNote, Promise, Run
+
+WORDS = {str: "a text", int: "a whole number", bool: "true or false", list: "a list", dict: "an object"}
+ALIKE: Mapping[type, type] = {list: tuple, dict: Mapping, float: int}
+
+
+class UnreadableError(Exception):
+    """A note is not what a promise takes notes of its kind to be."""
+
+    def __init__(self, note: NodeNote, flaw: str) -> None:
+        super().__init__(f"{note.node} noted {note.kind!r} {flaw}")
+
+
+def readable(promise: Promise, run: Run) -> Run:
+    """Return the run without the notes of other protocols that a promise would take for its own.
+
+    Raises:
+        UnreadableError: one of its own lacks a field, or has something else in it.
+    """
+    reads, seen = promise.reads, set()
+    foreign: dict[tuple[str, int], NodeNote] = {}
+    for notes in run.notes.values() if reads else ():
+        for note in notes:
+            fields = reads.get(note.kind)
+            if fields is None:
+                continue
+            if len(fields) > 1 and fields.keys().isdisjoint(note.fields):
+                foreign[note.node, note.line] = note
+            else:
+                _check(note, fields)
+                seen.add(note.kind)
+    if not foreign:
+        return run
+    for note in foreign.values():
+        if note.kind not in seen:
+            _check(note, reads[note.kind])
+    own = {
+        node: [each for each in notes if (node, each.line) not in foreign]
+        for node, notes in run.notes.items()
+    }
+    return replace(run, notes=own)
+
+
+def _check(note: NodeNote, fields: Mapping[str, Field]) -> None:
+    for name, wanted in fields.items():
+        if name not in note.fields:
+            raise UnreadableError(note, f"without `{name}` (it has {', '.join(note.fields) or 'no fields'})")
+        if not _fits(note.fields[name], wanted):
+            told = (
+                " or ".join(map(show, wanted))
+                if isinstance(wanted, tuple)
+                else WORDS.get(wanted, wanted.__name__)
+            )
+            raise UnreadableError(note, f"with `{name}` {show(note.fields[name])}, which is not {told}")
+
+
+def _fits(value: Any, wanted: Field) -> bool:
+    """Tell whether a value would be as wanted once it has been JSON, as simulated notes have not."""
+    if wanted is object or type(value) is wanted:
+        return True
+    if isinstance(wanted, tuple):
+        return value in wanted
+    return wanted is not int and isinstance(value, ALIKE.get(wanted, wanted))
