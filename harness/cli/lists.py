@@ -33,6 +33,8 @@ SYSTEM_BRIEF = ("name", "members", "summary")
 @as_json
 def systems(systems: tuple[str, ...], *, json_output: bool) -> None:
     """List the systems under test, or tell all about each SYSTEM."""
+    from ..runner.members import as_typed  # noqa: PLC0415  keeps --help fast
+
     rows = []
     for name in systems or registry.names("systems"):
         system: type[System] = registry.find("systems", name).value
@@ -41,7 +43,7 @@ def systems(systems: tuple[str, ...], *, json_output: bool) -> None:
                 "name": name,
                 "summary": system.summary,
                 "members": ", ".join(_members(each, role) for each, role in system.roles.items()),
-                "settings": ", ".join(map(_setting, system.settings.items())),
+                "settings": as_typed(system.settings),
                 "workloads": ", ".join(system.workloads),
                 "promises": ", ".join(_promise(system, each) for each in system.promises),
                 "tolerates": ", ".join(system.tolerates),
@@ -60,12 +62,6 @@ def systems(systems: tuple[str, ...], *, json_output: bool) -> None:
 def _members(name: str, role: Role) -> str:
     total = role.count * role.groups
     return f"{total} {name}{'' if total == 1 else 's'}"
-
-
-def _setting(setting: tuple[str, Any]) -> str:
-    """Return a setting as --setting takes it."""
-    name, value = setting
-    return f"{name}={value if isinstance(value, str) else json.dumps(value, separators=(',', ':'))}"
 
 
 def _promise(system: type[System], name: str) -> str:

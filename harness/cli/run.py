@@ -228,11 +228,14 @@ def show_run(
 
 
 def _announcement(prepared: Prepared) -> str:
+    from ..runner.members import as_typed  # noqa: PLC0415  keeps --help fast
+
     spec = prepared.spec
+    settings = f" ({as_typed(spec.settings)})" if spec.settings else ""
     bugs = f" with the seeded bug {' and '.join(spec.bugs)}" if spec.bugs else ""
     faults = ", ".join(sorted({each.fault for each in spec.plan.faults})) or "no faults"
     return (
-        f"{spec.system}{bugs}: {_nodes(len(spec.members))} on {spec.on}, workload {spec.workload}, "
+        f"{spec.system}{bugs}{settings}: {_nodes(len(spec.members))} on {spec.on}, workload {spec.workload}, "
         f"{spec.concurrency} clients, {faults}, {spec.plan.duration:g} s, seed {spec.seed}"
     )
 

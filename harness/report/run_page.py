@@ -16,6 +16,7 @@ from splitbrain.histories import HistoryError, read_history
 
 from ..errors import HarnessError, UsageError
 from ..runner.judge import judge, judge_and_keep
+from ..runner.members import as_typed
 from ..runner.record import damage, read_record
 from ..runner.resolve import resolve
 from ..runner.run_code import find_code
@@ -180,6 +181,8 @@ def _proof(directory: RunDirectory, verdict: Mapping[str, Any]) -> dict[str, Any
 def _facts(record: RunRecord) -> Iterator[tuple[str, str]]:
     spec = record.spec
     yield "system", f"{spec.system}{' with the seeded bug ' + ' and '.join(spec.bugs) if spec.bugs else ''}"
+    if spec.settings:
+        yield "settings", as_typed(spec.settings)
     yield "where", f"{plural(len(spec.members), 'node')} on {spec.on}"
     yield "workload", f"{spec.workload}, {plural(spec.concurrency, 'client')}"
     yield "faults", ", ".join(sorted(spec.faults)) or "none"

@@ -10,7 +10,7 @@ from splitbrain.systems.topology import Up
 from ..errors import UsageError, meant
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Mapping, Sequence
 
     from splitbrain.systems.contract import Member
     from splitbrain.systems.system import System
@@ -61,13 +61,13 @@ def read_sizes(system: type[System], text: str) -> dict[str, int]:
     return sizes
 
 
-def read_settings(system: type[System], words: Iterable[str]) -> dict[str, Any]:
+def read_settings(system: type[System], words: Iterable[str], sizes: str) -> dict[str, Any]:
     """Return settings from words such as "policy=random" and "election=[0.2, 0.4]".
 
     Only those that the system declares can be set: a misspelt one would leave a run to test the default.
 
     Raises:
-        UsageError: the system has no such setting, its default is of another sort, or a node refuses it.
+        UsageError: the system has no such setting, its default is of another sort, or it can't work with it.
     """
     defaults, settings = system.settings, {}
     for word in words:
@@ -79,20 +79,31 @@ def read_settings(system: type[System], words: Iterable[str]) -> dict[str, Any]:
             raise UsageError(f"{system.name} has no setting {name!r}{meant(name, defaults)}; it has {known}.")
         settings[name] = _value(name, text, defaults[name])
     if settings:
-        _try_out(system, settings)
+        _try_out(system, settings, read_members(system, sizes))
     return settings
 
 
-def _try_out(system: type[System], settings: Mapping[str, Any]) -> None:
+def as_typed(settings: Mapping[str, Any]) -> str:
+    """Return settings as --setting takes them, with commas between."""
+    return ", ".join(
+        f"{name}={value if isinstance(value, str) else json.dumps(value, separators=(',', ':'))}"
+        for name, value in settings.items()
+    )
+
+
+def _try_out(system: type[System], settings: Mapping[str, Any], usual: Sequence[Member]) -> None:
     """Build all nodes, and ask whether they would serve: only the system knows which values make sense."""
-    members = system.members(settings=settings)
+    members = [each._replace(settings={**each.settings, **settings}) for each in usual]
+    names, refusal = [each.name for each in usual], f"{system.name} can't work with {as_typed(settings)}"
     try:
         for each in members:
             system.roles[each.role].node(each, members)
-        system.serves(Up(members, [each.name for each in members]))
+        serves = system.serves(Up(members, names))
     except Exception as error:
-        told = ", ".join(f"{name}={json.dumps(value)}" for name, value in settings.items())
-        raise UsageError(f"{system.name} can't work with {told}: {str(error).removesuffix('.')}.") from error
+        raise UsageError(f"{refusal}: {str(error).removesuffix('.')}.") from error
+    if not serves and system.serves(Up(usual, names)):
+        # Such a run would be held to no progress at all.
+        raise UsageError(f"{refusal}: it would not serve though all of {', '.join(names)} are up.")
 
 
 def _value(name: str, text: str, default: Any) -> Any:

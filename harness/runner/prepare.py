@@ -102,7 +102,8 @@ def prepare(options: RunOptions) -> Prepared:
     # The plan that exposes a bug does so under these conditions, and so they are those of its control.
     whose = (options.plan or "").partition("bug:")[2]
     defaults = _bug_defaults(bugs or named_bugs(system, [whose] if whose else []))
-    members = places(read_members(system, str(_first(options.nodes, defaults.get("nodes"), ""))))
+    sizes = str(_first(options.nodes, defaults.get("nodes"), ""))
+    members = places(read_members(system, sizes))
     seed = random.SystemRandom().randrange(2**31) if options.seed is None else options.seed
     on = _first(options.on, "ssh" if options.hosts else None, defaults.get("on"), "local")
     if (on == "ssh") != bool(options.hosts):
@@ -114,7 +115,7 @@ def prepare(options: RunOptions) -> Prepared:
         system=found.reference if found.file else options.system,
         bugs=tuple(bug.name for bug in bugs),
         members=members,
-        settings={**defaults.get("settings", {}), **read_settings(system, options.settings)},
+        settings={**defaults.get("settings", {}), **read_settings(system, options.settings, sizes)},
         workload=_workload(system, options.workload or defaults.get("workload")),
         workload_options=defaults.get("workload_options", {}) if options.workload is None else {},
         concurrency=_first(options.concurrency, defaults.get("concurrency"), 2 * len(members)),

@@ -37,6 +37,8 @@ class Balancer(Node):
         self.turn = 0
         if self.settings["policy"] not in POLICIES:
             raise ValueError(f"the policy has to be one of {', '.join(POLICIES)}")
+        if min(self.settings["weights"], default=0) <= 0:
+            raise ValueError("weights have to be above 0")
 
     def started(self) -> None:
         """Take all servers for healthy, until they prove otherwise, and ask after what was under way."""

@@ -45,6 +45,8 @@ def test_exploration_varies_all_settings_but_those_that_are_fixed():
         ("raft", "heartbeat=1e999", "heartbeat takes a number"),
         ("raft", "heartbeat=2", "raft can't work with heartbeat=2: Raft needs 0 < heartbeat < election"),
         ("load-balancer", "policy=fair", "the policy has to be one of weighted, random, "),
+        ("load-balancer", "weights=[1,0]", "weights have to be above 0"),
+        ("lock-service", 'access={"k0": ["worker9"]}', "it would not serve though all of server1, "),
         ("lock-service", 'access={"k0": 3}', "lock-service can't work with access="),
     ],
 )
@@ -57,6 +59,15 @@ def test_a_setting_that_makes_no_sense_is_refused(system, word, sentence):
 def test_both_commands_take_settings(verb, tmp_path, capsys):
     assert main([verb, "raft", "--setting", "reads=maybe", "--store", str(tmp_path)]) == 64
     assert '`reads` must be "index" or "lease"' in capsys.readouterr().err
+
+
+def test_a_run_and_its_page_tell_which_settings_were_changed(tmp_path, capsys):
+    short = ("--on", "sim", "--faults", "none", "--time-limit", "2", "--rate", "50", "--store", str(tmp_path))
+    assert main(["run", "load-balancer", "--setting", "policy=round-robin", *short]) == 0
+    assert "load-balancer (policy=round-robin): 5 nodes" in capsys.readouterr().err
+    run = tmp_path / "load-balancer" / "latest"
+    assert main(["report", str(run)]) == 0
+    assert "policy=round-robin" in (run / "report.html").read_text()
 
 
 def test_a_system_tells_its_settings_as_they_are_typed(capsys):

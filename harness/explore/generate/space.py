@@ -167,7 +167,7 @@ def open_space(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
     """
     described: type[System] = registry.find("systems", system).value
     read_members(described, limits.nodes or "")
-    settings = read_settings(described, limits.settings)
+    settings = read_settings(described, limits.settings, limits.nodes or "")
     names = described.workloads if limits.workload is None else (limits.workload,)
     own = limits.workload is None or limits.workload in described.workloads
     found = {name: registry.find("workloads", name, beside=described if own else None) for name in names}

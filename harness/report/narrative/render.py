@@ -11,6 +11,7 @@ from bisect import bisect_left
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from ...runner.members import as_typed
 from ...verdict import kind_in_words
 from ..text import DEFAULT_WIDTH, plural, printable, shorten, wrap
 from .events import read_events
@@ -78,16 +79,17 @@ def render_narrative(
 
 def _opening(case: RunSpec, events: RunEvents, assessment: Assessment, width: int) -> list[str]:
     bugs = f" with the seeded bug {', '.join(case.bugs)}" if case.bugs else ""
+    settings = f" ({as_typed(case.settings)})" if case.settings else ""
     faults = Counter(each.fault for each in events.spans)
     hurt = ", ".join(f"{fault} ({count} times)" if count > 1 else fault for fault, count in faults.items())
     points = plural(len(case.crash_points), "crash point") if case.crash_points else ""
     summary = " ".join(each.summary for each in assessment.violations)
     broken = ", ".join(kind_in_words(kind, summary) for kind in assessment.kinds)
     text = (
-        f"{_short(case.system)}{bugs} on {plural(len(events.nodes), 'node')} ({', '.join(events.nodes)}), "
-        f"simulated with seed {case.seed}: {plural(len(events.operations), 'operation')} "
-        f"of the workload {_short(case.workload)}, {plural(len(events.messages), 'message')}, "
-        f"{events.end / SECOND:.1f} s of virtual time; "
+        f"{_short(case.system)}{bugs}{settings} on {plural(len(events.nodes), 'node')} "
+        f"({', '.join(events.nodes)}), simulated with seed {case.seed}: "
+        f"{plural(len(events.operations), 'operation')} of the workload {_short(case.workload)}, "
+        f"{plural(len(events.messages), 'message')}, {events.end / SECOND:.1f} s of virtual time; "
         f"faults: {', '.join(part for part in (hurt, points) if part) or 'none'}."
     )
     verdict = f"It broke a promise: {broken}." if broken else "No promise was broken."
