@@ -135,8 +135,10 @@ def registered_as(kind: str, name: str) -> str | None:
     return next((point.value for point in _registered(kind) if point.name == name), None)
 
 
-def find(kind: str, name: str, *, beside: type | Path | None = None) -> Found:
+def find(kind: str, name: str, *, beside: type | Path | None = None, others: Collection[str] = ()) -> Found:
     """Find a class by its registered name, "package.module:Class" or "./file.py:Class".
+
+    `others` are names that the caller knows too, which the user may have meant.
 
     Raises:
         UsageError: there is no such thing (the sentence lists the known ones), its file or module can't be
@@ -164,8 +166,9 @@ def find(kind: str, name: str, *, beside: type | Path | None = None) -> Found:
             return Found(name, point.value, None, value)
     if name.endswith(".py") or "/" in name:
         raise UsageError(f"{name} is a file; name the {word} in it as {name}:Class.")
+    known = sorted({*names(kind), *others})
     raise UsageError(
-        f"There is no {word} {name!r}{meant(name, names(kind))}; known are {', '.join(names(kind))}, "
+        f"There is no {word} {name!r}{meant(name, known)}; known are {', '.join(known)}, "
         "or one of your own as ./file.py:Class."
     )
 

@@ -190,7 +190,10 @@ def find_promises(names: Sequence[str]) -> tuple[str, ...]:
     Raises:
         UsageError: there is no such promise.
     """
-    found = {name: None if name in LINEARIZABLE else registry.find("promises", name) for name in names}
+    found = {
+        name: None if name in LINEARIZABLE else registry.find("promises", name, others=LINEARIZABLE)
+        for name in names
+    }
     return tuple(each.reference if each is not None and each.file else name for name, each in found.items())
 
 

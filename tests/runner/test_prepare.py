@@ -185,3 +185,8 @@ def test_a_bug_may_say_how_long_clients_have_to_wait_for_it_and_the_caller_has_t
     assert prepare(options(tmp_path)).spec.operation_timeout == 1.0
     assert prepare(options(tmp_path, **patient)).spec.operation_timeout == 5.0
     assert prepare(options(tmp_path, **patient, operation_timeout=2.0)).spec.operation_timeout == 2.0
+
+
+def test_a_misspelt_promise_is_held_against_those_of_the_history_too():
+    with pytest.raises(UsageError, match=r"did you mean linearizable\?"):
+        prepare(RunOptions("eventual-kv", promises=("linearisable",)))
