@@ -21,8 +21,9 @@ SEEDED = '[[tests]]\nsystem = "kv"\nbug = "ack-before-sync"\n'
 
 @pytest.fixture
 def cluster(tmp_path):
+    # Even without a dashboard the scheduler listens at 8787 unless told otherwise, and that may be taken.
     with LocalCluster(
-        n_workers=2, threads_per_worker=1, dashboard_address=None, local_directory=tmp_path
+        n_workers=2, threads_per_worker=1, dashboard_address="127.0.0.1:0", local_directory=tmp_path
     ) as cluster:
         yield cluster
 
