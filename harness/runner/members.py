@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.json_text import parse
 from splitbrain.systems.topology import Up
 
 from ..errors import UsageError, meant
@@ -111,8 +112,7 @@ def _value(name: str, text: str, default: Any) -> Any:
     if isinstance(default, str):
         return text
     try:
-        value = json.loads(text)
-        json.dumps(value, allow_nan=False)  # a run's record could hold neither NaN nor infinity
+        value = parse(text)
     except (ValueError, RecursionError):
         value = text
     sort = SORTS.get(type(default))

@@ -95,3 +95,8 @@ def test_notes_of_two_hosts_end_a_run_only_if_their_order_is_certain():
     notes = noted(("holds", {"lock": "a", "token": 2}), ("holds", {"lock": "a", "token": 1}))
     assert "acted as the holder" in examiner(MutualExclusion()).look(notes, {"n1": 5})
     assert examiner(MutualExclusion()).look(notes, {"n1": 15}) is None
+
+
+def test_a_note_that_cannot_be_read_stops_no_run():
+    notes = {node: [NodeNote(node, 0, 0, "holds", {"lock": "x", "token": "7"})] for node in ("n1", "n2")}
+    assert examiner(MutualExclusion()).look(lambda: notes) is None

@@ -1,5 +1,7 @@
 """Settings that the caller types reach the nodes, or are refused before anything runs."""
 
+from pathlib import Path
+
 import pytest
 
 from splitbrain.errors import UsageError
@@ -68,6 +70,13 @@ def test_a_run_and_its_page_tell_which_settings_were_changed(tmp_path, capsys):
     run = tmp_path / "load-balancer" / "latest"
     assert main(["report", str(run)]) == 0
     assert "policy=round-robin" in (run / "report.html").read_text()
+
+
+def test_a_case_from_a_file_takes_no_other_settings(tmp_path, capsys):
+    case = Path(__file__).parents[1] / "replays" / "load-balancer-retry-anything.json"
+    words = ["explore", "load-balancer", "--every-crash", "--case", str(case), "--store", str(tmp_path)]
+    assert main([*words, "--setting", "policy=random"]) == 64
+    assert "has its own settings; leave out --setting" in capsys.readouterr().err
 
 
 def test_a_system_tells_its_settings_as_they_are_typed(capsys):

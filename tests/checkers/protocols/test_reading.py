@@ -82,3 +82,11 @@ def test_the_votes_of_raft_are_not_taken_for_those_of_a_commit_protocol_on_top_o
 def test_consensus_without_proposals_says_that_validity_was_not_judged():
     assert "was not judged" in judged("consensus", ("chosen", {"value": 1}))[0].reason
     assert "was not judged" not in judged("consensus", *KEPT["consensus"].items())[0].reason
+
+
+def test_the_verifier_confirms_no_conviction_beside_a_note_that_might_excuse_it():
+    told = [("proposed", {"value": 1}), ("chosen", {"value": 2})]
+    certificate = judged("consensus", *told)[0].certificate
+    for more, holds in (((), True), ((("proposed", {"val": 2}),), False)):
+        notes = {"n1": [NodeNote("n1", line, line, *each) for line, each in enumerate((*told, *more))]}
+        assert verify_notes(certificate, notes).holds is holds

@@ -6,6 +6,7 @@ import dataclasses
 import re
 from pathlib import Path
 
+import msgspec
 import pytest
 
 from splitbrain.backends.sim.overrides import CrashPoint
@@ -53,6 +54,12 @@ def test_a_stale_read_is_told_from_the_write_to_its_reader(stale_read):
     text = render_narrative(*stale_read)
     assert text.startswith(STALE)
     assert "write 2 had returned when read 1 was invoked" in " ".join(text.split())
+
+
+def test_a_story_begins_with_the_settings_that_were_changed(stale_read):
+    case, *rest = stale_read
+    text = render_narrative(msgspec.structs.replace(case, settings={"retry": 0.5}), *rest)
+    assert text.startswith("copies (retry=0.5) on 3 nodes")
 
 
 def test_what_the_violation_rests_on_is_marked_and_nothing_else(stale_read):
