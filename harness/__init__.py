@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from .running import run
     from .verdict import Verdict
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 
 _forwarding.install()
 

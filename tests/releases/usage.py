@@ -16,6 +16,7 @@ LOCAL = "--rate 10 --store store"
 STALE = "histories/register-stale-read.jsonl"
 CRASHED = "histories/register-crashed-write-seen.jsonl"
 COUNTERS = ("examples/counter.py:CounterSystem", "examples/counter.py:Counters")
+ADAPTERS = ("adapters/stored.toml", "adapters/stored.py")
 
 FILES = {
     "night.toml": """\
@@ -47,13 +48,16 @@ MAKING = (
     f"check {STALE} --model register --certificate certificates/stale.json",
     f"check {CRASHED} --model register --certificate certificates/crashed.json",
     "shrink store/raft/*-1002 --runs 30 --output shrunk/forget-vote.json",
+    *(f"init {each}" for each in ADAPTERS),
+    f"run ./{ADAPTERS[0]} --faults kill --time-limit 6 --seed 1011 {LOCAL}",
+    f"run ./{ADAPTERS[1]}:Stored --faults power-cut --time-limit 6 --seed 1012 {LOCAL}",
     "campaign night.toml --store store --jobs 1",
     "findings known {finding} --until 2099-01-01 --why sample --store store",
 )
 
 USING = (
     *(f"{each} --json" for each in ("systems", "workloads", "models", "faults", "promises", "bugs")),
-    *(f"check store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, *range(1005, 1011))),
+    *(f"check store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, *range(1005, 1013))),
     *(f"explain store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, 1007)),
     f"check {STALE} --model register --json",
     f"check {CRASHED} --model register --method zones --vacuity --json",
@@ -89,6 +93,8 @@ USING = (
     "mutate kv --sample 2 --seeds 100 --jobs 1 --json",
     "init mine.py",
     "init mine.toml",
+    f"run ./{ADAPTERS[0]} --faults none --time-limit 3 --seed 1 {LOCAL} --json",
+    f"run ./{ADAPTERS[1]}:Stored --faults none --time-limit 3 --seed 1 {LOCAL} --json",
     f"run raft --plan store/*/*-1001/plan.json --nodes 3 --seed 1 {SIM} --json",
     f"run raft --plan plans/raft/forget-vote.json --bug forget-vote --seed 2 {SIM} --json",
     f"run kv --plan plans/kv/ack-before-sync.json --bug ack-before-sync --seed 1 {SIM} --rate 300 --json",
