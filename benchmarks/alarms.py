@@ -21,8 +21,8 @@ from typing import TYPE_CHECKING, Any
 from kept import keep, read
 from machine import machine, peak_memory_mb
 from one_core import search, side_by_side
-from splitbrain import registry
-from splitbrain.workers import cores
+from splitbrain.plugins import registry
+from splitbrain.support.workers import cores
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -22,15 +22,15 @@ from statistics import median
 from time import monotonic
 
 from machine import machine, peak_memory_mb
-from splitbrain.explore.bisect.search import DEFAULT_TIME, find_commit
-from splitbrain.explore.bisect.tree import commits_between, other_revisions
-from splitbrain.explore.bisect.trials import Trials
-from splitbrain.explore.check_case import assess
-from splitbrain.explore.generate.cases import draw, surveyed
-from splitbrain.explore.generate.space import Limits
-from splitbrain.explore.simulate import simulate
+from splitbrain.diagnosis.bisect.search import DEFAULT_TIME, find_commit
+from splitbrain.diagnosis.bisect.tree import commits_between, other_revisions
+from splitbrain.diagnosis.bisect.trials import Trials
+from splitbrain.search.generate.cases import draw, surveyed
+from splitbrain.search.generate.space import Limits
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
 
-sys.path.append(str(Path(__file__).parents[1] / "tests" / "explore"))
+sys.path.append(str(Path(__file__).parents[1] / "tests" / "simulation"))
 from planted import REFERENCE, noisy_search, plant
 
 COMMITS = 200

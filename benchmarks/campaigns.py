@@ -26,10 +26,10 @@ from random import Random
 from typing import Any
 
 from machine import machine, peak_memory_mb
-from splitbrain.explore.coverage import milestones_of
-from splitbrain.explore.explore import summarise
-from splitbrain.explore.generate.cases import draw, surveyed
-from splitbrain.explore.generate.space import Limits
+from splitbrain.search.explore import summarise
+from splitbrain.search.generate.cases import draw, surveyed
+from splitbrain.search.generate.space import Limits
+from splitbrain.simulation.coverage import milestones_of
 
 PLAN = 'runs = {runs}\nseed = 0\n[[tests]]\nsystem = "raft"\n'
 KILLS = 10

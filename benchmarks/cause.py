@@ -15,8 +15,8 @@ import sys
 from pathlib import Path
 
 from machine import machine, peak_memory_mb
-from splitbrain.explore.cause.search import find_cause
-from splitbrain.explore.replay.file import read_replay
+from splitbrain.diagnosis.cause.search import find_cause
+from splitbrain.replay.file import read_replay
 from splitbrain.report.cause_events import decisions
 
 REPLAYS = Path(__file__).parents[1] / "tests" / "replays"

@@ -25,19 +25,19 @@ from typing import TYPE_CHECKING, Any
 
 from kept import keep, read
 from machine import machine, peak_memory_mb
-from splitbrain import registry
+from splitbrain.diagnosis.bisect.trials import near
 from splitbrain.errors import UsageError
-from splitbrain.explore.bisect.trials import near
-from splitbrain.explore.check_case import assess
-from splitbrain.explore.explore import Task
-from splitbrain.explore.generate.cases import draw, surveyed
-from splitbrain.explore.generate.space import Limits
-from splitbrain.explore.needs import finding_of
-from splitbrain.explore.replay.file import read_replay
-from splitbrain.explore.replay.replay import check_case
-from splitbrain.explore.simulate import simulate
 from splitbrain.findings.fingerprint import symptom_of
+from splitbrain.plugins import registry
+from splitbrain.replay.file import read_replay
+from splitbrain.replay.replay import check_case
 from splitbrain.runner.resolve import resolve
+from splitbrain.search.explore import Task
+from splitbrain.search.generate.cases import draw, surveyed
+from splitbrain.search.generate.space import Limits
+from splitbrain.search.needs import finding_of
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
 
 if TYPE_CHECKING:
     from splitbrain.runner.resolve import Resolved

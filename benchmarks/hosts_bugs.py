@@ -25,8 +25,8 @@ from typing import TYPE_CHECKING, Any
 from five_hosts import COMMAND, five_hosts
 from kept import keep, read
 from machine import machine
-from splitbrain import registry
 from splitbrain.matrix.targets import targets
+from splitbrain.plugins import registry
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

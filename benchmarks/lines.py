@@ -19,8 +19,8 @@ from time import process_time
 from typing import TYPE_CHECKING
 
 from machine import machine
-from splitbrain.explore.cause.locate import SECONDS, locate
-from splitbrain.explore.replay.file import read_replay
+from splitbrain.diagnosis.cause.locate import SECONDS, locate
+from splitbrain.replay.file import read_replay
 from splitbrain.runner.resolve import resolve
 from splitbrain.systems.system import node_classes
 

@@ -14,12 +14,12 @@ from statistics import median
 from time import perf_counter
 from typing import TYPE_CHECKING
 
-from splitbrain.explore.generate.cases import draw, surveyed
-from splitbrain.explore.generate.space import Limits
-from splitbrain.explore.simulate import simulate
+from splitbrain.search.generate.cases import draw, surveyed
+from splitbrain.search.generate.space import Limits
+from splitbrain.simulation.simulate import simulate
 
 if TYPE_CHECKING:
-    from splitbrain.explore.generate.space import Space
+    from splitbrain.search.generate.space import Space
 
 SYSTEMS = {
     "etcd's Raft over lockstep": f"{Path(__file__).parents[1]}/docs/examples/etcd_raft/system.py:EtcdRaft",

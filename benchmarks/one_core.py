@@ -9,8 +9,8 @@ from multiprocessing import get_context
 from time import process_time
 from typing import TYPE_CHECKING, TypeVar
 
-from splitbrain.explore.explore import Campaign, explore, plan_campaign
-from splitbrain.explore.generate.space import Limits
+from splitbrain.search.explore import SearchResult, explore, plan_campaign
+from splitbrain.search.generate.space import Limits
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -29,7 +29,7 @@ def side_by_side(work: Callable[[Piece], Result], pieces: Iterable[Piece], jobs:
         pool.shutdown(cancel_futures=True)
 
 
-def search(system: str, bugs: tuple[str, ...], first: int, seeds: int) -> Campaign:
+def search(system: str, bugs: tuple[str, ...], first: int, seeds: int) -> SearchResult:
     """Explore so many seeds; with bugs, only until one is convicted.
 
     The result's seconds are those of the processor, so other work on the machine hardly changes them.

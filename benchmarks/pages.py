@@ -20,11 +20,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from machine import machine, peak_memory_mb
+from splitbrain.findings.catalog import findings
 from splitbrain.report.run_page import kept_verdict, write_report
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.runner.record import Outcome, finish
 from splitbrain.runner.run import begin_record
-from splitbrain.store.findings import findings
 from splitbrain.store.index import Index, Query
 
 if TYPE_CHECKING:

@@ -26,12 +26,12 @@ from typing import TYPE_CHECKING, Any
 from machine import machine, peak_memory_mb
 from matrix import publish
 from one_core import search, side_by_side
-from splitbrain import registry
 from splitbrain.errors import UsageError
 from splitbrain.matrix.matrix import Column, Results, searches
-from splitbrain.matrix.searches import APART, Found, Search
+from splitbrain.matrix.searches import APART, BugSearchResult, Search
 from splitbrain.matrix.summary import summarise
 from splitbrain.matrix.targets import targets
+from splitbrain.plugins import registry
 from splitbrain.report.matrix import rate_of, verdict_of
 
 if TYPE_CHECKING:
@@ -42,13 +42,13 @@ PUBLISHED_LINES = 14
 """The total, the head of the table, and the ten hardest bugs."""
 
 
-def carry_out(one: Search) -> Found:
+def carry_out(one: Search) -> BugSearchResult:
     """Make a try. Violations that don't convict the bug don't count."""
     assert one.seeds is not None
     done = search(one.system, one.bugs, (one.number - 1) * APART, one.seeds)
     convicting = set(targets([one.system], one.bugs[:1])[0].verdicts)
     kinds = next((each.kinds for each in done.findings if convicting.intersection(each.kinds)), ())
-    return Found(search=one, runs=done.runs, seconds=done.seconds, kinds=kinds)
+    return BugSearchResult(search=one, runs=done.runs, seconds=done.seconds, kinds=kinds)
 
 
 def table(bugs: Sequence[Mapping[str, Any]], seeds: int) -> Iterator[str]:
@@ -67,7 +67,7 @@ def table(bugs: Sequence[Mapping[str, Any]], seeds: int) -> Iterator[str]:
         yield f"| {' | '.join(told)} |"
 
 
-def median_seeds(found: Sequence[Found], seeds: int) -> str:
+def median_seeds(found: Sequence[BugSearchResult], seeds: int) -> str:
     """Say how many seeds the median bug takes. A bug takes the median of its tries."""
     tries: dict[object, list[float]] = {}
     for each in found:

@@ -19,9 +19,9 @@ from typing import Any
 from unittest.mock import patch
 
 from machine import machine
-from splitbrain import registry
-from splitbrain.explore.replay.file import read_replay
-from splitbrain.explore.replay.regression import retest
+from splitbrain.plugins import registry
+from splitbrain.replay.file import read_replay
+from splitbrain.replay.regression import retest
 from splitbrain.systems import Node
 from splitbrain.systems.client import ATTEMPT_TIMEOUT
 

@@ -26,7 +26,7 @@ from statistics import median
 from hosts import start, until_served, verdict_of
 from machine import machine
 from splitbrain import read_history
-from splitbrain.servers import Node
+from splitbrain.servers import ServerNode
 
 CHAPTER = Path(__file__).parents[1] / "docs" / "tutorial" / "6-your-own-server.md"
 MOST_ADDED, LEAST_RATE, MOST_START = 0.5, 5_000, 20.0
@@ -46,7 +46,7 @@ def bare_loop(folder: Path) -> float:
     adapter = runpy.run_path(str(save_adapter(folder)))["Cache"]()
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
-    node = Node("n1", "server", 1, "127.0.0.1", port, PurePosixPath(folder), PurePosixPath(folder))
+    node = ServerNode("n1", "server", 1, "127.0.0.1", port, PurePosixPath(folder), PurePosixPath(folder))
     command = [*map(str, adapter.start(node)), "--port", str(port)]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as server:
         try:

@@ -17,18 +17,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from machine import machine, peak_memory_mb
-from splitbrain import registry
 from splitbrain.errors import HarnessError, UsageError
-from splitbrain.explore.check_case import assess
-from splitbrain.explore.replay.replay import check_case
-from splitbrain.explore.reproduce_run import variation
-from splitbrain.explore.shrink.shrinker import Shrunk, shrink
-from splitbrain.explore.simulate import simulate
 from splitbrain.faults.plan import read_plan
+from splitbrain.plugins import registry
+from splitbrain.replay.replay import check_case
 from splitbrain.runner.members import read_members
 from splitbrain.runner.resolve import resolve
 from splitbrain.runner.spec import RunSpec, places
-from splitbrain.workers import cores
+from splitbrain.search.reproduce_run import variation
+from splitbrain.shrink.shrinker import Shrunk, shrink
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
+from splitbrain.support.workers import cores
 
 if TYPE_CHECKING:
     from splitbrain.systems.system import Bug, System

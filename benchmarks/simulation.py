@@ -14,11 +14,11 @@ import time
 
 from machine import machine, peak_memory_mb
 from splitbrain.backends.sim.environment import Disk, Environment, Network
-from splitbrain.explore.check_case import assess
-from splitbrain.explore.simulate import simulate
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.runner.resolve import resolve
 from splitbrain.runner.spec import RunSpec, places
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
 from splitbrain.systems.raft import RaftSystem
 
 WANTED = 20.0

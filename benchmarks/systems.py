@@ -17,21 +17,21 @@ from pathlib import Path
 from statistics import mean
 from typing import TYPE_CHECKING, NamedTuple
 
-from splitbrain import registry
 from splitbrain.backends.sim.environment import Disk, Environment, Network
 from splitbrain.backends.sim.trace import PROBE
-from splitbrain.explore.check_case import assess
-from splitbrain.explore.simulate import simulate
 from splitbrain.faults.plan import Plan
+from splitbrain.plugins import registry
 from splitbrain.report.spacetime.diagram import render_lamport
 from splitbrain.report.text import render_table
 from splitbrain.runner.resolve import resolve
 from splitbrain.runner.spec import Operation, RunSpec, places
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from splitbrain.explore.simulate import Outcome
+    from splitbrain.simulation.simulate import Outcome
     from splitbrain.systems.system import System
 
 MILLISECOND = 1_000_000

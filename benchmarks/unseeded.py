@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from machine import machine
-from splitbrain.workers import cores
+from splitbrain.support.workers import cores
 
 BUGS = Path(__file__).with_name("new_bugs")
 SYSTEM = re.compile(r"^class (\w+)\(\w+\):\n(?:(?: .*)?\n)*? +bugs\b.*= \(\)", re.MULTILINE)

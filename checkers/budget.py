@@ -21,7 +21,7 @@ from itertools import chain
 from operator import le
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from splitbrain.histories.limits import resident_megabytes as resident_megabytes  # noqa: PLC0414  exported
+from splitbrain.limits import resident_megabytes as resident_megabytes  # noqa: PLC0414  exported
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -24,6 +24,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.histories.history import NEVER, NO_TIME, OK
+from splitbrain.systems.contract import SECOND
 
 from .result import CheckResult, Violation
 
@@ -39,7 +40,6 @@ PAUSE = 20
 """A pause of a bound's twentieth between two operations is no end of the load."""
 LISTED = 16
 """Waiting operations that the evidence describes; their positions it has all."""
-SECOND = 1_000_000_000
 
 
 @dataclass(frozen=True, slots=True)

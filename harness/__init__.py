@@ -18,12 +18,12 @@ if TYPE_CHECKING:
     from splitbrain.checkers.verifier import Verification
     from splitbrain.histories import History, HistoryError, Operation, build_history, read_history
 
-    from .checking.batch import check_all
-    from .checking.loading import load_history
-    from .checking.pipeline import check
-    from .checking.verifying import verify
+    from .analysis.batch import check_all
+    from .analysis.loading import load_history
+    from .analysis.pipeline import check
+    from .analysis.verifying import verify
+    from .api import run
     from .errors import HarnessError, UsageError
-    from .running import run
     from .verdict import Verdict
 
 __version__ = "0.3.0"
@@ -41,13 +41,13 @@ _HOMES = {
     "Verification": "splitbrain.checkers.verifier",
     "Violation": "splitbrain.checkers.result",
     "build_history": "splitbrain.histories",
-    "check": "splitbrain.checking.pipeline",
-    "check_all": "splitbrain.checking.batch",
+    "check": "splitbrain.analysis.pipeline",
+    "check_all": "splitbrain.analysis.batch",
     "check_linearizable": "splitbrain.checkers.linearizability.check",
-    "load_history": "splitbrain.checking.loading",
+    "load_history": "splitbrain.analysis.loading",
     "read_history": "splitbrain.histories",
-    "run": "splitbrain.running",
-    "verify": "splitbrain.checking.verifying",
+    "run": "splitbrain.api",
+    "verify": "splitbrain.analysis.verifying",
     "witness_graph": "splitbrain.checkers.linearizability.explain.evidence",
 }
 

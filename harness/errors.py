@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from splitbrain.histories.limits import Limit
+    from .limits import Limit
 
 VALID = 0
 INVALID = 1
@@ -44,11 +44,11 @@ class UsageError(Exception):
     exit_code = USAGE
 
 
-def check_limit(limit: Limit, found: float, remedy: str) -> None:
+def check_limit(limit: Limit, found: float, advice: str) -> None:
     """Raise `UsageError` if something is past one of the stated limits."""
     if not found <= limit.most:
         words = limit.exceeded(found)
-        raise UsageError(f"{words[0].upper()}{words[1:]}; {remedy}.")
+        raise UsageError(f"{words[0].upper()}{words[1:]}; {advice}.")
 
 
 class UndecidedError(Exception):

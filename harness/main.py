@@ -15,7 +15,7 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from .errors import HARNESS, UNKNOWN, USAGE, VALID
-from .terminal import filtered_output
+from .support.terminal import filtered_output
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -66,11 +66,11 @@ def _run(words: Sequence[str]) -> tuple[str, int]:
     """Run a command; return the sentence that it failed with, if it did, and its exit code."""
     import click  # noqa: PLC0415  an interrupt or a broken install during imports is mapped too
 
-    from .allowed_code import guard  # noqa: PLC0415  as above
     from .cli import command  # noqa: PLC0415  as above
     from .compat.flags import current_words  # noqa: PLC0415  as above
     from .compat.forwarding import warnings_shown  # noqa: PLC0415  as above
     from .errors import HarnessError, UndecidedError, UsageError  # noqa: PLC0415  as above
+    from .plugins.allowed_code import guard  # noqa: PLC0415  as above
 
     try:
         with guard(words), warnings_shown():

@@ -7,7 +7,7 @@ from array import array
 from collections.abc import MutableSequence, Sequence
 from typing import TYPE_CHECKING, Any, TypeAlias, cast
 
-from .kernels import kernel, part
+from splitbrain.kernels.runtime import kernel, part
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

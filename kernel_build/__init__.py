@@ -1,1 +1,1 @@
-"""Compiles the kernels (`histories/kernels.py`) when the package is built. It is not installed itself."""
+"""Compiles the kernels (`harness/kernels/runtime.py`) when the package is built. It is not installed."""

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
     from pathlib import Path
 
-RUNTIME = "splitbrain.histories.kernels"
+RUNTIME = "splitbrain.kernels.runtime"
 _KERNEL = re.compile(r"^@kernel\ndef (\w+)", re.MULTILINE)
 
 

@@ -162,7 +162,7 @@ class Note(NamedTuple):
 Effect: TypeAlias = Send | Reply | SetTimer | CancelTimer | Persist | Replace | Note
 
 
-class Node(ABC):
+class BaseNode(ABC):
     """One node of a system under test.
 
     Subclasses take exactly these arguments, so that any driver can build any node.

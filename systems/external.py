@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .contract import Node
+from .contract import BaseNode
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -25,7 +25,7 @@ class ExternalError(Exception):
         self.last_words = last_words
 
 
-class External(Node):
+class External(BaseNode):
     """A node that owns something outside of Python's memory."""
 
     process_folder: Path | None = None

@@ -90,7 +90,7 @@ ADMINISTRATOR = "admin"
 """How the names of administrators' sessions begin. Nobody else gets a token for one."""
 
 
-class Node(contract.Node):
+class Node(contract.BaseNode):
     """A node made of handlers."""
 
     administration: Collection[str] = ()
@@ -110,7 +110,7 @@ class Node(contract.Node):
         self.dropped: dict[str, int] = {}
         """How many messages of peers were dropped, by type."""
         self._replaying = False
-        self._life = self._ids = 0
+        self._incarnation = self._ids = 0
         self._names = frozenset(each.name for each in members)
         self._timers: dict[str, tuple[Callable[..., None], tuple[Any, ...]]] = {}
         self._asked: dict[str, _Asked] = {}
@@ -247,8 +247,8 @@ class Node(contract.Node):
 
         Each is a type and its fields. Nothing is called: the state is what they say.
         """
-        life = [("life", {"number": self._life})] if self._life else []
-        texts = [encode(body_of(kind, dict(fields))) for kind, fields in (*life, *records)]
+        incarnation = [("life", {"number": self._incarnation})] if self._incarnation else []
+        texts = [encode(body_of(kind, dict(fields))) for kind, fields in (*incarnation, *records)]
         number = self.newest = 0 if self.newest is None else self.newest + 1
         self.effects.append(Replace(number, texts))
         return number
@@ -276,13 +276,13 @@ class Node(contract.Node):
     def new_id(self) -> str:
         """Return a name that no life of any node has used or will use."""
         if not self._ids:
-            self.persist("life", number=self._life + 1)
+            self.persist("life", number=self._incarnation + 1)
         self._ids += 1
-        return f"{self.name}.{self._life}.{self._ids}"
+        return f"{self.name}.{self._incarnation}.{self._ids}"
 
     def wrote_life(self, number: int) -> None:
         """Count the lives that gave names. A name leaves this node when its life is on disk."""
-        self._life = number
+        self._incarnation = number
 
     def _wait(self, after: int | _Newest | None) -> int | None:
         if after is NEWEST:
@@ -393,7 +393,7 @@ class Node(contract.Node):
         found.call(self, *fields)  # type: ignore[union-attr]  # with fields there is a handler
 
 
-def serves_clients(node: type[contract.Node]) -> bool:
+def serves_clients(node: type[contract.BaseNode]) -> bool:
     """Tell whether a node takes any request of clients."""
     if not issubclass(node, Node):
         return True  # it has no handlers to tell by

@@ -16,7 +16,7 @@ import os
 from contextlib import suppress
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
-from .contract import Node, Received, Send, Started
+from .contract import BaseNode, Received, Send, Started
 from .errors import TEMPORARILY_UNAVAILABLE
 from .json_text import encode, parse
 
@@ -88,7 +88,7 @@ def read_message(line: bytes, node: str) -> Message | None:
     raise ProgramError(f"{shown!r}, which {problem}: {EXPECTED}")
 
 
-class Program(Node):
+class Program(BaseNode):
     """Passes messages to and from a program. Any event but a message says that there is output to read."""
 
     command: ClassVar[tuple[str, ...]]

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
     from .client import Requests
-    from .contract import Client, Json, Member, Node
+    from .contract import BaseNode, Client, Json, Member
     from .topology import Up
 
 
@@ -65,7 +65,7 @@ class Bug:
     summary: str
     source: str
     verdicts: tuple[str, ...]
-    changes: Mapping[str, type[Node]] = field(default_factory=dict)
+    changes: Mapping[str, type[BaseNode]] = field(default_factory=dict)
     plan: str = ""
     options: Mapping[str, Json] = field(default_factory=dict)
     needs: tuple[str, ...] = ()
@@ -158,7 +158,7 @@ class System:
         return tuple(each.name for each in members if each.role in serving)
 
 
-def node_classes(system: type[System], bugs: Sequence[str]) -> dict[str, type[Node]]:
+def node_classes(system: type[System], bugs: Sequence[str]) -> dict[str, type[BaseNode]]:
     """Return the node class of each role, with the named bugs in it.
 
     Raises:
@@ -187,7 +187,7 @@ def find_bug(system: type[System], name: str) -> Bug:
 USUAL_NODES = 3
 
 
-def system_of(node: type[Node], client: Requests | type[Client] | None = None) -> type[System]:
+def system_of(node: type[BaseNode], client: Requests | type[Client] | None = None) -> type[System]:
     """Describe a node class by itself, for those who have written no more than that.
 
     It is taken to serve reads, writes and cas by key, and to promise what a `System` promises where it

@@ -18,7 +18,7 @@ from .contract import Member
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence, Sized
 
-    from .contract import Json, Node
+    from .contract import BaseNode, Json
 
 
 @dataclass(frozen=True)
@@ -28,7 +28,7 @@ class Role:
     A `fixed` role always has `count` members. `settings` are added to the system's own.
     """
 
-    node: type[Node]
+    node: type[BaseNode]
     count: int = 1
     groups: int = 1
     least: int = 1
@@ -146,7 +146,7 @@ def is_majority(some: Sized, of: Sized) -> bool:
     return 2 * len(some) > len(of)
 
 
-def changed(node: type[Node], changes: Sequence[tuple[str, type[Node]]]) -> type[Node]:
+def changed(node: type[BaseNode], changes: Sequence[tuple[str, type[BaseNode]]]) -> type[BaseNode]:
     """Return a node class with the changes of several bugs in it; each is a subclass with the bug's name.
 
     Raises:

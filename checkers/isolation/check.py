@@ -14,7 +14,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories.history import OK
-from splitbrain.histories.kernels import checking
+from splitbrain.kernels.runtime import checking
 
 from ..budget import Budget, BudgetExceeded, Watch
 from ..models.base import load

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 Pair = tuple[int, int]
 """Two things of which the first one came before the second."""
 Reason = TypeVar("Reason")
-MANY = 30
+MAX_PRUNED_COMBINATIONS = 30
 """Of more combinations, none is left out for the sake of a shorter proof."""
 
 
@@ -76,7 +76,7 @@ class Choices(Generic[Reason]):
 
     def _fewest(self, numbers: list[int]) -> list[Reason]:
         """Leave combinations out while the others exclude every order as well; return their reasons."""
-        for number in numbers if self._concise and len(numbers) <= MANY else ():
+        for number in numbers if self._concise and len(numbers) <= MAX_PRUNED_COMBINATIONS else ():
             without = Choices[Reason](concise=False)
             without._excluded = [self._excluded[each] for each in numbers if each != number]
             try:

@@ -15,7 +15,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import filled, largest, picked, places_in_order, zeros
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from .cycles import NOT_ADJACENT
 from .dependency_graph import DEPENDENCIES, FOREVER, PROCESS, RW, order, unfold

@@ -16,7 +16,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import column, filled, plain, zeros
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from . import levels
 from .dependency_graph import (

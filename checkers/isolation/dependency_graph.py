@@ -24,7 +24,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import filled, joined, zeros
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

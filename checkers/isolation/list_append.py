@@ -10,7 +10,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from splitbrain.histories.columns import column, filled, plain, zeros
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from ..models.base import ModelMismatch
 from ..values import name_of_key, show

@@ -21,7 +21,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import filled, zeros
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from .dependency_graph import CONTINUED, RW, UPDATE, WR, WW, Edges
 from .list_versions import FUTURE, INCOMPATIBLE, INTERMEDIATE, INTERNAL, LOST

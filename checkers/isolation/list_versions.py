@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import filled, zeros
 from splitbrain.histories.history import FAIL, OK
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from .transactions import READ, WRITE, tables_of_writes
 
@@ -38,7 +38,7 @@ FLAWS = (
 DUPLICATE, GARBAGE, INCOMPATIBLE, ABORTED, DIRTY, INTERMEDIATE, FUTURE, INTERNAL, LOST = range(len(FLAWS))
 
 
-class Found(NamedTuple):
+class DirectAnomalies(NamedTuple):
     """Of each anomaly without a cycle: how often it occurs, and two actions that show the first one."""
 
     times: Column
@@ -65,7 +65,7 @@ class Writers(NamedTuple):
     versions: Versions
     committed: Column
     """Whether a transaction took effect."""
-    found: Found
+    found: DirectAnomalies
     repeated: tuple[int, int] | None
     """Two appends of one element to one list: which of them was read isn't known, so nothing here holds."""
 
@@ -73,7 +73,7 @@ class Writers(NamedTuple):
 def find_versions(history: Transactions) -> Writers:
     """Find the versions of all lists and who made them."""
     actions, lists = len(history.key), len(history.keys)
-    found = Found(*(zeros(len(FLAWS)) for _ in range(3)))
+    found = DirectAnomalies(*(zeros(len(FLAWS)) for _ in range(3)))
     longest = filled(lists, -1)
     _find_longest(history.kind, history.key, history.length, longest)
     begin = zeros(lists + 1)

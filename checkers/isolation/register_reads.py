@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import filled, zeros
 from splitbrain.histories.history import FAIL, OK
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from .sources import INITIAL, NOT_FOREIGN, Reads, written_keys
 from .transactions import WRITE, tables_of_writes

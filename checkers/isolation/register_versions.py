@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import filled, zeros
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from .dependency_graph import KINDS, RW, WR, WW, Edges
 from .sources import INITIAL

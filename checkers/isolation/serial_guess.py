@@ -13,9 +13,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from splitbrain.histories.columns import filled, zeros
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.heap import pop, push
+from splitbrain.kernels.runtime import kernel
 
-from ..heap import pop, push
 from .sources import INITIAL
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import filled, places_in_order, zeros
 from splitbrain.histories.history import FAIL
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from .dependency_graph import FOREVER, KINDS, PROCESS, WR, Edges
 from .transactions import READ
@@ -87,7 +87,7 @@ def _find_last_writers(
             source[read] = owner[append[slot]]
 
 
-class Sessions(NamedTuple):
+class SessionChains(NamedTuple):
     """The transactions of each session in order, cut into chains.
 
     A crashed transaction may have taken effect at any time, so no later one of its session comes behind it.
@@ -149,13 +149,13 @@ def _deal_out_keys(
     return count
 
 
-def sessions(process: Column, returned: Column, status: Column) -> Sessions:
+def sessions(process: Column, returned: Column, status: Column) -> SessionChains:
     """Cut the transactions of each process into chains."""
     member, begin, chain, place, before = (filled(len(process) + 1, value) for value in (0, 0, -1, 0, -1))
     members, chains = _cut(
         places_in_order(process), process, returned, status, member, begin, chain, place, before
     )
-    return Sessions(member[:members], begin[: chains + 1], chain, place, before)
+    return SessionChains(member[:members], begin[: chains + 1], chain, place, before)
 
 
 @kernel
@@ -192,7 +192,7 @@ def _cut(
     return members, chains
 
 
-def session_edges(clients: Sessions) -> Edges:
+def session_edges(clients: SessionChains) -> Edges:
     """Return the edges from each transaction to the next one of its session."""
     room = len(clients.member)
     source, target, label = (filled(room, value) for value in (0, 0, PROCESS))

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories.columns import column, zeros
 from splitbrain.histories.history import OK, Actions
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from ..models.base import ModelMismatch
 from ..values import freeze, show

@@ -17,7 +17,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from splitbrain.histories.columns import filled, zeros
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from .dependency_graph import FOREVER, KINDS, SEEN, Edges
 from .sources import INITIAL
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from splitbrain.histories.columns import Column
 
-    from .sources import Reads, Sessions
+    from .sources import Reads, SessionChains
 
 
 TOGETHER = 8
@@ -133,7 +133,7 @@ def _seen_by_reading(
     return count
 
 
-def seen_in_sessions(reads: Reads, sessions: Sessions, returned: Column) -> Edges:
+def seen_in_sessions(reads: Reads, sessions: SessionChains, returned: Column) -> Edges:
     """Return what follows if transactions see all that completed in their session before."""
 
     def find(*found: Column) -> int:
@@ -191,7 +191,7 @@ def _seen_in_sessions(
     return count
 
 
-def seen_by_cause(reads: Reads, sessions: Sessions, in_order: Column) -> Edges:
+def seen_by_cause(reads: Reads, sessions: SessionChains, in_order: Column) -> Edges:
     """Return what follows if transactions see all that their reads and sessions lead back to.
 
     `in_order` are the transactions in an order that reads and sessions respect.

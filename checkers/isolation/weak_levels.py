@@ -16,7 +16,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from splitbrain.histories.columns import zeros
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from . import levels
 from .cycles import Cycle, Edge, Shape, find_cycles, shortest_cycle
@@ -31,14 +31,14 @@ if TYPE_CHECKING:
 
     from .dependency_graph import Graph
     from .inference import Inference
-    from .sources import Sessions
+    from .sources import SessionChains
 
 ORDERED_WEAK = levels.implied("strong-read-committed") - levels.implied("read-committed")
 """Read uncommitted and read committed with commits in the order of sessions, or of real time."""
 WEAK = levels.implied("causal") | ORDERED_WEAK
 """The levels that are decided here."""
 _FLOWS = dict.fromkeys((WW, WR, PROCESS), 0)
-_CIRCLES = (
+_CYCLES = (
     ("G0", only(WW), Shape(WW, ({WW: 0},), 0)),
     ("G1c", only(WW, WR), Shape(WR, ({WW: 0, WR: 0},), 0)),
 )
@@ -65,7 +65,7 @@ def find_weak_cycle(inference: Inference, level: str) -> Cycle | None:
     """Return a shortest cycle of the worst anomaly that a level forbids, or None if the level holds."""
     wanted = levels.implied(level)
     known = graph_of(inference, inference.known)
-    for anomaly, mask, shape in _CIRCLES:
+    for anomaly, mask, shape in _CYCLES:
         part = cyclic_part(known, mask) if anomaly in levels.forbidden(level) else None
         edges = shortest_cycle(part, shape) if part else ()
         if edges:
@@ -103,7 +103,7 @@ def _find_causal_cycle(inference: Inference) -> Cycle | None:
     return _with_sights(inference, Cycle("causality", edges), clients)
 
 
-def _with_sights(inference: Inference, cycle: Cycle, clients: Sessions | None = None) -> Cycle:
+def _with_sights(inference: Inference, cycle: Cycle, clients: SessionChains | None = None) -> Cycle:
     """Add to a cycle what shows that transactions had to see others."""
     source, owner = inference.reads.source, inference.transactions.owner
     beside: list[Edge] = []
@@ -120,7 +120,7 @@ def _with_sights(inference: Inference, cycle: Cycle, clients: Sessions | None = 
     return cycle._replace(beside=tuple(dict.fromkeys(beside)))
 
 
-def _sight(inference: Inference, writer: int, reader: int, clients: Sessions | None) -> list[Edge]:
+def _sight(inference: Inference, writer: int, reader: int, clients: SessionChains | None) -> list[Edge]:
     """Return the shortest way from a writer to a reader, by reads and, if there are some, sessions."""
     reads = inference.reads
     came: dict[int, Edge] = {}

@@ -36,7 +36,7 @@ from splitbrain.histories.columns import (
 )
 from splitbrain.histories.errors import printable
 from splitbrain.histories.history import FAIL, OK
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from ..budget import Budget, BudgetExceeded, Watch
 from ..models import NOTHING, Access, Call, Model, ModelMismatch, fitting

@@ -9,7 +9,7 @@ from __future__ import annotations
 from functools import cache, partial
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
-from splitbrain.histories.kernels import checking
+from splitbrain.kernels.runtime import checking
 
 from ..budget import BudgetExceeded, Watch
 from ..models.base import load

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from splitbrain.histories.columns import zeros
-from splitbrain.histories.kernels import kernel
+from splitbrain.kernels.runtime import kernel
 
 from .calls import FOREVER, NONE, normalise
 from .dispatch import decide

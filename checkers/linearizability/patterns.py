@@ -14,7 +14,7 @@ from math import isfinite
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.histories.columns import column, filled, number_rows, picked, plain, zeros
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.runtime import kernel, part
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -20,6 +20,7 @@ import math
 from collections import Counter
 from typing import TYPE_CHECKING, ClassVar
 
+from splitbrain.systems.contract import SECOND
 from splitbrain.systems.promise import Broken, Promise
 
 from .reading import UnreadableError
@@ -34,8 +35,6 @@ LEAST_SHARE = 25
 
 BY_CHANCE = 1e-12
 """How probable the counts of an honest balancer are at least."""
-
-SECOND = 1_000_000_000
 
 
 class Balance(Promise):

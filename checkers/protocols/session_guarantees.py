@@ -65,7 +65,7 @@ class Read(NamedTuple):
     source: Write | None
 
 
-class Step(NamedTuple):
+class WriteDependency(NamedTuple):
     """A write, a newer one, and what shows it: who made or read the newer one knew of the other."""
 
     older: Write
@@ -96,15 +96,15 @@ class Key:
             if known:
                 yield writes[known - 1]
 
-    def replaced(self, write: Write, past: Past) -> list[Step]:
+    def replaced(self, write: Write, past: Past) -> list[WriteDependency]:
         """Return the steps from this write to a newer one in the past, if there is one."""
-        steps: dict[int, Step] = {}
+        steps: dict[int, WriteDependency] = {}
         ahead = [write]
         for older in ahead:
             for line, (newer, shown) in self.newer[older.operation.invoke].items():
                 if line in steps or newer is write:
                     continue
-                steps[line] = Step(older, newer, shown)
+                steps[line] = WriteDependency(older, newer, shown)
                 ahead.append(newer)
                 if newer.within(past):
                     way = [steps[line]]
@@ -210,7 +210,7 @@ def _step_back(key: Key, read: Read, sources: Sequence[Write], earlier: Sequence
     return _told(read, next(each for each in known if not over(each)), earlier)
 
 
-def _told(read: Read, newer: Write, earlier: Sequence[Read], way: Sequence[Step] = ()) -> Broken:
+def _told(read: Read, newer: Write, earlier: Sequence[Read], way: Sequence[WriteDependency] = ()) -> Broken:
     """Say which guarantee a read breaks, by how the newer write came into its past."""
     operation, by = read.operation, newer.operation
     place, process = _place(operation.key), operation.process

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ..budget import Budget
     from .claim import Task
     from .models import State
-    from .models.steps import Step
+    from .models.steps import Transition
 
 SMALL = 12
 """Up to so many operations, brute force."""
@@ -90,7 +90,7 @@ def brute_force(tasks: Sequence[Task], start: State, numbers: dict[Hashable, int
 
 def _twins(tasks: Sequence[Task]) -> list[int | None]:
     """Return for each optional task the last one before it that is optional and has the same steps."""
-    latest: dict[tuple[Step, ...], int] = {}
+    latest: dict[tuple[Transition, ...], int] = {}
     twins: list[int | None] = []
     for number, one in enumerate(tasks):
         twins.append(latest.get(one.steps) if one.complete is None else None)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from .answer import RejectedError
 from .models import MODELS
-from .models.steps import Request, Step, identity, show, show_name
+from .models.steps import Request, Transition, identity, show, show_name
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Mapping
@@ -25,21 +25,21 @@ class Recorded(Protocol):
     """What a claim needs to know of an operation: an `Operation`, or a row with these fields of one."""
 
     @property
-    def invoke(self) -> int: ...  # noqa: D102 - as in `Operation`
+    def invoke(self) -> int: ...
     @property
-    def f(self) -> str: ...  # noqa: D102 - as in `Operation`
+    def f(self) -> str: ...
     @property
-    def value(self) -> Any: ...  # noqa: D102 - as in `Operation`
+    def value(self) -> Any: ...
     @property
-    def result(self) -> Any: ...  # noqa: D102 - as in `Operation`
+    def result(self) -> Any: ...
     @property
-    def status(self) -> Status: ...  # noqa: D102 - as in `Operation`
+    def status(self) -> Status: ...
     @property
-    def applied(self) -> bool: ...  # noqa: D102 - as in `Operation`
+    def applied(self) -> bool: ...
     @property
-    def process(self) -> int: ...  # noqa: D102 - as in `Operation`
+    def process(self) -> int: ...
     @property
-    def key(self) -> Any: ...  # noqa: D102 - as in `Operation`
+    def key(self) -> Any: ...
 
 
 @dataclass(frozen=True)
@@ -87,7 +87,7 @@ class Claim:
         """Whether the operation is known to have done nothing, which is no evidence of anything."""
         return operation.status == "fail" and not self._observation(operation)
 
-    def steps(self, operation: Recorded, *, crashed: bool = False) -> tuple[Step, ...]:
+    def steps(self, operation: Recorded, *, crashed: bool = False) -> tuple[Transition, ...]:
         """Translate an operation into the model's steps; a crashed one has no result.
 
         Raises:
@@ -139,7 +139,7 @@ class Task(NamedTuple):
 
     invoke: int
     complete: int | None
-    steps: tuple[Step, ...]
+    steps: tuple[Transition, ...]
 
 
 def task(claim: Claim, operation: Operation, *, crashed: bool = False) -> Task:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import column, filled
 from splitbrain.histories.history import FAIL, OK
-from splitbrain.histories.kernels import checking, kernel, part
+from splitbrain.kernels.runtime import checking, kernel, part
 
 from .models.steps import identity
 

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ..budget import Budget
     from .claim import Task
     from .models import State
-    from .models.steps import Step
+    from .models.steps import Transition
 
 Configuration: TypeAlias = "tuple[State, frozenset[int]]"
 
@@ -71,8 +71,8 @@ class _Walk:
         self._numbers = registers_of(tasks)
         self._start: State = tuple(held[register] for register in self._numbers)
         self._open: set[int] = set()
-        self._optional: dict[tuple[Step, ...], int] = {}
-        self._after: dict[tuple[tuple[Step, ...], State], State | None] = {}
+        self._optional: dict[tuple[Transition, ...], int] = {}
+        self._after: dict[tuple[tuple[Transition, ...], State], State | None] = {}
         self._runs: dict[State, dict[State, int]] = {}
 
     def cost(self) -> int | None:
@@ -167,7 +167,7 @@ class _Walk:
     def _takes(self, number: int, state: State) -> bool:
         return self._take(self._tasks[number].steps, state) is not None
 
-    def _take(self, steps: tuple[Step, ...], state: State) -> State | None:
+    def _take(self, steps: tuple[Transition, ...], state: State) -> State | None:
         """Return the state after an operation, or None where it is illegal."""
         self._budget.charge(1)
         if (steps, state) not in self._after:

@@ -158,8 +158,8 @@ def _cited(certificate: Mapping[str, Any], notes: Mapping[str, Sequence[NodeNote
 
 def _two_leaders(notes: Sequence[NodeNote]) -> str | None:
     seen: dict[int, tuple[str, int]] = {}
-    for term, node, life in _leaders(notes):
-        if seen.setdefault(term, (node, life)) != (node, life):
+    for term, node, incarnation in _leaders(notes):
+        if seen.setdefault(term, (node, incarnation)) != (node, incarnation):
             other = seen[term][0]
             again = "again after a restart" if other == node else f"as well as {other}"
             return f"{node} led term {term} {again}"
@@ -285,14 +285,14 @@ def _reach_down(last: int, digest: Any, notes: Sequence[NodeNote]) -> dict[int, 
 
 def _leaders(notes: Sequence[NodeNote]) -> Iterator[tuple[int, str, int]]:
     """Yield (term, node, life) of each claim to lead; a life is counted by the `started` notes before it."""
-    lives: dict[str, int] = {}
+    incarnations: dict[str, int] = {}
     for note in notes:
         if note.kind == "started":
-            lives[note.node] = lives.get(note.node, 0) + 1
+            incarnations[note.node] = incarnations.get(note.node, 0) + 1
         term = note.fields.get("term")
         leads = note.kind == "elected" or (note.kind == "role" and note.fields.get("role") == "leader")
         if leads and type(term) is int:
-            yield term, note.node, lives.get(note.node, 0)
+            yield term, note.node, incarnations.get(note.node, 0)
 
 
 def _snapshots(notes: Sequence[NodeNote]) -> Iterator[tuple[int, int, Any]]:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from splitbrain.backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
 from splitbrain.errors import UsageError
 from splitbrain.faults.base import Draw, Fault, Injection
-from splitbrain.faults.seen import Evidence, links_alive, links_silent
+from splitbrain.faults.evidence import Evidence, links_alive, links_silent
 from splitbrain.faults.targets import leader
 
 if TYPE_CHECKING:

@@ -17,7 +17,7 @@ from .hostile import HostileClient
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from .node_process import Life, NodeProcess
+    from .node_process import Incarnation, NodeProcess
     from .supervisor import Supervisor
 
 
@@ -53,43 +53,43 @@ class Actions:
         self._end(ticket, self._node(command), "power-cut", command)
 
     def _end(self, ticket: int, node: NodeProcess, how: str, cut: dict[str, Any] | None) -> None:
-        life = node.life
-        if life is None:
+        incarnation = node.incarnation
+        if incarnation is None:
             outcome: dict[str, Any] = {"pid": node.last_pid}
             if cut is not None:
                 outcome |= {"unsynced": 0, "kept": 0, "torn": False}
             self._done(ticket, outcome)
             return
         self._deaths[node.name].append(ticket)
-        if life.ending is None:
-            life.ending = how
-            life.cut = cut
+        if incarnation.ending is None:
+            incarnation.ending = how
+            incarnation.cut = cut
             self.failed_to_start(node.name, f"{node.name} was killed while it started.")
         node.signal(signal.SIGKILL)
 
-    def died(self, node: NodeProcess, life: Life) -> None:
+    def died(self, node: NodeProcess, incarnation: Incarnation) -> None:
         """A life was reaped: settle what its disk holds, then answer whoever waited."""
-        outcome: dict[str, Any] = {"pid": life.pid, **node.evidence()}
+        outcome: dict[str, Any] = {"pid": incarnation.pid, **node.evidence()}
         error = None
         try:
-            outcome |= node.equipment.settle(life.cut)
+            outcome |= node.devices.settle(incarnation.cut)
         except (OSError, ValueError) as problem:
             error = f"What {node.name} had written could not be settled after its death: {problem}."
         for ticket in self._deaths.pop(node.name, ()):
             self._done(ticket, outcome, error)
         self.clocks.died(node)
         self.stop_or_go(node)
-        if self._starts.get(node.name) and life.ending in ("kill", "power-cut"):
+        if self._starts.get(node.name) and incarnation.ending in ("kill", "power-cut"):
             self._supervisor.start(node)  # a restart that was asked for before the old life was reaped
 
     def _Restart(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
         node = self._node(command)
-        life = node.life
-        if life is not None and life.ready is not None and life.ending is None:
-            self._done(ticket, {"pid": life.pid})
+        incarnation = node.incarnation
+        if incarnation is not None and incarnation.ready is not None and incarnation.ending is None:
+            self._done(ticket, {"pid": incarnation.pid})
             return
         self._starts[node.name].append(ticket)
-        if life is None:
+        if incarnation is None:
             self._supervisor.start(node)
 
     def started(self, node: str, pid: int) -> None:
@@ -124,11 +124,11 @@ class Actions:
         waiting = self._stops[node.name]
         while waiting:
             ticket, stopped = waiting[0]
-            life = node.life
-            if life is None or life.ending is not None:
+            incarnation = node.incarnation
+            if incarnation is None or incarnation.ending is not None:
                 self._done(ticket, {"pid": node.last_pid, "stopped": False})
-            elif life.stopped == stopped:
-                self._done(ticket, {"pid": life.pid, "stopped": stopped, **node.evidence()})
+            elif incarnation.stopped == stopped:
+                self._done(ticket, {"pid": incarnation.pid, "stopped": stopped, **node.evidence()})
             else:
                 node.signal(signal.SIGSTOP if stopped else signal.SIGCONT)
                 return
@@ -154,18 +154,18 @@ class Actions:
 
     def _SetClock(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
         node, rate, offset = self._node(command), command["rate"], command["offset"]
-        if node.equipment.clock is None:
+        if node.devices.clock is None:
             self._done(ticket, {}, f"The clock of {node.name} is the host's own, and can't be set.")
             return
-        node.equipment.clock.set(rate, offset, self._supervisor.loop.clock())
+        node.devices.clock.set(rate, offset, self._supervisor.loop.clock())
         self.clocks.confirm(ticket, node, rate, offset)
 
     def _SetDisk(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
         settings = {name: command[name] for name in ("lose_syncs", "delay", "full")}
-        self._or_error(ticket, lambda: self._node(command).equipment.set_disk(**settings))
+        self._or_error(ticket, lambda: self._node(command).devices.set_disk(**settings))
 
     def _SpoilDisk(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
-        self._or_error(ticket, lambda: self._node(command).equipment.spoil(command["how"], command["seed"]))
+        self._or_error(ticket, lambda: self._node(command).devices.spoil(command["how"], command["seed"]))
 
     # Links
 

@@ -5,14 +5,15 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from splitbrain.systems.contract import SECOND
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from .event_loop import Loop
     from .node_process import NodeProcess
 
-SECOND = 1_000_000_000
-APART = 0.02
+READING_INTERVAL_SECONDS = 0.02
 """Seconds between the two readings."""
 READ_WITHIN = 3.0
 """Seconds within which a running server has to read a clock that was set."""
@@ -38,9 +39,9 @@ class ClockReadings:
     def confirm(self, ticket: int, node: NodeProcess, rate: float, offset: float) -> None:
         """Ask a node whose clocks were just set; one that can't answer finds them so when it goes on."""
         self._open[ticket] = _Setting(node, rate, offset, None)
-        if node.equipment.clock is not None and node.equipment.clock.watched:
-            self._await_reading(ticket, round(READ_WITHIN / APART))
-        elif node.life is None or node.life.stopped or not node.tell({"clock": ticket}):
+        if node.devices.clock is not None and node.devices.clock.watched:
+            self._await_reading(ticket, round(READ_WITHIN / READING_INTERVAL_SECONDS))
+        elif node.incarnation is None or node.incarnation.stopped or not node.tell({"clock": ticket}):
             self._as_set(ticket)
 
     def _await_reading(self, ticket: int, looks: int) -> None:
@@ -48,12 +49,12 @@ class ClockReadings:
         setting = self._open.get(ticket)
         if setting is None:
             return
-        life, clock = setting.node.life, setting.node.equipment.clock
+        incarnation, clock = setting.node.incarnation, setting.node.devices.clock
         assert clock is not None
-        if life is None or life.stopped or clock.was_read:
+        if incarnation is None or incarnation.stopped or clock.was_read:
             self._as_set(ticket)
         elif looks:
-            self._loop.after(APART, lambda: self._await_reading(ticket, looks - 1))
+            self._loop.after(READING_INTERVAL_SECONDS, lambda: self._await_reading(ticket, looks - 1))
         else:
             del self._open[ticket]
             self._done(ticket, {"read": False})
@@ -65,7 +66,7 @@ class ClockReadings:
             return
         if setting.first is None:
             self._open[ticket] = setting._replace(first=reading)
-            self._loop.after(APART, lambda: self._again(ticket))
+            self._loop.after(READING_INTERVAL_SECONDS, lambda: self._again(ticket))
             return
         del self._open[ticket]
         before, wall, after = time.monotonic_ns(), time.time_ns(), time.monotonic_ns()
@@ -76,7 +77,9 @@ class ClockReadings:
         self._done(
             ticket,
             {
-                "rate": setting.rate if abs(rate / setting.rate - 1) <= slack / APART else rate,
+                "rate": setting.rate
+                if abs(rate / setting.rate - 1) <= slack / READING_INTERVAL_SECONDS
+                else rate,
                 "offset": setting.offset if abs(offset - setting.offset) <= slack else offset,
             },
         )

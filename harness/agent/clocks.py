@@ -19,11 +19,12 @@ import time
 from mmap import mmap
 from typing import TYPE_CHECKING
 
+from splitbrain.systems.contract import SECOND
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-SECOND = 1_000_000_000
 COMPILERS = ("cc", "gcc", "clang")
 FLAGS = ("-O2", "-shared", "-fPIC", "-x", "c", "-", "-ldl", "-lpthread")
 

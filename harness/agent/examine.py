@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from .commands import UndoJournal
-from .equipment import Equipment
+from .devices import HostDevices
 from .firewall import find_firewall
 from .host import identity
 from .leftovers import undo
@@ -63,8 +63,8 @@ def examine(folder: Path) -> dict[str, Any]:
     command = (sys.executable, "-I", "-S", str(folder / "agent.pyz"))
     tried: dict[str, Callable[[], object]] = {
         "cut": lambda: find_firewall("splitbrain-trial", UndoJournal(folder)),
-        "clocks": lambda: Equipment({"clocks"}, folder, command, sudo=False).remove(),
-        "disks": lambda: _try_disk(Equipment({"disks"}, folder, command, sudo=False), folder / "disk"),
+        "clocks": lambda: HostDevices({"clocks"}, folder, command, sudo=False).remove(),
+        "disks": lambda: _try_disk(HostDevices({"disks"}, folder, command, sudo=False), folder / "disk"),
     }
     return {
         "identity": identity(folder.parent),
@@ -72,7 +72,7 @@ def examine(folder: Path) -> dict[str, Any]:
         "python": platform.python_version(),
         "free": shutil.disk_usage(folder).free,
         "netem": netem_problem() is None,
-        "faults": {ability: _problem(attempt) for ability, attempt in tried.items()},
+        "faults": {capability: _problem(attempt) for capability, attempt in tried.items()},
     }
 
 
@@ -84,9 +84,9 @@ def _problem(attempt: Callable[[], object]) -> str | None:
     return None
 
 
-def _try_disk(equipment: Equipment, folder: Path) -> None:
-    equipment.equip({"trial": folder})
-    equipment.remove()
+def _try_disk(devices: HostDevices, folder: Path) -> None:
+    devices.prepare_devices({"trial": folder})
+    devices.remove()
 
 
 def _listen(first: int, last: int) -> socket.socket | None:

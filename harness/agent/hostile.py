@@ -77,12 +77,14 @@ class HostileClient:
         if self._stopped:
             return
         self._loop.after(PAUSE, self.go_on)
-        life = self._node.life
-        if life is None or life.ready is None:
+        incarnation = self._node.incarnation
+        if incarnation is None or incarnation.ready is None:
             return
         port, data = next(self._attempts)
         outcome = _Outcome(self)
-        stream = connect(self._loop.selector, (LOOPBACK, life.ready[port]), outcome.answered, outcome.refused)
+        stream = connect(
+            self._loop.selector, (LOOPBACK, incarnation.ready[port]), outcome.answered, outcome.refused
+        )
         if stream is not None:
             self.tried += 1
             stream.write(data)

@@ -29,10 +29,11 @@ from dataclasses import dataclass
 from math import prod
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
+from splitbrain.systems.contract import SECOND
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-SECOND = 1_000_000_000
 CAPACITY = 64 * 1024 * 1024
 """Bytes that may wait on one link; a line that would exceed them is dropped."""
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from pathlib import Path
 
-    from .equipment import NodeEquipment
+    from .devices import NodeDevices
 
 START_SECONDS = 30.0
 """A node that isn't ready after this long will not be."""
@@ -41,7 +41,7 @@ FROM_OUTSIDE = {
 
 
 @dataclass
-class Life:
+class Incarnation:
     """One process of a node, from its start until it was reaped.
 
     `ready` is its `ready` message once that came. `stopped` is what `waitpid` reported last.
@@ -67,7 +67,7 @@ class Life:
             return f"raised {self.raised}"
         return self.failure.removesuffix(".") or describe_status(status)
 
-    def trouble(self, node: str, status: int) -> str:
+    def error(self, node: str, status: int) -> str:
         """Say what on this machine ended it, if it was neither the node's own code nor one of us."""
         if self.failure:
             return f"Trouble on this machine ended {node}: {self.failure}"
@@ -94,20 +94,20 @@ class NodeProcess:
         config: Mapping[str, Any],
         *,
         seed: int,
-        equipment: NodeEquipment,
+        devices: NodeDevices,
     ) -> None:
         self.name = name
         self.directory = directory
-        self.life: Life | None = None
+        self.incarnation: Incarnation | None = None
         self.last_pid: int | None = None
-        self.equipment = equipment
+        self.devices = devices
         self.start_seconds = START_SECONDS
         self.armed: dict[str, dict[str, Any]] = {}
         """Triggers by name; they stay armed over restarts until they fire or are disarmed."""
         self._command = tuple(command)
         self._config = dict(config)
         self._seed = seed
-        self._lives = 0
+        self._incarnations = 0
 
     @property
     def secret(self) -> str:
@@ -119,9 +119,11 @@ class NodeProcess:
         """The node's standard error, appended over its lives."""
         return self.directory / "node.log"
 
-    def start(self, selector: selectors.BaseSelector, on_message: Callable[[dict[str, Any]], None]) -> Life:
+    def start(
+        self, selector: selectors.BaseSelector, on_message: Callable[[dict[str, Any]], None]
+    ) -> Incarnation:
         """Start the next life. Raises OSError if the process can't be made."""
-        self.equipment.begin_life()
+        self.devices.begin_incarnation()
         self.directory.mkdir(parents=True, exist_ok=True)
         log = os.open(self.log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
         log_start = os.lseek(log, 0, os.SEEK_END)
@@ -131,7 +133,7 @@ class NodeProcess:
             pid = os.posix_spawn(
                 self._command[0],
                 self._command,
-                {**os.environ, **self.equipment.environment},
+                {**os.environ, **self.devices.environment},
                 file_actions=[
                     (os.POSIX_SPAWN_DUP2, control_read, 0),
                     (os.POSIX_SPAWN_DUP2, report_write, 1),
@@ -149,20 +151,20 @@ class NodeProcess:
             for end in (log, control_read, report_write):
                 os.close(end)
         pipe = JsonPipe(selector, report_read, control_write, on_message, lambda: None)
-        self.life = Life(pid, pipe, log_start)
+        self.incarnation = Incarnation(pid, pipe, log_start)
         self.last_pid = pid
-        life_seed = random.Random(f"{self._seed}:{self.name}:{self._lives}").getrandbits(53)
-        self._lives += 1
-        pipe.write({"config": {**self._config, "seed": life_seed}})
+        incarnation_seed = random.Random(f"{self._seed}:{self.name}:{self._incarnations}").getrandbits(53)
+        self._incarnations += 1
+        pipe.write({"config": {**self._config, "seed": incarnation_seed}})
         for trigger in self.armed.values():
             pipe.write({"arm": trigger})
-        return self.life
+        return self.incarnation
 
     def signal(self, number: signal.Signals) -> None:
         """Send a signal to the node's whole process group; nothing if it is dead."""
-        if self.life is not None:
+        if self.incarnation is not None:
             with suppress(ProcessLookupError, PermissionError):
-                os.killpg(self.life.pid, number)
+                os.killpg(self.incarnation.pid, number)
 
     def evidence(self) -> dict[str, Any]:
         """Return what else was seen of the last signal, for the outcome of an action."""
@@ -174,32 +176,32 @@ class NodeProcess:
 
     def tell(self, message: dict[str, Any]) -> bool:
         """Send a control message; tell whether there is a process to hear it."""
-        if self.life is None:
+        if self.incarnation is None:
             return False
-        self.life.pipe.write(message)
+        self.incarnation.pipe.write(message)
         return True
 
-    def reaped(self) -> Life:
+    def reaped(self) -> Incarnation:
         """Forget the life that was just reaped and return it, with everything that it still said."""
-        life = self.life
-        assert life is not None
-        life.pipe.drain()
-        life.pipe.close()
-        self.life = None
-        return life
+        incarnation = self.incarnation
+        assert incarnation is not None
+        incarnation.pipe.drain()
+        incarnation.pipe.close()
+        self.incarnation = None
+        return incarnation
 
-    def log_end(self, life: Life) -> str:
+    def log_end(self, incarnation: Incarnation) -> str:
         """Return the last lines that this life wrote to its log."""
         try:
             with self.log.open("rb") as log:
                 size = log.seek(0, os.SEEK_END)
-                log.seek(max(life.log_start, size - LOG_BYTES))
+                log.seek(max(incarnation.log_start, size - LOG_BYTES))
                 text = log.read().decode("utf-8", "replace")
         except OSError:
             text = ""
         lines = text.splitlines()[-LOG_LINES:]
-        if life.failure and life.failure not in text:
-            lines.append(life.failure)
+        if incarnation.failure and incarnation.failure not in text:
+            lines.append(incarnation.failure)
         return "\n".join(lines)
 
 

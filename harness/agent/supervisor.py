@@ -10,7 +10,7 @@ It reads commands as JSON lines from its standard input and writes events to its
     end of file                         the controller is gone: everything is killed at once
 
 and without being asked: {"up": {node, pid, client}}, {"down": {node}}, {"noted": {node, kind, fields}},
-{"exited": {node, status, log, trouble}}, {"triggered": {node, trigger, effect}}.
+{"exited": {node, status, log, error}}, {"triggered": {node, trigger, effect}}.
 
 It is a session leader, so that a terminal's Ctrl-C reaches the controller alone, which then decides.
 One thread; whatever must wait for a child or a message leaves a continuation and returns.
@@ -30,7 +30,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.runtime.log import DISK
 
 from .actions import Actions
-from .equipment import Equipment
+from .devices import HostDevices
 from .event_loop import MISSED, Loop, changed_children
 from .guard import Guard
 from .links import ProxiedLinks
@@ -40,9 +40,9 @@ from .streams import JsonPipe
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from .equipment import NodeEquipment
+    from .devices import NodeDevices
     from .links import Links
-    from .node_process import Life
+    from .node_process import Incarnation
 
 MANY_FILES = 10_240
 """Open files to ask for: as many as macOS grants anyone."""
@@ -63,7 +63,7 @@ class Supervisor:
         self._opened = False
         self._closing = False
         self._archive: Path | None = None
-        self._equipment: Equipment | None = None
+        self._devices: HostDevices | None = None
 
     def run(self) -> None:
         """Serve until the cluster is closed or the controller is gone; nothing of it is left then."""
@@ -76,15 +76,15 @@ class Supervisor:
             }
         )
         try:
-            while not (self._closing and all(node.life is None for node in self.nodes.values())):
+            while not (self._closing and all(node.incarnation is None for node in self.nodes.values())):
                 now = self.loop.clock()
                 due = self.links.pump(now) if self.nodes else None
                 self.loop.turn(now + MISSED if due is None else min(due, now + MISSED))
                 self._reap()
         finally:
             self._kill_all()
-            if self._equipment is not None:
-                self._equipment.remove()
+            if self._devices is not None:
+                self._devices.remove()
             if self._archive is not None:
                 self._archive.unlink(missing_ok=True)
 
@@ -117,19 +117,17 @@ class Supervisor:
     def _make_nodes(self, what: Mapping[str, Any]) -> dict[str, NodeProcess]:
         """Return the nodes, with their disks and clocks. Raises OSError if this host can't have those."""
         parent = Path(what["directory"])
-        self._equipment = Equipment(
+        self._devices = HostDevices(
             what["needs"], Path(what["archive"]).parent, what["command"], sudo=self.links.need_root()
         )
-        equipment = self._equipment.equip({name: parent / name / DISK for name in what["nodes"]})
-        return {name: self._node(name, parent / name, what, equipment[name]) for name in what["nodes"]}
+        devices = self._devices.prepare_devices({name: parent / name / DISK for name in what["nodes"]})
+        return {name: self._node(name, parent / name, what, devices[name]) for name in what["nodes"]}
 
-    def _node(
-        self, name: str, directory: Path, what: Mapping[str, Any], equipment: NodeEquipment
-    ) -> NodeProcess:
+    def _node(self, name: str, directory: Path, what: Mapping[str, Any], devices: NodeDevices) -> NodeProcess:
         """Make one node."""
         config = {**what["config"], **self.links.config(name), "name": name, "directory": str(directory)}
         command = [*what["command"], "node"]
-        return NodeProcess(name, directory, command, config, seed=what["seed"], equipment=equipment)
+        return NodeProcess(name, directory, command, config, seed=what["seed"], devices=devices)
 
     def _link(self, what: Mapping[str, Any]) -> Links:
         """Make the links between the nodes."""
@@ -138,21 +136,25 @@ class Supervisor:
     def start(self, node: NodeProcess) -> None:
         """Start a node; `up`, or `exited` and the failure of whoever waits for it, follows."""
         try:
-            life = node.start(self.loop.selector, lambda message: self._said(node, message))
+            incarnation = node.start(self.loop.selector, lambda message: self._said(node, message))
         except OSError as error:
             why = f"it could not be started: {error.strerror}"
             self._lost(node, why, "", f"{node.name} ended: {why}.")
             return
-        self._guard.changed(life.pid)
-        self.loop.after(node.start_seconds, lambda: self._overdue(node, life))
+        self._guard.changed(incarnation.pid)
+        self.loop.after(node.start_seconds, lambda: self._overdue(node, incarnation))
 
-    def _overdue(self, node: NodeProcess, life: Life) -> None:
-        if node.life is not life or life.ready is not None or life.ending is not None:
+    def _overdue(self, node: NodeProcess, incarnation: Incarnation) -> None:
+        if (
+            node.incarnation is not incarnation
+            or incarnation.ready is not None
+            or incarnation.ending is not None
+        ):
             return
-        if life.stopped:  # paused while it started: its time does not run
-            self.loop.after(node.start_seconds, lambda: self._overdue(node, life))
+        if incarnation.stopped:  # paused while it started: its time does not run
+            self.loop.after(node.start_seconds, lambda: self._overdue(node, incarnation))
             return
-        life.failure = node.overdue()
+        incarnation.failure = node.overdue()
         node.signal(signal.SIGKILL)
 
     def _probe(self, id: int, source: str, dest: str) -> None:  # noqa: A002  as the node's own message has it
@@ -161,8 +163,8 @@ class Supervisor:
     # What nodes say
 
     def _said(self, node: NodeProcess, message: dict[str, Any]) -> None:
-        life = node.life
-        if life is None:
+        incarnation = node.incarnation
+        if incarnation is None:
             return
         if "note" in message:
             self.pipe.write({"noted": {"node": node.name, **message["note"]}})
@@ -174,18 +176,20 @@ class Supervisor:
         elif "probed" in message:
             self.pipe.write({"probed": {"node": node.name, **message["probed"]}})
         elif "ready" in message:
-            self._ready(node, life, message["ready"])
+            self._ready(node, incarnation, message["ready"])
         elif "failed" in message:
-            life.failure = str(message["failed"])
+            incarnation.failure = str(message["failed"])
         elif "raised" in message:
-            life.raised = str(message["raised"])
+            incarnation.raised = str(message["raised"])
 
-    def _ready(self, node: NodeProcess, life: Life, ports: dict[str, Any]) -> None:
-        life.ready = ports
+    def _ready(self, node: NodeProcess, incarnation: Incarnation, ports: dict[str, Any]) -> None:
+        incarnation.ready = ports
         self.links.locate(node.name, ports["peer"])
-        self.pipe.write({"up": {"node": node.name, "pid": life.pid, "client": ports["client"]}})
-        self._actions.started(node.name, life.pid)
-        if not self._opened and all(each.life and each.life.ready for each in self.nodes.values()):
+        self.pipe.write({"up": {"node": node.name, "pid": incarnation.pid, "client": ports["client"]}})
+        self._actions.started(node.name, incarnation.pid)
+        if not self._opened and all(
+            each.incarnation and each.incarnation.ready for each in self.nodes.values()
+        ):
             self._opened = True
             self.pipe.write({"opened": True})
 
@@ -194,60 +198,72 @@ class Supervisor:
     def _reap(self) -> None:
         for pid, status in changed_children():
             for node in self.nodes.values():
-                if node.life is not None and node.life.pid == pid:
-                    self._changed(node, node.life, status)
+                if node.incarnation is not None and node.incarnation.pid == pid:
+                    self._changed(node, node.incarnation, status)
 
-    def _changed(self, node: NodeProcess, life: Life, status: int) -> None:
+    def _changed(self, node: NodeProcess, incarnation: Incarnation, status: int) -> None:
         if os.WIFSTOPPED(status) or os.WIFCONTINUED(status):
-            life.stopped = os.WIFSTOPPED(status)
+            incarnation.stopped = os.WIFSTOPPED(status)
             self._actions.stop_or_go(node)
             return
         node.signal(signal.SIGKILL)  # whatever else runs in its group
-        self._guard.changed(life.pid)
+        self._guard.changed(incarnation.pid)
         node.reaped()
         self.links.locate(node.name, None)
         self.pipe.write({"down": {"node": node.name}})
-        if self._closing or (life.failure and node.equipment.was_full):  # a node that can't write has to end
-            self._actions.died(node, life)
-        elif life.ending is None:
-            self._actions.died(node, life)
-            self._lost(node, life.describe(status), node.log_end(life), life.trouble(node.name, status))
+        if self._closing or (
+            incarnation.failure and node.devices.was_full
+        ):  # a node that can't write has to end
+            self._actions.died(node, incarnation)
+        elif incarnation.ending is None:
+            self._actions.died(node, incarnation)
+            self._lost(
+                node,
+                incarnation.describe(status),
+                node.log_end(incarnation),
+                incarnation.error(node.name, status),
+            )
         else:
-            if life.raised or not killed(status):
+            if incarnation.raised or not killed(status):
                 # It had ended by itself, or was on its way out, when the kill came: that must not hide it.
-                self._exited(node, life.describe(status), node.log_end(life), life.trouble(node.name, status))
-            self._actions.died(node, life)
+                self._exited(
+                    node,
+                    incarnation.describe(status),
+                    node.log_end(incarnation),
+                    incarnation.error(node.name, status),
+                )
+            self._actions.died(node, incarnation)
 
-    def _lost(self, node: NodeProcess, status: str, log: str, trouble: str) -> None:
+    def _lost(self, node: NodeProcess, status: str, log: str, error: str) -> None:
         """A node ended, or never began, though nobody asked for it."""
         sentence = f"{node.name} did not come up: {status}."
         if self._opened:
-            self._exited(node, status, log, trouble)
+            self._exited(node, status, log, error)
             self._actions.failed_to_start(node.name, sentence)
         elif not self._closing:
             self.pipe.write({"refused": {"node": node.name, "sentence": sentence, "log": log}})
             self._abandoned()
 
-    def _exited(self, node: NodeProcess, status: str, log: str, trouble: str) -> None:
-        self.pipe.write({"exited": {"node": node.name, "status": status, "log": log, "trouble": trouble}})
+    def _exited(self, node: NodeProcess, status: str, log: str, error: str) -> None:
+        self.pipe.write({"exited": {"node": node.name, "status": status, "log": log, "error": error}})
 
     # The end
 
     def _close(self) -> None:
         self._closing = True
         for node in self.nodes.values():
-            if node.life is None:
+            if node.incarnation is None:
                 continue
-            node.life.ending = "stop"
-            if node.life.stopped or not node.tell({"stop": True}):
+            node.incarnation.ending = "stop"
+            if node.incarnation.stopped or not node.tell({"stop": True}):
                 node.signal(signal.SIGKILL)
         self.loop.after(GRACE_SECONDS, self._abandoned)
 
     def _abandoned(self) -> None:
         self._closing = True
         for node in self.nodes.values():
-            if node.life is not None:
-                node.life.ending = node.life.ending or "stop"
+            if node.incarnation is not None:
+                node.incarnation.ending = node.incarnation.ending or "stop"
                 node.signal(signal.SIGKILL)
 
     def _kill_all(self) -> None:
@@ -255,9 +271,9 @@ class Supervisor:
         for node in self.nodes.values():
             node.signal(signal.SIGKILL)
         for node in self.nodes.values():
-            if node.life is not None:
+            if node.incarnation is not None:
                 with suppress(ChildProcessError):
-                    os.waitpid(node.life.pid, 0)
+                    os.waitpid(node.incarnation.pid, 0)
 
 
 def allow_many_files() -> None:

@@ -267,13 +267,13 @@ class NodeUp(NamedTuple):
 class NodeExited(NamedTuple):
     """A node's process ended outside any fault. `log` is the end of its log.
 
-    It is a CRASH, unless `trouble` says what on the machine ended it: a full disk, or memory that ran out.
+    It is a CRASH, unless `error` says what on the machine ended it: a full disk, or memory that ran out.
     """
 
     node: str
     status: str
     log: str
-    trouble: str = ""
+    error: str = ""
 
 
 class NodeGaveUp(NamedTuple):

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any
 
 import orjson
 
+from splitbrain.systems.contract import SECOND
 from splitbrain.systems.node import ADMINISTRATOR
 from splitbrain.systems.runtime.wire import credential
 
@@ -43,7 +44,6 @@ if TYPE_CHECKING:
     from .base import Request
     from .probes import Probes
 
-SECOND = 1_000_000_000
 
 LONG_NUMBER = re.compile(rb"\d{19}")
 """orjson rounds integers beyond 64 bits to floats, which would make different IDs equal."""

@@ -11,10 +11,10 @@ from ..errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from splitbrain.systems.contract import Node
+    from splitbrain.systems.contract import BaseNode
 
 
-def prepare_nodes(classes: Iterable[type[Node]]) -> None:
+def prepare_nodes(classes: Iterable[type[BaseNode]]) -> None:
     """Build the programs of these node classes, and check that they can run.
 
     Raises:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from splitbrain.systems.contract import SECOND
+
 from .base import ActionDone
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from .base import BackendEvent
-
-SECOND = 1_000_000_000
 
 
 class _Probe(NamedTuple):

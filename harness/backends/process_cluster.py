@@ -15,6 +15,8 @@ from collections import deque
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any, Self
 
+from splitbrain.systems.contract import SECOND
+
 from ..errors import HarnessError, UsageError
 from .base import (
     CLIENTS,
@@ -44,9 +46,8 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import Member
 
     from ..agent.streams import JsonPipe
-    from ..registry import Shipment
+    from ..plugins.registry import Shipment
 
-SECOND = 1_000_000_000
 OPEN_SECONDS = 60.0
 
 
@@ -55,7 +56,7 @@ class ProcessCluster(ABC):
 
     `directory` is the run's `nodes/` folder. `system` is what the nodes load, and the source that is shipped
     to them with it; `watch` names the note kinds that `poll` forwards, and `needs` what faults will ask of
-    the hosts (`abilities.py`). `homes` names each node's host. `clock` is a steady clock in nanoseconds.
+    the hosts (`capabilities.py`). `homes` names each node's host. `clock` is a steady clock in nanoseconds.
     """
 
     open_seconds = OPEN_SECONDS

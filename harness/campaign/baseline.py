@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import Struct
 
 from ..errors import UsageError
-from ..typed_json import from_json, load_json
+from ..support.typed_json import from_json, load_json
 from .bounds import MISSES, evidence_of_change, evidence_of_misses, misses, read_bound
 from .journal import read_runs
 from .real import words
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from .bounds import Bound
-    from .conduct import Campaign
+    from .execute import Campaign
     from .plan import Test
 
 LEAST = 10

@@ -31,10 +31,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 
-from ..allowed_code import code_files, digest
 from ..errors import UsageError
+from ..plugins.allowed_code import code_files, digest
+from ..plugins.source_files import package_of
 from ..report.text import plural
-from ..source_files import package_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator

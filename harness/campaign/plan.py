@@ -38,17 +38,16 @@ from typing import TYPE_CHECKING, Annotated, Any
 from msgspec import Meta, Struct
 from msgspec.structs import fields, replace
 
-from splitbrain.histories.limits import DURATION, TESTS
-
-from .. import registry
-from ..backends.abilities import BACKENDS, NETNS, SIM
+from ..backends.capabilities import BACKENDS, NETNS, SIM
 from ..backends.hosts.inventory import NamedHost, read_host
 from ..errors import UsageError, meant
-from ..explore.generate.space import Limits, open_space
+from ..limits import DURATION, TESTS
+from ..plugins import registry
 from ..runner.members import as_typed
 from ..runner.prepare import RunOptions, find_promises, named_bugs, prepare
+from ..search.generate.space import Limits, open_space
 from ..servers import Servers
-from ..typed_json import Count, MisfitError, Positive, check_values, from_json, load_text, parse_toml
+from ..support.typed_json import Count, MisfitError, Positive, check_values, from_json, load_text, parse_toml
 from .bounds import read_bound
 from .toml_places import locate
 
@@ -389,7 +388,7 @@ class _Reader:
         is_file = colon and (place.endswith(".py") or "/" in place)
         return f"{(self._path.parent / place).resolve()}:{attribute}" if is_file else name
 
-    def _find(self, kind: str, name: str) -> registry.Found:
+    def _find(self, kind: str, name: str) -> registry.Plugin:
         return registry.find(kind, self._beside(name))
 
 
@@ -429,5 +428,5 @@ def _several(given: Several) -> tuple[str, ...]:
     return (given,) if isinstance(given, str) else tuple(given)
 
 
-def _reference(found: registry.Found) -> str:
+def _reference(found: registry.Plugin) -> str:
     return found.reference if found.file else found.name

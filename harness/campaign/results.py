@@ -9,19 +9,19 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
+from ..findings.catalog import SMALLEST, look_up
 from ..report.campaign import MOST, render_campaign, render_campaign_junit
 from ..report.campaign_page import render_campaign_page
 from ..report.run_page import write_report
 from ..store.directory import RunDirectory
-from ..store.findings import SMALLEST, look_up
 from .baseline import keep_baseline
 from .summary import summarise
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
-    from ..store.findings import Finding
-    from .conduct import Campaign
+    from ..findings.catalog import Finding
+    from .execute import Campaign
     from .schedule import Schedule
 
     Shrink = Callable[[Path, Finding, float], object]

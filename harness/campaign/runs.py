@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from .. import registry
-from ..backends.abilities import SIM
+from ..backends.capabilities import SIM
+from ..plugins import registry
 from .journal import Run
 from .real import deploy_one
 from .simulated import simulate_one

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..backends.abilities import SIM
+from ..backends.capabilities import SIM
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -39,7 +39,7 @@ class Share:
         self.runs = 0
         self.seconds = 0.0
         self.under_way = 0
-        self.convicted = False
+        self.detected = False
         self.done: set[int] = set()
         """Places among the seeds that are done, from `next_place` on."""
         self.next_place = 0
@@ -59,7 +59,7 @@ class Share:
     @property
     def is_open(self) -> bool:
         """Whether it wants more runs."""
-        if self.test.canary and self.convicted:
+        if self.test.canary and self.detected:
             return False
         return self.test.runs is None or self.runs + self.under_way < self.test.runs
 
@@ -110,7 +110,7 @@ class Schedule:
         share = self.shares[self.test_of(run.number)]
         share.runs += 1
         share.seconds += run.seconds
-        share.convicted = share.convicted or run.verdict == "invalid"
+        share.detected = share.detected or run.verdict == "invalid"
         self.runs += not share.test.canary
         if before:
             self._seconds_before += run.seconds * share.cores / self._cores

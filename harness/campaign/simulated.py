@@ -8,11 +8,11 @@ from zlib import crc32
 
 from msgspec.structs import replace
 
-from ..explore.coverage import milestones_of
-from ..explore.explore import summarise
-from ..explore.generate.cases import draw, surveyed
-from ..explore.simulated_run import keep_case
 from ..findings.fingerprint import fingerprint, parts_of, with_needs
+from ..search.explore import summarise
+from ..search.generate.cases import draw, surveyed
+from ..simulation.coverage import milestones_of
+from ..simulation.stored_run import keep_case
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -14,23 +14,23 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any
 
-from .. import registry
-from ..backends.abilities import SIM
+from ..backends.capabilities import SIM
 from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, VALID
-from ..explore.coverage import milestones_of
-from ..explore.extent import Extent, too_few
+from ..plugins import registry
+from ..search.extent import Extent, too_few
+from ..simulation.coverage import milestones_of
 from .baseline import judge_bounds
-from .found import subject_of, what_was_found
 from .journal import FAILED, read_runs
+from .triage import subject_of, what_was_found
 
 if TYPE_CHECKING:
     import datetime as dt
     from collections.abc import Iterator, Mapping, Sequence
 
-    from .conduct import Campaign
-    from .found import Found, Subject
+    from .execute import Campaign
     from .journal import Run
     from .plan import Test
+    from .triage import CampaignFinding, Subject
 
 OUTCOMES = ("valid", "invalid", "unknown", FAILED)
 NAMED = 5
@@ -181,7 +181,7 @@ def summarise(
 
 def _conclude(
     runs: int,
-    found: Sequence[Found],
+    found: Sequence[CampaignFinding],
     broken: Sequence[Run],
     doubts: Sequence[str],
     bounds: Sequence[Mapping[str, Any]],

@@ -6,7 +6,7 @@ import contextlib
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ..workers import Pool
+from ..support.workers import Pool
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

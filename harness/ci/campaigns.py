@@ -5,10 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from .. import registry
-from ..allowed_code import systems_come_from_a_file
 from ..campaign.plan import read_plan
-from ..typed_json import load_text, parse_toml
+from ..plugins import registry
+from ..plugins.allowed_code import systems_come_from_a_file
+from ..support.typed_json import load_text, parse_toml
 from .needs import needs_of, needs_of_all
 
 if TYPE_CHECKING:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.system import System
 
-    from ..registry import Found
+    from ..plugins.registry import Plugin
 
 FOR_REAL_FAULTS = ("fuse3", "iproute2", "nftables")
 """Debian packages for network namespaces, partitions and faulty disks."""
@@ -45,7 +45,7 @@ class Needs(NamedTuple):
     others: tuple[str, ...]
 
 
-def needs_of(found: Found, on: str | None) -> Needs:
+def needs_of(found: Plugin, on: str | None) -> Needs:
     """Return what a job needs to run a system on a backend; None is the system's own choice."""
     system: type[System] = found.value
     nodes = [role.node for role in system.roles.values()]

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import click
 
-from ..allowed_code import OPTION, allow
 from ..errors import meant
+from ..plugins.allowed_code import OPTION, allow
 
 VERBS = {
     "init": "Write a starter for testing your own server, in Python or TOML.",

@@ -43,10 +43,10 @@ def bisect(
     itself, and variations of it. It ends when one commit is 99 % sure, and prints the two commands that
     show the difference. Exit code 2 if the time was over before.
     """
-    from ..explore.bisect.search import find_commit  # noqa: PLC0415  keeps --help fast
-    from ..explore.bisect.tree import commits_between, other_revisions  # noqa: PLC0415  as above
-    from ..explore.bisect.trials import Trials  # noqa: PLC0415  as above
-    from ..explore.replay.file import write_replay  # noqa: PLC0415  as above
+    from ..diagnosis.bisect.search import find_commit  # noqa: PLC0415  keeps --help fast
+    from ..diagnosis.bisect.tree import commits_between, other_revisions  # noqa: PLC0415  as above
+    from ..diagnosis.bisect.trials import Trials  # noqa: PLC0415  as above
+    from ..replay.file import write_replay  # noqa: PLC0415  as above
     from ..report.bisect import bisection_to_json, render_bisection  # noqa: PLC0415  as above
     from ..runner.run import interrupts  # noqa: PLC0415  as above
 
@@ -80,8 +80,8 @@ def bisect(
 
 def _failure(name: str, store: Path) -> tuple[Path, RunSpec, tuple[str, ...]]:
     """Return the replay of a failure, its case, and the findings or kinds of violations that it shows."""
-    from ..explore.replay.file import read_replay  # noqa: PLC0415  keeps --help fast
-    from ..store.findings import look_up  # noqa: PLC0415  as above
+    from ..findings.catalog import look_up  # noqa: PLC0415  as above
+    from ..replay.file import read_replay  # noqa: PLC0415  keeps --help fast
 
     path = Path(name)
     if path.exists():

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .. import registry
 from ..errors import INVALID, UNKNOWN, VALID, UsageError
+from ..plugins import registry
 from ..verdict import KINDS
 from .lists import as_json, show
 from .options import JOBS, POSITIVE, SECONDS, emit
@@ -19,7 +19,7 @@ from .run import fault_names, store_option
 if TYPE_CHECKING:
     from splitbrain.systems.system import System
 
-    from ..matrix.searches import Found, Search
+    from ..matrix.searches import BugSearchResult, Search
 
 BRIEF = ("system", "number", "name", "violates", "summary")
 """What a terminal has room for."""
@@ -125,8 +125,8 @@ def _list(systems: tuple[str, ...], *, json_output: bool) -> None:
 
 def _refuse_mistakes(systems: list[str], options: dict[str, Any]) -> None:
     """Refuse at once what would else fail search after search, or after the last one."""
-    from ..explore.generate.space import Limits, open_space  # noqa: PLC0415  keeps --help fast
     from ..report.output_files import check_writable  # noqa: PLC0415  as above
+    from ..search.generate.space import Limits, open_space  # noqa: PLC0415  keeps --help fast
 
     if options["html"] is not None:
         check_writable("--html", options["html"])
@@ -142,7 +142,7 @@ def _matrix(systems: tuple[str, ...], store: Path, options: dict[str, Any], *, j
     from ..matrix.summary import summarise  # noqa: PLC0415  as above
     from ..matrix.targets import targets  # noqa: PLC0415  as above
     from ..report.matrix import MatrixLine, render_matrix  # noqa: PLC0415  as above
-    from ..workers import cores  # noqa: PLC0415  keeps --help fast
+    from ..support.workers import cores  # noqa: PLC0415  keeps --help fast
 
     chosen = targets(systems, options["only"])
     _refuse_mistakes(list(dict.fromkeys(each.system for each in chosen)), options)
@@ -163,7 +163,7 @@ def _matrix(systems: tuple[str, ...], store: Path, options: dict[str, Any], *, j
     )
     kept = Results(options["results"], systems)
     begun, cut_short = monotonic(), False
-    found: list[Found] = []
+    found: list[BugSearchResult] = []
     with MatrixLine() as line:
 
         def progress(search: Search, place: int) -> None:

@@ -62,10 +62,10 @@ def campaign(
     in STORE/campaigns, as text, JSON, JUnit's XML and a page. It fails (exit code 1) if a finding is not
     expected. docs/campaigns.md has all that a plan can say.
     """  # noqa: D301  click takes the character itself for "don't wrap"
-    from ..campaign.conduct import conduct, open_campaign  # noqa: PLC0415  keeps --help fast
+    from ..campaign.execute import conduct, open_campaign  # noqa: PLC0415  keeps --help fast
     from ..campaign.results import finish  # noqa: PLC0415  as above
     from ..report.campaign import CampaignLine, render_campaign  # noqa: PLC0415  as above
-    from ..workers import cores  # noqa: PLC0415  as above
+    from ..support.workers import cores  # noqa: PLC0415  as above
     from .findings import shrink_finding  # noqa: PLC0415  as above
 
     opened = open_campaign(plan, store, datetime.now(UTC))

@@ -11,8 +11,8 @@ import click
 
 from splitbrain.histories import HistoryError
 
-from ..checking import options as stored
-from ..checking.options import CheckOptions
+from ..analysis import options as stored
+from ..analysis.options import CheckOptions
 from ..errors import MILDEST_TO_WORST, USAGE, UsageError
 from ..report.check_progress import telling
 from ..report.output_files import Files, write_files, write_junit
@@ -23,7 +23,7 @@ from .options import emit
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ..checking.batch import Batch
+    from ..analysis.batch import Batch
 
 FEW = 50
 """With up to so many files, each shows its own progress."""
@@ -78,14 +78,14 @@ def check(
     if remember:
         stored.remember(files[0], asked)
     if follows:
-        from ..checking.following import follow  # noqa: PLC0415  keeps --help fast
+        from ..analysis.following import follow  # noqa: PLC0415  keeps --help fast
 
         if len(files) > 1 or written != Files():
             raise UsageError("--follow takes one file, and writes none.")
         verdict = follow(_opened(files[0]), asked)
         emit(show(verdict))
         return verdict.exit_code
-    from ..checking.batch import find_histories  # noqa: PLC0415  as above
+    from ..analysis.batch import find_histories  # noqa: PLC0415  as above
 
     batch = find_histories(files)
     if len(batch.paths) > 1:
@@ -111,7 +111,7 @@ def answer(
     path: Path, asked: CheckOptions, written: Files, show: Callable[[Verdict], str], *, json_output: bool
 ) -> int:
     """Check one file or run, print the verdict and write the files asked for; return the exit code."""
-    from ..checking.pipeline import check_source  # noqa: PLC0415  keeps --help fast
+    from ..analysis.pipeline import check_source  # noqa: PLC0415  keeps --help fast
 
     path, verdict = _opened(path), None
     try:
@@ -131,7 +131,7 @@ def answer(
 
 def _answer_many(batch: Batch, asked: CheckOptions, written: Files, *, json_output: bool) -> int:
     """Print a line for each file and a total; return the exit code of the worst verdict."""
-    from ..checking.batch import check_batch  # noqa: PLC0415  keeps --help fast
+    from ..analysis.batch import check_batch  # noqa: PLC0415  keeps --help fast
     from ..report.many import Summary  # noqa: PLC0415  as above
 
     def waiting(done: int) -> None:

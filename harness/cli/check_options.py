@@ -10,7 +10,7 @@ import click
 
 from splitbrain.histories.readers.names import ALIASES
 
-from ..checking.options import ANY, CHOICES, parse_initial
+from ..analysis.options import ANY, CHOICES, parse_initial
 from ..errors import UsageError
 from .options import BUDGET, POSITIVE
 

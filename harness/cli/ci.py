@@ -13,7 +13,7 @@ from .run import run
 
 
 @click.command()
-@click.argument("forge", type=click.Choice(["github", "gitlab", "container"]))
+@click.argument("provider", type=click.Choice(["github", "gitlab", "container"]))
 @click.argument("system")
 @click.argument("options", nargs=-1, metavar="[-- RUN OPTIONS]")
 @click.option(
@@ -43,7 +43,7 @@ from .run import run
     help="The file to write, or - for standard output [default: where the CI service looks for it].",
 )
 def ci(
-    forge: str,
+    provider: str,
     system: str,
     *,
     options: tuple[str, ...] = (),
@@ -59,10 +59,10 @@ def ci(
     pages and a JUnit report. If SYSTEM is the plan of a campaign, the job runs that each night, and the
     options are those of `splitbrain campaign`.
     """
-    from .. import registry  # noqa: PLC0415  keeps --help fast
     from ..ci.campaigns import is_plan, needs_of_plan  # noqa: PLC0415  as above
     from ..ci.jobs import SERVICES, CampaignJob, Job, from_here  # noqa: PLC0415  as above
     from ..ci.needs import installed_from, needs_of, refusal  # noqa: PLC0415  as above
+    from ..plugins import registry  # noqa: PLC0415  keeps --help fast
 
     # A mistake shows here, and not in the first job.
     command, kind = (campaign, CampaignJob) if is_plan(system) else (run, Job)
@@ -72,15 +72,15 @@ def ci(
     else:
         needs = needs_of(registry.find("systems", system), asked["on"])
     job = kind(from_here(system), needs, from_here(install or installed_from()), seconds, setup, options)
-    write, usual = SERVICES[forge]
+    write, usual = SERVICES[provider]
     target = Path(usual.format(job.name)) if output is None or str(output) == "-" else output
     text = write(job, str(target))
     if str(output) != "-":
         _save(text, target)
     emit(text.rstrip("\n") if str(output) == "-" else str(target))
-    for warning in job.warnings(forge):
+    for warning in job.warnings(provider):
         click.echo(warning, err=True)
-    if command is run and forge != "container" and (why := refusal(asked, seconds)):
+    if command is run and provider != "container" and (why := refusal(asked, seconds)):
         click.echo(f"The job's run will be refused: {why}", err=True)
 
 

@@ -9,8 +9,8 @@ from textwrap import indent
 
 import click
 
-from ..allowed_code import allow
 from ..errors import INVALID, VALID
+from ..plugins.allowed_code import allow
 from .options import emit
 from .run import json_option
 
@@ -27,7 +27,7 @@ def conformance(system: str, runs: int, *, json_output: bool) -> int:
     It checks the form of their answers, that they are deterministic, and that they restart and exit. Use
     `explore` to find out whether the system is correct. Exit code 1 means that a rule failed.
     """
-    from ..explore.conformance import check_conformance  # noqa: PLC0415  keeps --help fast
+    from ..search.conformance import check_conformance  # noqa: PLC0415  keeps --help fast
 
     if Path(system).is_file() and os.access(system, os.X_OK):
         allow(Path(system))

@@ -10,8 +10,8 @@ import click
 from splitbrain.histories import HistoryError
 from splitbrain.histories.writing import FORMS
 
-from ..checking.loading import load, with_remembered
-from ..checking.options import CheckOptions
+from ..analysis.loading import load, with_remembered
+from ..analysis.options import CheckOptions
 from ..errors import VALID, UsageError
 from .check_options import reading_options
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..checking.options import CheckOptions
-from ..explore.replay.detect import is_replay_file
+from ..analysis.options import CheckOptions
+from ..replay.detect import is_replay_file
 from ..report.output_files import Files
 from .check import answer
 from .check_options import check_options, file_options

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .. import registry
 from ..errors import HarnessError, UsageError
+from ..plugins import registry
 from ..verdict import exit_code
 from .options import JOBS, SECONDS, emit
 from .run import fault_names, json_option, promise_option, setting_option, store_option
@@ -20,9 +20,9 @@ from .run import fault_names, json_option, promise_option, setting_option, store
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
-    from ..explore.explore import Campaign, Tally
-    from ..explore.generate.space import Limits
     from ..runner.spec import RunSpec
+    from ..search.explore import SearchResult, Tally
+    from ..search.generate.space import Limits
 
 DEFAULT_SECONDS = 60.0
 MOST_UNDECIDED = 3
@@ -69,9 +69,9 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
     finding is kept in the store, with a file for `splitbrain replay` and `splitbrain shrink`. Without a
     violation the campaign is valid only if it saw what the system is about (elections, say).
     """
-    from ..explore.generate.space import Limits  # noqa: PLC0415  as above
     from ..runner.prepare import find_promises, named_bugs  # noqa: PLC0415  as above
-    from ..workers import cores  # noqa: PLC0415  keeps --help fast
+    from ..search.generate.space import Limits  # noqa: PLC0415  as above
+    from ..support.workers import cores  # noqa: PLC0415  keeps --help fast
 
     system = registry.find("systems", options["system"]).value
     options["bugs"] = tuple(bug.name for bug in named_bugs(system, options["bugs"]))
@@ -88,18 +88,18 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
 
 
 def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_output: bool) -> int:
-    from ..explore.explore import (  # noqa: PLC0415  as above
+    from ..report.explore import ExplorationLine, render_campaign  # noqa: PLC0415  as above
+    from ..search.explore import (  # noqa: PLC0415  as above
         SAMPLE,
         STARTUP_SECONDS,
-        Campaign,
+        SearchResult,
         plan_campaign,
         repeats,
         within,
     )
-    from ..explore.explore import explore as run_seeds  # noqa: PLC0415  as above
-    from ..explore.generate.cases import draw  # noqa: PLC0415  as above
-    from ..explore.verdict import verdict_of  # noqa: PLC0415  as above
-    from ..report.explore import ExplorationLine, render_campaign  # noqa: PLC0415  as above
+    from ..search.explore import explore as run_seeds  # noqa: PLC0415  as above
+    from ..search.generate.cases import draw  # noqa: PLC0415  as above
+    from ..search.verdict import verdict_of  # noqa: PLC0415  as above
 
     seconds = options["seconds"]
     if seconds is None and options["seeds"] is None:
@@ -127,10 +127,10 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
         with within(longest, "Repeating the first run"):
             divergence = repeats(task, options["first"])
         if divergence is not None:
-            campaign = Campaign(task, options["first"], divergence=divergence.sentence())
+            campaign = SearchResult(task, options["first"], divergence=divergence.sentence())
             cases: dict[int, RunSpec] = {}
         elif options["guided"]:
-            from ..explore.guided import explore as search  # noqa: PLC0415  needs Hypothesis
+            from ..search.guided import explore as search  # noqa: PLC0415  needs Hypothesis
 
             with within(longest, "The guided search"):
                 campaign, cases = search(task, **asked)
@@ -148,7 +148,7 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
     return exit_code(verdict)
 
 
-def _worth_keeping(campaign: Campaign) -> set[int]:
+def _worth_keeping(campaign: SearchResult) -> set[int]:
     """Return the first seed of each kind, of each finding, and a few that decided nothing."""
     first: dict[str, int] = {}
     for found in campaign.findings:
@@ -159,7 +159,7 @@ def _worth_keeping(campaign: Campaign) -> set[int]:
 
 def _keep(case: RunSpec, broken: Mapping[str, str], store: Path) -> str:
     """Keep a case with these violations, by kind, as a run of the store; return its replay file."""
-    from ..explore.simulated_run import REPLAY, keep_case  # noqa: PLC0415  keeps --help fast
+    from ..simulation.stored_run import REPLAY, keep_case  # noqa: PLC0415  keeps --help fast
 
     verdict, directory = keep_case(case, store, datetime.now(UTC))
     gone = {*broken} - {each.kind for each in verdict.violations}
@@ -172,10 +172,10 @@ def _keep(case: RunSpec, broken: Mapping[str, str], store: Path) -> str:
     return str(directory.path / REPLAY)
 
 
-def _write_down(campaign: Campaign, kept: Collection[int], store: Path) -> None:
+def _write_down(campaign: SearchResult, kept: Collection[int], store: Path) -> None:
     """Count the runs that are not kept: without them nobody knows how rare a finding is."""
-    from ..revisions import revision_of  # noqa: PLC0415  as above
-    from ..store.elsewhere import Runs, write_down  # noqa: PLC0415  as above
+    from ..plugins.revisions import revision_of  # noqa: PLC0415  as above
+    from ..store.run_journals import Runs, write_down  # noqa: PLC0415  as above
 
     system = registry.find("systems", campaign.task.system).value
     others = Counter(("invalid", each.id) for each in campaign.findings if each.seed not in kept)
@@ -202,10 +202,10 @@ def _write_down(campaign: Campaign, kept: Collection[int], store: Path) -> None:
 
 
 def _every_crash(limits: Limits, store: Path, options: dict[str, Any], *, json_output: bool) -> int:
-    from ..explore.crash_points import crash_everywhere  # noqa: PLC0415  keeps --help fast
-    from ..explore.explore import STARTUP_SECONDS, within  # noqa: PLC0415  as above
-    from ..explore.verdict import verdict_of_crashes  # noqa: PLC0415  as above
     from ..report.explore import ExplorationLine, render_crashes  # noqa: PLC0415  as above
+    from ..search.crash_points import crash_everywhere  # noqa: PLC0415  keeps --help fast
+    from ..search.explore import STARTUP_SECONDS, within  # noqa: PLC0415  as above
+    from ..search.verdict import verdict_of_crashes  # noqa: PLC0415  as above
 
     case = _case(limits, options)
     begun = monotonic()
@@ -246,10 +246,10 @@ def _case(limits: Limits, options: dict[str, Any]) -> RunSpec:
     """
     from msgspec.structs import replace  # noqa: PLC0415  keeps --help fast
 
-    from ..explore.crash_points import scenario  # noqa: PLC0415  as above
-    from ..explore.generate.cases import draw_case  # noqa: PLC0415  as above
-    from ..explore.generate.space import open_space  # noqa: PLC0415  as above
-    from ..explore.replay.file import read_replay  # noqa: PLC0415  as above
+    from ..replay.file import read_replay  # noqa: PLC0415  as above
+    from ..search.crash_points import scenario  # noqa: PLC0415  as above
+    from ..search.generate.cases import draw_case  # noqa: PLC0415  as above
+    from ..search.generate.space import open_space  # noqa: PLC0415  as above
 
     system, bugs, given = options["system"], options["bugs"], options["case"]
     if given is None:

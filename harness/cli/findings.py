@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from ..store.findings import Finding
+    from ..findings.catalog import Finding
     from ..store.index import Index
 
 NEWEST = 10
@@ -33,14 +33,14 @@ def open_findings(store: Path) -> Iterator[tuple[Index, list[Finding]]]:
     Raises:
         UsageError: there is no such folder, or its `findings.toml` can't be understood.
     """
-    from ..store.findings import findings as known  # noqa: PLC0415  keeps --help fast
+    from ..findings.catalog import findings as known  # noqa: PLC0415  keeps --help fast
 
     with open_index(store) as index:
         yield index, known(index, datetime.now(UTC).date())
 
 
 def _find(store: Path, name: str) -> Finding:
-    from ..store.findings import find  # noqa: PLC0415  keeps --help fast
+    from ..findings.catalog import find  # noqa: PLC0415  keeps --help fast
 
     with open_findings(store) as (_, found):
         return find(found, name)
@@ -88,8 +88,8 @@ def findings(store: Path, *, system: str | None, json_output: bool) -> None:
 @json_option
 def show(name: str, store: Path, *, json_output: bool) -> None:
     """Show all that is known of a finding, and the command that shows it again."""
+    from ..findings.catalog import find, runs_of  # noqa: PLC0415  as above
     from ..report import findings as report  # noqa: PLC0415  keeps --help fast
-    from ..store.findings import find, runs_of  # noqa: PLC0415  as above
 
     with open_findings(store) as (index, found):
         finding = find(found, name)
@@ -116,7 +116,7 @@ def known(name: str, store: Path, *, until: date, why: str) -> None:
 @store_option
 def fixed(name: str, store: Path, *, revision: str) -> None:
     """Record which commit fixed a finding. It is reopened if it occurs in code that has that commit."""
-    from ..revisions import commit_of  # noqa: PLC0415  keeps --help fast
+    from ..plugins.revisions import commit_of  # noqa: PLC0415  keeps --help fast
 
     finding, commit = _find(store, name), commit_of(revision, store)
     if commit is None:
@@ -133,8 +133,8 @@ def fixed(name: str, store: Path, *, revision: str) -> None:
 @store_option
 def merge(name: str, others: tuple[str, ...], store: Path) -> None:
     """Say that other findings have the same cause as the first, and count them there."""
-    from ..store.findings import find  # noqa: PLC0415  keeps --help fast
-    from ..store.remarks import change_remark  # noqa: PLC0415  as above
+    from ..findings.catalog import find  # noqa: PLC0415  keeps --help fast
+    from ..findings.marks import change_remark  # noqa: PLC0415  as above
 
     with open_findings(store) as (_, found):
         kept, *gone = [find(found, each) for each in (name, *others)]
@@ -152,7 +152,7 @@ def merge(name: str, others: tuple[str, ...], store: Path) -> None:
 @store_option
 def split(name: str, what: tuple[str, ...], store: Path) -> None:
     """Take runs out of a finding, into a new one; or a finding that was merged with it."""
-    from ..store.findings import split_off  # noqa: PLC0415  keeps --help fast
+    from ..findings.catalog import split_off  # noqa: PLC0415  keeps --help fast
 
     with open_findings(store) as (index, found):
         for each in split_off(index, found, name, what):
@@ -176,7 +176,7 @@ def shrink(names: tuple[str, ...], store: Path, *, seconds: float) -> None:
 
     Only what was found in simulation can be shrunk. The results are in the folder `findings` of the store.
     """
-    from ..store.findings import WANTING, find  # noqa: PLC0415  keeps --help fast
+    from ..findings.catalog import WANTING, find  # noqa: PLC0415  keeps --help fast
 
     with open_findings(store) as (_, found):
         chosen = [find(found, each) for each in names] or [each for each in found if each.state in WANTING]
@@ -196,9 +196,9 @@ def shrink_finding(store: Path, finding: Finding, seconds: float) -> Path:
     Raises:
         UsageError: it doesn't show the finding any more.
     """
-    from ..explore.shrink.shrinker import processors  # noqa: PLC0415  as above
-    from ..explore.shrink.shrinker import shrink as make_small  # noqa: PLC0415  as above
-    from ..store.findings import SMALLEST  # noqa: PLC0415  as above
+    from ..findings.catalog import SMALLEST  # noqa: PLC0415  as above
+    from ..shrink.shrinker import processors  # noqa: PLC0415  as above
+    from ..shrink.shrinker import shrink as make_small  # noqa: PLC0415  as above
     from .shrink import case_to_shrink, write_shrunk  # noqa: PLC0415  as above
 
     output = store / SMALLEST / f"{finding.id}.json"
@@ -216,7 +216,7 @@ def shrink_finding(store: Path, finding: Finding, seconds: float) -> Path:
 
 
 def _say(store: Path, finding: Finding, **said: Any) -> None:
-    from ..store.remarks import change_remark  # noqa: PLC0415  keeps --help fast
+    from ..findings.marks import change_remark  # noqa: PLC0415  keeps --help fast
 
     change_remark(store, finding.id, **said)
     _show(store, finding.id)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from pathlib import Path
 
-    from ..backends.hosts.errands import Report
+    from ..backends.hosts.admin import Report
     from ..backends.hosts.inventory import NamedHost
     from ..backends.hosts.remote import Host
 
@@ -44,10 +44,10 @@ def check(named: tuple[str, ...], listed: Path | None, *, json_output: bool) -> 
 
     Exit codes: 0 all can be used; 2 one doesn't answer or is full; 64 something has to be changed.
     """
-    from ..backends.hosts.errands import check as check_hosts  # noqa: PLC0415  keeps --help fast
+    from ..backends.hosts.admin import check as check_hosts  # noqa: PLC0415  keeps --help fast
 
-    errand = partial(check_hosts, patience=CHECK_SECONDS)
-    return _show(find_hosts(named, listed), errand, json_output=json_output)
+    task = partial(check_hosts, patience=CHECK_SECONDS)
+    return _show(find_hosts(named, listed), task, json_output=json_output)
 
 
 @hosts.command()
@@ -60,26 +60,26 @@ def clean(named: tuple[str, ...], listed: Path | None, *, json_output: bool) -> 
     Runs that are going on are left alone. Without its controller a run ends and cleans up by itself, after
     some ten seconds; this is for what not even that survived, such as a restart of the host.
     """
-    from ..backends.hosts.errands import clean as clean_hosts  # noqa: PLC0415  keeps --help fast
+    from ..backends.hosts.admin import clean as clean_hosts  # noqa: PLC0415  keeps --help fast
 
-    errand = partial(clean_hosts, patience=CLEAN_SECONDS)
-    return _show(find_hosts(named, listed), errand, json_output=json_output)
+    task = partial(clean_hosts, patience=CLEAN_SECONDS)
+    return _show(find_hosts(named, listed), task, json_output=json_output)
 
 
 def _show(
     wanted: Sequence[NamedHost],
-    errand: Callable[[Sequence[Host]], Mapping[str, Report]],
+    task: Callable[[Sequence[Host]], Mapping[str, Report]],
     *,
     json_output: bool,
 ) -> int:
     """Do something on all hosts, print what is known of each, and return the exit code."""
-    from ..backends.hosts.errands import visit  # noqa: PLC0415  keeps --help fast
-    from ..backends.hosts.trouble import refuse  # noqa: PLC0415  as above
+    from ..backends.hosts.admin import visit  # noqa: PLC0415  keeps --help fast
+    from ..backends.hosts.failures import refuse  # noqa: PLC0415  as above
     from ..report.hosts import hosts_document, render_hosts  # noqa: PLC0415  as above
 
     if not wanted:
         raise UsageError("Name the hosts with --host or --hosts.")
-    reports = visit(wanted, errand)
+    reports = visit(wanted, task)
     emit(json.dumps(hosts_document(reports)) if json_output else render_hosts(reports))
-    troubles = {name: report.trouble for name, report in reports.items() if report.trouble is not None}
-    return refuse(troubles).exit_code if troubles else VALID
+    failures = {name: report.failure for name, report in reports.items() if report.failure is not None}
+    return refuse(failures).exit_code if failures else VALID

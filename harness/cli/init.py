@@ -52,7 +52,7 @@ def init(file: Path) -> None:
 def _class_name(stem: str) -> str:
     name = "".join(part.capitalize() for part in re.split("[_-]", stem))
     # The starter imports these names itself.
-    return f"My{name}" if keyword.iskeyword(name) or name in ("Node", "Path", "Servers") else name
+    return f"My{name}" if keyword.iskeyword(name) or name in ("ServerNode", "Path", "Servers") else name
 
 
 def _starter(name: str) -> str:

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .. import registry
-from ..backends.abilities import BACKENDS, backends_with
+from ..backends.capabilities import BACKENDS, backends_with
 from ..faults.base import parameters
+from ..plugins import registry
 from ..report.text import render_paragraph, render_table
 from .options import emit
 

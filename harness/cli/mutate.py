@@ -43,10 +43,10 @@ def mutate(system: str, *, listing: bool, json_output: bool, **options: Any) -> 
     Each mutant changes a comparison, drops a guard, a persist or a reset, or needs one vote too few. It is
     searched as by `explore`. Your files are not changed.
     """
-    from ..explore.generate.space import Limits  # noqa: PLC0415  keeps --help fast
     from ..mutate.search import describe, search, select  # noqa: PLC0415  as above
     from ..report.mutate import MutationLine, render_mutants, render_survivors  # noqa: PLC0415  as above
-    from ..workers import cores  # noqa: PLC0415  as above
+    from ..search.generate.space import Limits  # noqa: PLC0415  keeps --help fast
+    from ..support.workers import cores  # noqa: PLC0415  as above
 
     limits = Limits(options["nodes"], options["workload"], options["faults"], settings=options["settings"])
     mutants = select(system, limits, only=options["only"], sample=options["sample"])

@@ -8,9 +8,8 @@ from typing import Any
 
 import click
 
-from splitbrain.histories import limits
-
-from ..terminal import write_commands
+from .. import limits
+from ..support.terminal import write_commands
 
 
 class FiniteRange(click.FloatRange):

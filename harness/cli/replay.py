@@ -20,8 +20,8 @@ from .run import json_option, show_run, store_option
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..explore.replay.file import Replay
-    from ..explore.replay.regression import Regression
+    from ..replay.file import Replay
+    from ..replay.regression import Regression
     from ..verdict import Verdict
 
 INSIDE_RUNS = ("run.json", "verdict.json")
@@ -83,9 +83,9 @@ def _no_options(options: dict[str, Any], names: tuple[str, ...], why: str) -> No
 
 
 def _repeat(file: Path, options: dict[str, Any], *, json_output: bool) -> int:
-    from ..explore.replay.file import write_replay  # noqa: PLC0415  keeps --help fast
-    from ..explore.replay.regression import retest  # noqa: PLC0415  as above
-    from ..explore.replay.replay import record  # noqa: PLC0415  as above
+    from ..replay.file import write_replay  # noqa: PLC0415  keeps --help fast
+    from ..replay.regression import retest  # noqa: PLC0415  as above
+    from ..replay.replay import record  # noqa: PLC0415  as above
 
     replayed = _read(file)
     if options["system"] is not None:
@@ -116,8 +116,8 @@ def _repeat(file: Path, options: dict[str, Any], *, json_output: bool) -> int:
 @contextlib.contextmanager
 def _of_revision(replayed: Replay, revision: str) -> Iterator[Replay]:
     """Have the system's code of a revision where the replay finds it, until the block ends."""
-    from ..allowed_code import allow  # noqa: PLC0415  keeps --help fast
-    from ..explore.bisect.tree import commit_of, other_revisions  # noqa: PLC0415  as above
+    from ..diagnosis.bisect.tree import commit_of, other_revisions  # noqa: PLC0415  as above
+    from ..plugins.allowed_code import allow  # noqa: PLC0415  keeps --help fast
     from ..runner.resolve import resolve  # noqa: PLC0415  as above
 
     with other_revisions(replayed.case) as (tree, case):
@@ -129,7 +129,7 @@ def _of_revision(replayed: Replay, revision: str) -> Iterator[Replay]:
 
 
 def _read(file: Path) -> Replay:
-    from ..explore.replay.file import read_replay  # noqa: PLC0415  keeps --help fast
+    from ..replay.file import read_replay  # noqa: PLC0415  keeps --help fast
 
     if file.is_dir():
         raise UsageError(f"{file} is no run directory: it has no run.json.")
@@ -143,7 +143,7 @@ def _read(file: Path) -> Replay:
 
 
 def _same_system(file: Path, replayed: Replay, wanted: str) -> None:
-    from .. import registry  # noqa: PLC0415  keeps --help fast
+    from ..plugins import registry  # noqa: PLC0415  keeps --help fast
 
     found = registry.find("systems", wanted)
     if replayed.case.system not in (found.name, found.reference):
@@ -211,8 +211,8 @@ def _run_again(directory: RunDirectory, on: str | None, store: Path, *, json_out
 
 
 def _search(directory: RunDirectory, options: dict[str, Any], *, json_output: bool) -> int:
-    from ..explore.reproduce_run import real_case, search, violated  # noqa: PLC0415  as above
-    from ..explore.shrink.shrinker import processors, shrink  # noqa: PLC0415  as above
+    from ..search.reproduce_run import real_case, search, violated  # noqa: PLC0415  as above
+    from ..shrink.shrinker import processors, shrink  # noqa: PLC0415  as above
     from .shrink import Progress, hand_over  # noqa: PLC0415  keeps --help fast
 
     if options["on"] != "sim":

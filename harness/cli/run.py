@@ -205,9 +205,9 @@ def show_run(
     prepared: Prepared, store: Path, *, json_output: bool, fail_fast: bool = False
 ) -> tuple[Verdict, RunDirectory]:
     """Execute a prepared run, show how it goes and how it ended; return its verdict and directory."""
+    from ..api import describe, execute_run  # noqa: PLC0415  as above
     from ..report.progress import LiveLine  # noqa: PLC0415  keeps --help fast
     from ..report.verdict import render_verdict  # noqa: PLC0415  as above
-    from ..running import describe, execute_run  # noqa: PLC0415  as above
 
     if prepared.spec.on == "netns":
         from ..backends.netns.network import become_root  # noqa: PLC0415  as above

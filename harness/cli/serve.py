@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from ..errors import UsageError
-from ..terminal import overwrite_line
+from ..support.terminal import overwrite_line
 from .options import emit
 from .run import store_option
 

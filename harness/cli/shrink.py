@@ -11,15 +11,15 @@ import click
 
 from ..errors import INVALID, UsageError
 from ..store.directory import RunDirectory, is_run
-from ..terminal import overwrite_line
+from ..support.terminal import overwrite_line
 from .options import SECONDS, emit
 from .run import json_option
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ..explore.shrink.shrinker import Shrunk, Size
     from ..runner.spec import RunSpec
+    from ..shrink.shrinker import Shrunk, Size
 
 
 @click.command()
@@ -53,9 +53,9 @@ def shrink(run: Path, *, json_output: bool, **options: Any) -> int:
         from .shrink_real import shrink_real  # noqa: PLC0415  keeps --help fast
 
         return shrink_real(RunDirectory(run), options, json_output=json_output)
-    from ..explore.shrink.shrinker import DEFAULT_TIME, processors  # noqa: PLC0415  keeps --help fast
-    from ..explore.shrink.shrinker import shrink as make_small  # noqa: PLC0415  as above
     from ..runner.run import interrupts  # noqa: PLC0415  as above
+    from ..shrink.shrinker import DEFAULT_TIME, processors  # noqa: PLC0415  keeps --help fast
+    from ..shrink.shrinker import shrink as make_small  # noqa: PLC0415  as above
 
     case = case_to_shrink(run)
     seconds = options["seconds"]
@@ -96,7 +96,7 @@ def case_to_shrink(run: Path) -> RunSpec:
     Raises:
         UsageError: it is neither, or the directory is of a run on real processes.
     """
-    from ..explore.replay.file import read_replay  # noqa: PLC0415  keeps --help fast
+    from ..replay.file import read_replay  # noqa: PLC0415  keeps --help fast
     from ..runner.record import RUN, read_record  # noqa: PLC0415  as above
 
     directory = RunDirectory(run.parent if run.name == RUN else run)
@@ -116,8 +116,8 @@ def case_to_shrink(run: Path) -> RunSpec:
 
 def write_shrunk(shrunk: Shrunk, output: Path) -> tuple[str, str]:
     """Write the replay file, its narrative and its diagram; return its title and the narrative."""
-    from ..explore.replay.file import write_replay  # noqa: PLC0415  keeps --help fast
-    from ..explore.replay.replay import record, repeat  # noqa: PLC0415  as above
+    from ..replay.file import write_replay  # noqa: PLC0415  keeps --help fast
+    from ..replay.replay import record, repeat  # noqa: PLC0415  as above
     from ..report.narrative.render import render_narrative  # noqa: PLC0415  as above
     from ..report.spacetime.diagram import render_lamport  # noqa: PLC0415  as above
 
@@ -157,7 +157,7 @@ def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
 def summarise(before: Size, after: Size) -> str:
     """Return the sizes before and after as "60 operations, 5 faults, 812 deviations -> 4, 1, 0"."""
     nodes = "" if before.nodes == after.nodes else f"; {before.nodes} nodes -> {after.nodes}"
-    return f"{before} -> {after.operations}, {after.faults}, {after.deviations}{nodes}"
+    return f"{before} -> {after.operations}, {after.faults}, {after.overrides}{nodes}"
 
 
 def vars_of(size: Size) -> dict[str, int]:
@@ -165,7 +165,7 @@ def vars_of(size: Size) -> dict[str, int]:
     return {
         "operations": size.operations,
         "faults": size.faults,
-        "deviations": size.deviations,
+        "deviations": size.overrides,
         "nodes": size.nodes,
     }
 

@@ -15,28 +15,28 @@ from msgspec.structs import replace
 
 from splitbrain.histories import HistoryError, read_history
 
-from ..backends.abilities import NETNS
+from ..backends.capabilities import NETNS
 from ..backends.netns.network import become_root
 from ..errors import INVALID, UNKNOWN, UndecidedError, UsageError
-from ..explore.reproduce_run import violated
-from ..explore.shrink.real import DEFAULT_TIME, PlanShrinker
 from ..report.run_page import violation_time
 from ..report.text import plural
 from ..runner.judge import judge_and_keep
 from ..runner.prepare import prepare_again
 from ..runner.record import read_record
 from ..runner.run import execute
+from ..search.reproduce_run import violated
+from ..shrink.real import DEFAULT_TIME, PlanShrinker
 from ..store.directory import RunDirectory
-from ..typed_json import to_json
+from ..support.typed_json import to_json
 from .options import emit
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ..explore.shrink.real import ShrunkPlan
     from ..faults.plan import Plan
     from ..runner.record import RunRecord
     from ..runner.spec import RunSpec
+    from ..shrink.real import ShrunkPlan
 
 
 class _Trials:

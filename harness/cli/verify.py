@@ -41,7 +41,7 @@ def verify(
     Exit 0: the certificate holds, so its verdict stands. 1: it does not. 2: this could not be decided within
     the time or the memory.
     """
-    from ..checking import verifying  # noqa: PLC0415  keeps --help fast
+    from ..analysis import verifying  # noqa: PLC0415  keeps --help fast
 
     proof = verifying.read_certificate(certificate, file)
     found = verifying.verify(proof, file, timeout=timeout, max_memory=max_memory)

@@ -9,14 +9,18 @@ from __future__ import annotations
 import sys
 import warnings
 from contextlib import contextmanager
+from functools import wraps
 from importlib import import_module
 from importlib.machinery import ModuleSpec
+from importlib.util import find_spec
+from operator import attrgetter
+from types import FunctionType
 from typing import TYPE_CHECKING, Any
 
-from .moved import AMENDED, INSTEAD, MODULES, NAMES
+from .moved import AMENDED, INSTEAD, MEMBERS, MODULES, NAMES, PACKAGES
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
     from types import ModuleType
 
 
@@ -58,9 +62,9 @@ class _Finder:
     def find_spec(
         cls, name: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        if name in MODULES:
+        if _homes(name) is not None:
             return ModuleSpec(name, _Loader(None), is_package=True)  # type: ignore[arg-type]  # importlib.abc is slow to import
-        if name not in NAMES and name not in AMENDED:
+        if name not in NAMES and name not in AMENDED and name not in MEMBERS:
             return None
         others = (each.find_spec(name, path, target) for each in sys.meta_path if each is not cls)
         spec = next(filter(None, others), None)
@@ -88,6 +92,10 @@ class _Loader:
             self._own.exec_module(module)
         if module.__name__ in AMENDED:
             getattr(import_module(f"{__package__}.signatures"), AMENDED[module.__name__])(module)
+        for name, renamed in MEMBERS.get(module.__name__, {}).items():
+            cls = getattr(module, name)
+            has_methods = all(isinstance(vars(cls).get(new), FunctionType) for new in renamed.values())
+            (_alias_methods if has_methods else _alias_fields)(cls, renamed)
         lazy = vars(module).get("__getattr__")
 
         def forwarded(name: str) -> Any:
@@ -104,8 +112,62 @@ class _Loader:
         vars(module)["__getattr__"] = forwarded
 
 
+def _homes(module: str) -> tuple[str, ...] | None:
+    """Return the modules that replace a module that is gone, or None if there never was such a module."""
+    if module in MODULES:
+        return MODULES[module]
+    for old, new in PACKAGES.items():
+        if module == old or module.startswith(f"{old}."):
+            home = new + module.removeprefix(old)
+            return (home,) if find_spec(home) else None
+    return None
+
+
+def on_subclass(base: Any, amend: Any) -> None:
+    """Have `amend` called with each further subclass."""
+    before = vars(base).get("__init_subclass__")
+
+    def hook(cls: Any, /, **options: Any) -> None:
+        amend(cls)
+        if before is None:
+            super(base, cls).__init_subclass__(**options)
+        else:
+            before.__func__(cls, **options)
+
+    base.__init_subclass__ = classmethod(hook)
+
+
+def _alias_methods(base: Any, renamed: Mapping[str, str]) -> None:
+    """Give each method both of its names, in a class and in every subclass that overrides either."""
+
+    def alias(cls: type) -> None:
+        for old, new in renamed.items():
+            if method := vars(cls).get(new) or vars(cls).get(old):
+                setattr(cls, old, method)
+                setattr(cls, new, method)
+
+    alias(base)
+    on_subclass(base, alias)
+
+
+def _alias_fields(cls: Any, renamed: Mapping[str, str]) -> None:
+    """Let a class answer to the old names of its fields, as attributes and as arguments."""
+    for old, new in renamed.items():
+        setattr(cls, old, property(attrgetter(new)))
+    method = "__new__" if issubclass(cls, tuple) else "__init__"
+    construct = vars(cls).get(method)
+    if construct is None:  # a msgspec Struct, whose constructor can't be replaced
+        return
+
+    @wraps(construct)
+    def with_old_names(*arguments: Any, **keywords: Any) -> Any:
+        return construct(*arguments, **{renamed.get(name, name): value for name, value in keywords.items()})
+
+    setattr(cls, method, with_old_names)
+
+
 def _place(module: str, name: str) -> str | None:
     if name in NAMES.get(module, ()):
         return NAMES[module][name]
-    homes = () if name.startswith("__") else MODULES.get(module, ())
+    homes = () if name.startswith("__") else _homes(module) or ()
     return next((f"{home}:{name}" for home in homes if hasattr(import_module(home), name)), None)

@@ -1,29 +1,29 @@
-"""Where the modules and names of earlier releases are now. Whoever moves one adds a row here."""
+"""Where the modules and names of earlier releases are now. A move or rename adds a row here."""
 
 from __future__ import annotations
 
-_KERNELS = ("splitbrain.histories.columns", "splitbrain.histories.kernels")
-_ORDER, _VALUES = "splitbrain.checking.interpretations.order", "splitbrain.checking.interpretations.values"
-_INITIAL = "splitbrain.checking.interpretations.initial_state"
+_KERNELS = ("splitbrain.histories.columns", "splitbrain.kernels.runtime")
+_ORDER, _VALUES = "splitbrain.analysis.interpretations.order", "splitbrain.analysis.interpretations.values"
+_INITIAL = "splitbrain.analysis.interpretations.initial_state"
 _REGISTERS = ("splitbrain.checkers.linearizability.fast.registers",)
 
 MODULES: dict[str, tuple[str, ...]] = {
     "splitbrain.checkers.beginnings": (_INITIAL,),
     "splitbrain.checkers.models.possibilities": ("splitbrain.checkers.models.base",),
-    "splitbrain.checkers.readings": ("splitbrain.checking.interpretations.table",),
+    "splitbrain.checkers.readings": ("splitbrain.analysis.interpretations.table",),
     "splitbrain.cli.deciding": ("splitbrain.cli.check_options",),
-    "splitbrain.cli.follow": ("splitbrain.checking.following",),
-    "splitbrain.cli.many": ("splitbrain.checking.batch",),
+    "splitbrain.cli.follow": ("splitbrain.analysis.following",),
+    "splitbrain.cli.many": ("splitbrain.analysis.batch",),
     "splitbrain.cli.output_files": ("splitbrain.report.output_files", "splitbrain.cli.check_options"),
-    "splitbrain.cli.readings": ("splitbrain.checking.loading", "splitbrain.checking.options"),
-    "splitbrain.cli.reconsider": ("splitbrain.checking.interpretations.second_look",),
-    "splitbrain.cli.remembered": ("splitbrain.checking.options",),
+    "splitbrain.cli.readings": ("splitbrain.analysis.loading", "splitbrain.analysis.options"),
+    "splitbrain.cli.reconsider": ("splitbrain.analysis.interpretations.second_look",),
+    "splitbrain.cli.remembered": ("splitbrain.analysis.options",),
     "splitbrain.cli.waiting": ("splitbrain.report.check_progress",),
-    "splitbrain.explore.worker_pool": ("splitbrain.workers",),
+    "splitbrain.explore.worker_pool": ("splitbrain.support.workers",),
     "splitbrain.histories.readers.json_tokens": ("splitbrain.histories.readers.scan_values",),
     "splitbrain.histories.readers.transactions_scan": ("splitbrain.histories.readers.transactions",),
-    "splitbrain.histories.joined_runs": ("splitbrain.checking.interpretations.joined_runs",),
-    "splitbrain.histories.lost_answers": ("splitbrain.checking.interpretations.outcomes",),
+    "splitbrain.histories.joined_runs": ("splitbrain.analysis.interpretations.joined_runs",),
+    "splitbrain.histories.lost_answers": ("splitbrain.analysis.interpretations.outcomes",),
     "splitbrain.histories.null_words": (_VALUES,),
     "splitbrain.histories.several_clocks": (_ORDER,),
     "splitbrain.histories.text_numbers": (_VALUES,),
@@ -44,7 +44,7 @@ NAMES: dict[str, dict[str, str]] = {
     },
     "splitbrain.checkers.beginnings": {"Beginning": f"{_INITIAL}:InitialState"},
     "splitbrain.cli.ci": {"installed_from": "splitbrain.ci.needs:installed_from"},
-    "splitbrain.cli.deciding": {"Asked": "splitbrain.checking.options:CheckOptions"},
+    "splitbrain.cli.deciding": {"Asked": "splitbrain.analysis.options:CheckOptions"},
     "splitbrain.histories.text_numbers": {"are_numbers_told_as_text": f"{_VALUES}:are_numbers_text"},
 }
 """By module, whether it is gone or not: a name that it had, and what stands for it, as "module:name"."""
@@ -63,7 +63,6 @@ MODULES |= {
     "splitbrain.checkers.verification": ("splitbrain.checkers.verifier",),
     "splitbrain.faults.clocks": (f"{_KINDS}.clock",),
     "splitbrain.faults.disks": (f"{_KINDS}.disk",),
-    "splitbrain.faults.evidence": ("splitbrain.faults.seen",),
     "splitbrain.faults.inquiry": ("splitbrain.faults.actions",),
     "splitbrain.faults.membership": (f"{_KINDS}.membership",),
     "splitbrain.faults.network": (f"{_KINDS}.network",),
@@ -93,6 +92,125 @@ NAMES |= {
         name: f"splitbrain.compat.old_systems:{name}" for name in ("TIMEOUT", "CRASH")
     },
 }
+
+# What was moved or renamed after 01f1afb. Names are relative to `splitbrain`.
+
+_MOVED_MODULES = {
+    "adversary_actions": "support.adversary_actions",
+    "agent.equipment": "agent.devices",
+    "agent.servers.equipment": "agent.servers.devices",
+    "allowed_code": "plugins.allowed_code",
+    "backends.abilities": "backends.capabilities",
+    "backends.hosts.errands": "backends.hosts.admin",
+    "backends.hosts.trouble": "backends.hosts.failures",
+    "backends.sim.circles": "backends.sim.partition_groups",
+    "campaign.conduct": "campaign.execute",
+    "campaign.found": "campaign.triage",
+    "checkers.heap": "kernels.heap",
+    "checkers.linearizability.fast.heaps": "kernels.heap",
+    "explore.check_case": "simulation.check_case",
+    "explore.conformance": "search.conformance",
+    "explore.coverage": "simulation.coverage",
+    "explore.crash_points": "search.crash_points",
+    "explore.determinism": "simulation.determinism",
+    "explore.explore": "search.explore",
+    "explore.extent": "search.extent",
+    "explore.generate.rhythms": "search.generate.periodic_plans",
+    "explore.guided": "search.guided",
+    "explore.needs": "search.needs",
+    "explore.outside_state": "simulation.global_state",
+    "explore.reproduce_run": "search.reproduce_run",
+    "explore.shrink.edits": "simulation.edits",
+    "explore.simulate": "simulation.simulate",
+    "explore.simulated_run": "simulation.stored_run",
+    "explore.suspects": "simulation.nondeterminism",
+    "explore.verdict": "search.verdict",
+    "faults.seen": "faults.evidence",
+    "histories.kernels": "kernels.runtime",
+    "histories.limits": "limits",
+    "random_streams": "support.random_streams",
+    "registry": "plugins.registry",
+    "revisions": "plugins.revisions",
+    "runner.gates": "runner.sanity_checks",
+    "runner.speech": "runner.message_samples",
+    "running": "api",
+    "servers.beside": "servers.local_files",
+    "source_files": "plugins.source_files",
+    "store.elsewhere": "store.run_journals",
+    "store.findings": "findings.catalog",
+    "store.remarks": "findings.marks",
+    "terminal": "support.terminal",
+    "typed_json": "support.typed_json",
+    "workers": "support.workers",
+}
+
+PACKAGES = {
+    "splitbrain.checking": "splitbrain.analysis",
+    "splitbrain.explore.bisect": "splitbrain.diagnosis.bisect",
+    "splitbrain.explore.cause": "splitbrain.diagnosis.cause",
+    "splitbrain.explore.generate": "splitbrain.search.generate",
+    "splitbrain.explore.replay": "splitbrain.replay",
+    "splitbrain.explore.shrink": "splitbrain.shrink",
+}
+"""A package that moved as a whole, with the modules in it."""
+
+_RENAMED = {
+    "agent.devices": {"Equipment": "HostDevices", "NodeEquipment": "NodeDevices"},
+    "agent.node_process": {"Life": "Incarnation"},
+    "agent.servers.devices": {"ServerEquipment": "ServerDevices"},
+    "backends.hosts.failures": {"Trouble": "HostFailure", "TroubleError": "HostError"},
+    "backends.sim.overrides": {"Deviation": "Override"},
+    "backends.sim.partition_groups": {"Circle": "PartitionGroup", "Circles": "PartitionGroups"},
+    "campaign.triage": {"Found": "CampaignFinding"},
+    "checkers.isolation.list_versions": {"Found": "DirectAnomalies"},
+    "checkers.isolation.sources": {"Sessions": "SessionChains"},
+    "checkers.linearizability.fast.transactions_by_key": {"Seen": "RefutedView"},
+    "checkers.linearizability.search.lagrangian.bounded_search": {"Found": "FeasiblePath"},
+    "checkers.linearizability.search.lagrangian.relaxed_graph": {"Step": "Layer"},
+    "checkers.protocols.session_guarantees": {"Step": "WriteDependency"},
+    "checkers.verifier.models.steps": {"Step": "Transition"},
+    "diagnosis.cause.executed": {"Step": "HandledEvent"},
+    "diagnosis.cause.futures": {"Luck": "Continuation"},
+    "faults.base": {"abilities_for": "capabilities_for"},
+    "faults.node_state": {"Life": "Incarnation"},
+    "faults.targets": {"Speech": "MessageSamples"},
+    "findings.catalog": {"Seen": "Sighting"},
+    "matrix.searches": {"Found": "BugSearchResult"},
+    "plugins.registry": {"Found": "Plugin"},
+    "replay.scenario": {"Step": "ScenarioEvent", "deviation_name": "override_name"},
+    "report.narrative.events": {"Life": "NodeEvent"},
+    "report.narrative.faults_and_notes": {"life_in_words": "describe_node_event"},
+    "report.spacetime.marks": {"draw_lives": "draw_node_events"},
+    "runner.client_threads": {"Sessions": "ClientThreads"},
+    "runner.message_samples": {"speech_of": "sample_messages"},
+    "search.explore": {"Campaign": "SearchResult"},
+    "search.generate.cases": {"draw_deviations": "draw_overrides"},
+    "search.generate.fault_sequences": {"Step": "FaultStep"},
+    "search.reproduce_run": {"Found": "Reproduction"},
+    "servers.adapter": {"Node": "ServerNode"},
+    "servers.client_process": {"Sessions": "SessionPool"},
+    "simulation.edits": {"with_deviations": "with_overrides"},
+    "systems.contract": {"Node": "BaseNode"},
+    "systems.eventual_kv.session": {"Sessions": "SessionRequests"},
+    "systems.raft.sessions": {"Sessions": "ClientSessions"},
+    "workloads.sessions": {"Sessions": "SessionsWorkload"},
+}
+
+MODULES["splitbrain.explore"] = ()
+MODULES |= {f"splitbrain.{old}": (f"splitbrain.{new}",) for old, new in _MOVED_MODULES.items()}
+for _module, _names in _RENAMED.items():
+    NAMES.setdefault(f"splitbrain.{_module}", {}).update(
+        {old: f"splitbrain.{_module}:{new}" for old, new in _names.items()}
+    )
+
+MEMBERS = {
+    "splitbrain.backends.base": {"NodeExited": {"trouble": "error"}},
+    "splitbrain.faults.base": {"Fault": {"abilities": "capabilities"}},
+    "splitbrain.faults.targets": {"Cluster": {"speech": "message_samples"}},
+    "splitbrain.runner.spec": {"RunSpec": {"deviations": "overrides"}},
+    "splitbrain.servers.adapter": {"ServerNode": {"first_life": "first_incarnation"}},
+}
+"""By module and class: the old and the new name of each renamed field or method."""
 
 INSTEAD = {
     "splitbrain.compat.old_names:LEADER": '"leader"',

@@ -20,7 +20,7 @@ from .forwarding import deprecated
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from splitbrain.systems.contract import Json, Node
+    from splitbrain.systems.contract import BaseNode, Json
     from splitbrain.systems.promise import Run
 
 MICROSECOND, TIMEOUT, CRASH = 1_000, 0, 13
@@ -52,7 +52,7 @@ class Bug(current.Bug):
         summary: str,
         source: str,
         verdicts: tuple[str, ...],
-        node: type[Node],
+        node: type[BaseNode],
         plan: str = "",
         options: Mapping[str, Json] | None = None,
         needs: tuple[str, ...] = (),
@@ -60,7 +60,7 @@ class Bug(current.Bug):
         super().__init__(name, number, summary, source, verdicts, {ROLE: node}, plan, options or {}, needs)
 
     @property
-    def node(self) -> type[Node]:
+    def node(self) -> type[BaseNode]:
         """The node class with the bug in it."""
         return self.changes[ROLE]
 
@@ -68,7 +68,7 @@ class Bug(current.Bug):
 class System(current.System):
     """A system of equal nodes."""
 
-    node: ClassVar[type[Node]]
+    node: ClassVar[type[BaseNode]]
     nodes: ClassVar[int] = 5
     smallest: ClassVar[int] = 1
     availability: ClassVar[str] = "majority"
@@ -120,7 +120,7 @@ def take_old_attributes(cls: Any) -> None:
         cls.roles = {ROLE: replace(role, **changes)}
 
 
-def mutated(system: type[current.System], names: tuple[str, ...]) -> type[Node]:
+def mutated(system: type[current.System], names: tuple[str, ...]) -> type[BaseNode]:
     """Return the system's node class with the named bugs in it."""
     return current.node_classes(system, names)[ROLE]
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-    from ..systems.promise import NodeNote
+    from splitbrain.systems.promise import NodeNote
 
 TEST = "test.json"
 SPEC = ("on", "system", "workload", "rate", "concurrency", "operation_timeout", "seed", "bugs", "settings")

@@ -13,7 +13,7 @@ from importlib import import_module
 from operator import attrgetter
 from typing import Any
 
-from .forwarding import deprecated
+from .forwarding import deprecated, on_subclass
 
 EVIDENCE = {"bites": "took_effect", "heals": "has_ended"}
 """The old and the new names of two fields of `Injection`."""
@@ -41,20 +41,6 @@ def _parameters(cls: type, method: str) -> int:
     function = vars(cls).get(method)
     code = getattr(function, "__code__", None)
     return 0 if code is None else code.co_argcount - 1 - len(getattr(function, "__defaults__", None) or ())
-
-
-def _on_subclass(base: Any, amend: Any) -> None:
-    """Have `amend` called with each further subclass."""
-    before = vars(base).get("__init_subclass__")
-
-    def hook(cls: Any, /, **options: Any) -> None:
-        amend(cls)
-        if before is None:
-            super(base, cls).__init_subclass__(**options)
-        else:
-            before.__func__(cls, **options)
-
-    base.__init_subclass__ = classmethod(hook)
 
 
 def _also_takes(cls: Any, method: str, is_old: Any, old_form: Any, instead: str) -> None:
@@ -110,12 +96,12 @@ def models(module: Any) -> None:
             cls.fast = cls.explained_by = ""  # the general search is right for any rules
 
     module.Model.discipline = ""
-    _on_subclass(module.Model, name)
+    on_subclass(module.Model, name)
 
 
 def contract(module: Any) -> None:
     """A node was built from its name, its peers and its settings, and its records were values, not text."""
-    node, member = module.Node, module.Member
+    node, member = module.BaseNode, module.Member
     build = node.__init__
 
     def build_either(self: Any, *arguments: Any, **named: Any) -> None:
@@ -144,7 +130,7 @@ def contract(module: Any) -> None:
         cls.__init__ = translated
 
     node.__init__ = build_either
-    _on_subclass(node, adapt)
+    on_subclass(node, adapt)
     _old_records(module)
 
 
@@ -189,7 +175,7 @@ def reference_system(module: Any) -> None:
     old_systems = import_module(f"{__package__}.old_systems")
     system = vars(module).get("RaftSystem") or module.KvSystem
     old_systems.add_old_attributes(system)
-    _on_subclass(system, old_systems.take_old_attributes)
+    on_subclass(system, old_systems.take_old_attributes)
 
 
 def faults(module: Any) -> None:
@@ -257,7 +243,7 @@ def _old_checks(fault: Any) -> None:
         cls.with_parameters = lambda self, _entry: self  # it reads them from the entry
 
     fault.check = check_either
-    _on_subclass(fault, adapt)
+    on_subclass(fault, adapt)
 
 
 def targets(module: Any) -> None:

@@ -2,7 +2,7 @@
 
 from ..backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
 from .base import Draw, Fault, Injection
-from .seen import Evidence, links_alive, links_silent
+from .evidence import Evidence, links_alive, links_silent
 from .targets import leader
 
 __all__ = [

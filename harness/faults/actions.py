@@ -19,12 +19,13 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
+from splitbrain.systems.contract import SECOND
+
 from ..backends.base import Harass, LinkCounters, Probe, Request
 
 if TYPE_CHECKING:
     from ..backends.base import Action, ActionDone, Backend
 
-SECOND = 1_000_000_000
 LIMIT = 30 * SECOND
 """An action that is not complete after this long is given up, with an error."""
 

@@ -22,11 +22,11 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass, field, fields, is_dataclass
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Self
 
-from .. import registry
-from ..backends.abilities import backends_with
+from ..backends.capabilities import backends_with
 from ..errors import UsageError
-from ..typed_json import from_json
-from .seen import Evidence, actions_succeeded
+from ..plugins import registry
+from ..support.typed_json import from_json
+from .evidence import Evidence, actions_succeeded
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -107,7 +107,7 @@ class Fault(ABC):
     def draw(self, random: Random, room: Room) -> Draw:
         """Draw target and parameters for a random plan, which loses at most `room.spare` nodes if it can."""
 
-    def abilities(self) -> tuple[str, ...]:
+    def capabilities(self) -> tuple[str, ...]:
         """Return what a backend must be able to do, where that depends on the parameters."""
         return self.asks
 
@@ -146,10 +146,10 @@ def check_usable(name: str, fault: Fault, backend: str, system: type[System]) ->
     Raises:
         UsageError: one of them can't.
     """
-    able = backends_with(fault.abilities())
+    able = backends_with(fault.capabilities())
     if backend not in able:
         raise UsageError(f"The fault {name} can't be done on {backend}; use --on {' or --on '.join(able)}.")
-    if why := system.obstacle(fault.name, fault.abilities(), backend):
+    if why := system.obstacle(fault.name, fault.capabilities(), backend):
         raise UsageError(f"The fault {name} would not reach {system.name}: {why}.")
     if fault.needs is not None and not getattr(system, fault.needs, False):
         raise UsageError(
@@ -157,10 +157,12 @@ def check_usable(name: str, fault: Fault, backend: str, system: type[System]) ->
         )
 
 
-def abilities_for(plan: Plan, faults: Mapping[str, Fault]) -> frozenset[str]:
+def capabilities_for(plan: Plan, faults: Mapping[str, Fault]) -> frozenset[str]:
     """Return what a plan asks of a backend."""
     return frozenset(
-        ability for entry in plan.faults for ability in faults[entry.fault].with_parameters(entry).abilities()
+        capability
+        for entry in plan.faults
+        for capability in faults[entry.fault].with_parameters(entry).capabilities()
     )
 
 

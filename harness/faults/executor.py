@@ -11,9 +11,11 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, TypeAlias
 
+from splitbrain.systems.contract import SECOND
+
 from ..backends.base import Kill, Pause, PowerCut, Restart, Resume, SetClock, SetDisk
-from .actions import SECOND, Ask, Inquiry
-from .seen import Observation, Stage
+from .actions import Ask, Inquiry
+from .evidence import Observation, Stage
 
 if TYPE_CHECKING:
     from ..backends.base import Action

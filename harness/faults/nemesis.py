@@ -22,6 +22,8 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import SECOND
+
 from ..backends.base import (
     ActionDone,
     Arm,
@@ -36,11 +38,11 @@ from ..backends.base import (
     Triggered,
 )
 from .actions import Performer
+from .evidence import action_to_json
 from .executor import Executor
 from .node_state import Nodes
 from .observation import Watch, sight_over
-from .occurrence import ACTIVE, IDLE, SECOND, Occurrence, Phase
-from .seen import action_to_json
+from .occurrence import ACTIVE, IDLE, Occurrence, Phase
 from .targets import ClusterView, UnresolvedTargetError, read_aim, watched
 
 if TYPE_CHECKING:
@@ -51,10 +53,10 @@ if TYPE_CHECKING:
     from ..backends.base import Action, Backend, BackendEvent
     from .actions import Ask
     from .base import Fault
+    from .evidence import Observation, Stage
     from .observation import Sight
     from .occurrence import FaultRecord
     from .plan import Plan, Trigger
-    from .seen import Observation, Stage
     from .targets import Cluster
 
 RETRY = SECOND // 50

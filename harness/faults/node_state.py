@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ..backends.base import NodeNoted
     from .targets import Cluster
 
-Life: TypeAlias = Literal["up", "paused", "down", "returning", "resuming"]
+Incarnation: TypeAlias = Literal["up", "paused", "down", "returning", "resuming"]
 
 
 @dataclass
@@ -40,7 +40,7 @@ class _Node:
 
     group: tuple[str, str]
     """Its role and group: those among whom one leads."""
-    life: Life = "up"
+    incarnation: Incarnation = "up"
     held_by: set[str] = field(default_factory=set)
     stops: int = 0
     """At how many triggers it stands."""
@@ -50,9 +50,9 @@ class _Node:
     clocks: dict[str, SetClock] = field(default_factory=dict)
     disks: dict[str, SetDisk] = field(default_factory=dict)
 
-    def become(self, life: Life) -> None:
+    def become(self, incarnation: Incarnation) -> None:
         """Change its state."""
-        self.life = life
+        self.incarnation = incarnation
         self.changes += 1
 
 
@@ -70,17 +70,21 @@ class Nodes:
     @property
     def down(self) -> frozenset[str]:
         """The nodes whose process is dead, or not ready yet."""
-        return frozenset(name for name, node in self._nodes.items() if node.life in ("down", "returning"))
+        return frozenset(
+            name for name, node in self._nodes.items() if node.incarnation in ("down", "returning")
+        )
 
     @property
     def paused(self) -> frozenset[str]:
         """The nodes whose process is stopped."""
-        return frozenset(name for name, node in self._nodes.items() if node.life in ("paused", "resuming"))
+        return frozenset(
+            name for name, node in self._nodes.items() if node.incarnation in ("paused", "resuming")
+        )
 
     @property
     def silent(self) -> frozenset[str]:
         """The nodes that answer nothing: down, paused, or stopped at a trigger."""
-        return frozenset(name for name, node in self._nodes.items() if node.life != "up" or node.stops)
+        return frozenset(name for name, node in self._nodes.items() if node.incarnation != "up" or node.stops)
 
     def changes(self, node: str) -> int:
         """Count the changes of a node's state: an observation over which it moved proves nothing."""
@@ -94,7 +98,7 @@ class Nodes:
         claims: dict[tuple[str, str], tuple[Any, int, str]] = {}
         for name, node in self._nodes.items():
             number, fields = node.notes.get(leader.kind, (0, {}))
-            if number and node.life == "up" and leader.matches(leader.kind, fields):
+            if number and node.incarnation == "up" and leader.matches(leader.kind, fields):
                 claim = (fields.get(leader.rank_by, 0) if leader.rank_by else 0, number, name)
                 claims[node.group] = max(claims.get(node.group, claim), claim)
         return tuple(claims[group][2] for group in sorted(claims))
@@ -112,7 +116,7 @@ class Nodes:
         """Let a fault take hold of a node; tell whether the action has to be performed."""
         node = self._nodes[action.node]
         node.held_by.add(fault)
-        if node.life == "down":
+        if node.incarnation == "down":
             return False
         # The actions on a node are performed in order: a kill overtakes no restart.
         if isinstance(action, Pause):
@@ -128,10 +132,10 @@ class Nodes:
         node.held_by.discard(fault)
         if node.held_by:
             return None
-        if node.life in ("down", "returning"):
+        if node.incarnation in ("down", "returning"):
             node.become("returning")
             return Restart(name)
-        if node.life in ("paused", "resuming"):
+        if node.incarnation in ("paused", "resuming"):
             node.become("resuming")
         return Resume(name)
 
@@ -157,13 +161,13 @@ class Nodes:
 
     def returned(self, name: str) -> None:
         """The restart or resumption that was under way is complete."""
-        if self._nodes[name].life in ("returning", "resuming"):
+        if self._nodes[name].incarnation in ("returning", "resuming"):
             self._nodes[name].become("up")
 
     def came_up(self, name: str) -> None:
         """It was started by something else than a fault's end, such as the end of a crash between effects."""
         node = self._nodes[name]
-        if node.life == "down" and not node.held_by:
+        if node.incarnation == "down" and not node.held_by:
             node.become("up")
 
     def failed(self, name: str) -> None:

@@ -5,8 +5,10 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
+from splitbrain.systems.contract import SECOND
+
 from ..backends.base import LinkCounters, Probe
-from .seen import Evidence, Link, Observation
+from .evidence import Evidence, Link, Observation
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -16,7 +18,6 @@ if TYPE_CHECKING:
     from .node_state import Nodes
     from .occurrence import Occurrence
 
-SECOND = 1_000_000_000
 INTERVAL = SECOND // 10
 """From one round of looks to the next."""
 

@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
 
+from splitbrain.systems.contract import SECOND
+
 from ..backends.base import Kill, Pause, PowerCut, SetDisk, SetLinks, SpoilDisk
-from .seen import Link, observation_to_json
+from .evidence import Link, observation_to_json
 
 if TYPE_CHECKING:
     from .base import Fault, Injection
+    from .evidence import Observation
     from .observation import Watch
     from .plan import PlannedFault
-    from .seen import Observation
-
-SECOND = 1_000_000_000
 
 
 class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):

@@ -24,11 +24,10 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 from msgspec import Struct
 from msgspec.structs import force_setattr
 
-from splitbrain.histories.limits import FAULTS
-
 from ..compat.plans import current_plan
 from ..errors import UsageError
-from ..typed_json import Count, Seconds, check_values, from_json, load_json
+from ..limits import FAULTS
+from ..support.typed_json import Count, Seconds, check_values, from_json, load_json
 from .targets import check_target, read_aim
 
 if TYPE_CHECKING:

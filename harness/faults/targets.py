@@ -43,7 +43,7 @@ def majority(size: int) -> int:
     return size // 2 + 1
 
 
-class Speech(NamedTuple):
+class MessageSamples(NamedTuple):
     """What is said in a system, by example: by its clients, by its members and by its administrators."""
 
     requests: tuple[Mapping[str, Any], ...] = ()
@@ -55,12 +55,12 @@ class Speech(NamedTuple):
 class Cluster:
     """Who can be aimed at: the members, and the kinds of leaders that the system has.
 
-    `speech` returns what is said there, which takes a while to find out.
+    `message_samples` returns what is said there, which takes a while to find out.
     """
 
     members: tuple[Member, ...]
     leaders: tuple[str, ...] = ()
-    speech: Callable[[], Speech] = Speech
+    message_samples: Callable[[], MessageSamples] = MessageSamples
 
     @property
     def nodes(self) -> tuple[str, ...]:

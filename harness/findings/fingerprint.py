@@ -115,8 +115,8 @@ def shape_of(violation: Mapping[str, Any]) -> str:
         )
     if anomaly := evidence.get("anomaly"):
         return str(anomaly)
-    if circle := evidence.get("circle"):
-        return " ".join(sorted({each["why"] for each in circle}))
+    if cycle := evidence.get("circle"):
+        return " ".join(sorted({each["why"] for each in cycle}))
     return REPEATED if _repeats(evidence) else ""
 
 

@@ -9,7 +9,7 @@ Two questions are asked of it. `op(context)` returns an answer and the generator
 `update(context, event)` tells it that an operation was invoked or completed, and returns the
 generator that knows this. Neither changes anything: the same value asked again in the same context
 gives the same answer. Time, threads and the choice among them come with the context; any
-further randomness is a stream inside the value (`splitbrain.random_streams`).
+further randomness is a stream inside the value (`splitbrain.support.random_streams`).
 
 Plain values are generators too (`lift`): a dict is one operation, a list is its members one after
 the other, a function of the context is asked for a generator again and again until it returns None,

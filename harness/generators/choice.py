@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from itertools import accumulate
 from typing import TYPE_CHECKING
 
-from ..random_streams import advance, draw_below, new_stream
+from ..support.random_streams import advance, draw_below, new_stream
 from .base import (
     EXHAUSTED,
     Answer,

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from heapq import heappop, heappush
 from typing import TypeAlias
 
-from ..random_streams import advance, draw
+from ..support.random_streams import advance, draw
 from .base import Completion, Context, Event, GeneratorError, Invocation, Liftable, lift
 
 Responder: TypeAlias = Callable[[Invocation, int], Completion]

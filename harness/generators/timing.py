@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ..random_streams import advance, draw_below, new_stream
+from ..support.random_streams import advance, draw_below, new_stream
 from .base import (
     EXHAUSTED,
     Answer,

@@ -10,13 +10,13 @@ from ..backends.base import Aborted
 from ..backends.local.cluster import LocalCluster
 from ..backends.process_cluster import with_log
 from ..errors import UndecidedError, UsageError
-from ..registry import Shipment
+from ..plugins.registry import Shipment
 from .workloads import MaelstromWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
-    from splitbrain.systems.contract import Member, Node
+    from splitbrain.systems.contract import BaseNode, Member
 
     from ..workloads.base import Workload
 
@@ -27,7 +27,7 @@ LOG_LINES = 4
 """Lines of a program's log that a verdict quotes."""
 
 
-def why_not_direct(on: str, classes: Collection[type[Node]], faults: Collection[str]) -> str:
+def why_not_direct(on: str, classes: Collection[type[BaseNode]], faults: Collection[str]) -> str:
     """Say what keeps the supervisor from running these nodes directly; "" if nothing does."""
     if not all(_is_plain_program(each) for each in classes):
         return "needs nodes that are all programs, with no Python code of their own"
@@ -36,7 +36,7 @@ def why_not_direct(on: str, classes: Collection[type[Node]], faults: Collection[
     return next((f"can't have the fault {name}" for name in NEED_THE_RUNTIME if name in faults), "")
 
 
-def _is_plain_program(node: type[Node]) -> bool:
+def _is_plain_program(node: type[BaseNode]) -> bool:
     own = ("__init__", "step", "launch")
     return (
         issubclass(node, Program)

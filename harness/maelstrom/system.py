@@ -15,7 +15,7 @@ from splitbrain.systems.topology import Role
 
 from ..agent.programs.network import LATENCIES
 from ..errors import UsageError, meant
-from ..registry import Found
+from ..plugins.registry import Plugin
 from .topologies import TOPOLOGIES
 from .workloads import KEY_OPTIONS, SETTLE, Converging, LinKv, MaelstromWorkload, TxnListAppend
 
@@ -104,7 +104,7 @@ class Executable(ProgramSystem):
         return tuple(each._replace(name=f"n{number}") for number, each in enumerate(members))
 
 
-def find_executable(name: str) -> Found:
+def find_executable(name: str) -> Plugin:
     """Return the system that a path names. A whole path need not exist: an old run is checked without it.
 
     Raises:
@@ -114,7 +114,7 @@ def find_executable(name: str) -> Found:
     if name != str(path) or path.is_dir():
         check_executable(path)
     system = of_executable(path)
-    return Found(system.name, str(path), path, system)
+    return Plugin(system.name, str(path), path, system)
 
 
 def of_executable(path: Path) -> type[System]:

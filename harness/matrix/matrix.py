@@ -16,11 +16,11 @@ from msgspec.structs import replace
 
 import splitbrain
 
-from .. import registry
 from ..errors import UsageError
-from ..source_files import is_ours, package_of, source_of
-from ..typed_json import from_json, to_json
-from .searches import Found, Search, carry_out
+from ..plugins import registry
+from ..plugins.source_files import is_ours, package_of, source_of
+from ..support.typed_json import from_json, to_json
+from .searches import BugSearchResult, Search, carry_out
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Sequence
@@ -80,7 +80,7 @@ def carry_out_all(
     jobs: int,
     kept: Results,
     progress: Callable[[Search, int], object],
-) -> Iterator[Found]:
+) -> Iterator[BugSearchResult]:
     """Yield what each search came to; those that `kept` knows are not done again."""
     for place, search in enumerate(listed):
         found = kept.find(search)
@@ -100,7 +100,7 @@ class Results:
     def __init__(self, path: Path | None, systems: Collection[str]) -> None:
         self._path = path
         self._code = digest(systems) if path is not None else ""
-        self._known: dict[Search, Found] = {}
+        self._known: dict[Search, BugSearchResult] = {}
         if path is not None and path.exists():
             for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), start=1):
                 self._read(line, f"{path}, line {number}")
@@ -111,14 +111,14 @@ class Results:
         except ValueError as error:
             raise UsageError(f"{place} is not JSON: {error}.") from error
         if isinstance(document, dict) and document.pop("code", None) == self._code:
-            found = from_json(Found, document, place)
+            found = from_json(BugSearchResult, document, place)
             self._known[found.search] = found
 
-    def find(self, search: Search) -> Found | None:
+    def find(self, search: Search) -> BugSearchResult | None:
         """Return what a search came to, if it was done with the same code."""
         return self._known.get(search)
 
-    def add(self, found: Found) -> None:
+    def add(self, found: BugSearchResult) -> None:
         """Keep what a search came to."""
         if self._path is not None:
             with self._path.open("a", encoding="utf-8") as file:

@@ -21,18 +21,18 @@ from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-APART = 1_000_000
+SEEDS_BETWEEN_TRIES = 1_000_000
 """Seeds between the first ones of two tries: more than a try can run."""
 
 GRACE = 90.0
 """Seconds beyond its time that a search may take: for imports, pilot runs, and a run that is still judged."""
 
-ORDERLY = 30.0
+SHUTDOWN_GRACE_SECONDS = 30.0
 """Seconds that a command gets to end in order once it was interrupted."""
 
 
@@ -54,11 +54,11 @@ class Search(Struct, frozen=True, kw_only=True):
     seeds: int | None = None
 
 
-class Found(Struct, frozen=True, kw_only=True):
+class BugSearchResult(Struct, frozen=True, kw_only=True):
     """What a search came to.
 
     `kinds` are the violations of the first failing run, and `replay` is the command that repeats it.
-    `trouble` says what kept the search from its work.
+    `error` says what kept the search from its work.
     """
 
     search: Search
@@ -67,44 +67,51 @@ class Found(Struct, frozen=True, kw_only=True):
     kinds: tuple[str, ...] = ()
     summary: str = ""
     replay: str = ""
-    trouble: str = ""
+    error: str = field(default="", name="trouble")
     coverage: Mapping[str, Any] = {}
 
 
-def carry_out(search: Search, store: Path, jobs: int) -> Found:
+def carry_out(search: Search, store: Path, jobs: int) -> BugSearchResult:
     """Carry a search out; whatever its system does, this returns."""
     return _explore(search, store, jobs) if search.on == "sim" else _run(search, store)
 
 
-def _explore(search: Search, store: Path, jobs: int) -> Found:
+def _explore(search: Search, store: Path, jobs: int) -> BugSearchResult:
     words = [
         *("explore", search.system, *_bugs(search), *_faults(search)),
-        *("--seed", str((search.number - 1) * APART), "--time", f"{search.seconds:g}", "--jobs", str(jobs)),
+        *(
+            "--seed",
+            str((search.number - 1) * SEEDS_BETWEEN_TRIES),
+            "--time",
+            f"{search.seconds:g}",
+            "--jobs",
+            str(jobs),
+        ),
         *(() if search.seeds is None else ("--seeds", str(search.seeds))),
         *(() if search.bugs else ("--keep-going",)),
     ]
     verdict, late = command(words, store, search.seconds + GRACE)
     if "runs" not in verdict:
-        return Found(search=search, trouble=_trouble(verdict, late=late))
+        return BugSearchResult(search=search, error=_error(verdict, late=late))
     violations = verdict["violations"]
-    return Found(
+    return BugSearchResult(
         search=search,
         runs=verdict["runs"],
         seconds=verdict["seconds"],
         kinds=tuple(each["kind"] for each in violations),
         summary=violations[0]["summary"] if violations else "",
         replay=violations[0]["replay"] or "" if violations else "",
-        trouble=_trouble(verdict, late=late) if late or verdict["divergence"] else "",
+        error=_error(verdict, late=late) if late or verdict["divergence"] else "",
         coverage={} if search.bugs else verdict["coverage"],
     )
 
 
-def _run(search: Search, store: Path) -> Found:
+def _run(search: Search, store: Path) -> BugSearchResult:
     """Run until a violation was found or the time is up; a control runs once."""
     begun, runs = monotonic(), 0
     plan = ("--plan", f"bug:{search.plan_of}") if search.plan_of and search.faults is None else ()
     while True:
-        seed = (search.number - 1) * APART + runs + 1
+        seed = (search.number - 1) * SEEDS_BETWEEN_TRIES + runs + 1
         words = ["run", search.system, *_bugs(search), *plan, *_faults(search)]
         left = search.seconds - (monotonic() - begun)
         verdict, late = command(
@@ -114,10 +121,10 @@ def _run(search: Search, store: Path) -> Found:
         seconds = monotonic() - begun
         violations = verdict.get("violations", ())
         if verdict.get("error") or late:
-            trouble = _trouble(verdict, late=late)
-            return Found(search=search, runs=runs, seconds=seconds, trouble=trouble)
+            error = _error(verdict, late=late)
+            return BugSearchResult(search=search, runs=runs, seconds=seconds, error=error)
         if violations:
-            return Found(
+            return BugSearchResult(
                 search=search,
                 runs=runs,
                 seconds=seconds,
@@ -127,7 +134,7 @@ def _run(search: Search, store: Path) -> Found:
             )
         _forget(verdict, store)
         if not search.bugs or seconds >= search.seconds or runs == search.seeds:
-            return Found(search=search, runs=runs, seconds=seconds)
+            return BugSearchResult(search=search, runs=runs, seconds=seconds)
 
 
 def _bugs(search: Search) -> list[str]:
@@ -145,7 +152,7 @@ def _forget(verdict: Mapping[str, Any], store: Path) -> None:
         shutil.rmtree(run, ignore_errors=True)
 
 
-def _trouble(verdict: Mapping[str, Any], *, late: bool) -> str:
+def _error(verdict: Mapping[str, Any], *, late: bool) -> str:
     reason = str(verdict.get("reason") or "It printed no verdict.")
     return f"It did not end in time. {reason}" if late else reason
 
@@ -179,7 +186,7 @@ def _end(process: subprocess.Popen[str]) -> str:
     """Interrupt a command, and kill it with all that it started if that is not enough."""
     process.terminate()  # where a shell started us in the background, SIGINT is ignored
     try:
-        return process.communicate(timeout=ORDERLY)[0]
+        return process.communicate(timeout=SHUTDOWN_GRACE_SECONDS)[0]
     except subprocess.TimeoutExpired:
         os.killpg(process.pid, signal.SIGKILL)
         return process.communicate()[0]

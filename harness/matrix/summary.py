@@ -10,14 +10,14 @@ from collections import Counter
 from statistics import median_low
 from typing import TYPE_CHECKING, Any
 
-from .. import registry
 from ..faults.base import not_promised
+from ..plugins import registry
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from .matrix import Column
-    from .searches import Found
+    from .searches import BugSearchResult
     from .targets import Target
 
 NEVER = float("inf")
@@ -30,7 +30,7 @@ WORST_FIRST = (SURVIVED, OTHERWISE, MASKED, FOUND, NOT_TRIED)
 
 
 def summarise(
-    targets: Sequence[Target], columns: Sequence[Column], found: Sequence[Found], *, cut_short: bool
+    targets: Sequence[Target], columns: Sequence[Column], found: Sequence[BugSearchResult], *, cut_short: bool
 ) -> dict[str, Any]:
     """Return the matrix as the plain data that `--json` prints, survivors first."""
     rows = [_row(target, columns, found) for target in targets]
@@ -64,9 +64,9 @@ def judge(
     told = f"{results[FOUND]} of {tried} searches found their bug"
     if cut_short:
         return "unknown", f"The matrix was cut short: {told}."
-    troubled = sorted({each["system"] for each in controls if each["trouble"]})
-    if troubled:
-        return "unknown", f"{told}, and the controls of {_listed(troubled)} had trouble."
+    with_errors = sorted({each["system"] for each in controls if each["trouble"]})
+    if with_errors:
+        return "unknown", f"{told}, and the controls of {_listed(with_errors)} had trouble."
     if not tried:
         return "unknown", "There was no seeded bug to search for."
     return (True if results[FOUND] == tried else "unknown"), f"{told}."
@@ -76,7 +76,7 @@ def _listed(names: Sequence[str]) -> str:
     return names[0] if len(names) == 1 else f"{', '.join(names[:-1])} and {names[-1]}"
 
 
-def _row(target: Target, columns: Sequence[Column], found: Sequence[Found]) -> dict[str, Any]:
+def _row(target: Target, columns: Sequence[Column], found: Sequence[BugSearchResult]) -> dict[str, Any]:
     first = target.bugs[0]
     cells = [_cell(target, column, found) for column in columns]
     return {
@@ -91,7 +91,7 @@ def _row(target: Target, columns: Sequence[Column], found: Sequence[Found]) -> d
     }
 
 
-def _cell(target: Target, column: Column, found: Sequence[Found]) -> dict[str, Any]:
+def _cell(target: Target, column: Column, found: Sequence[BugSearchResult]) -> dict[str, Any]:
     """Return what the tries of a bug in one column came to together."""
     here = [
         each
@@ -124,12 +124,12 @@ def _cell(target: Target, column: Column, found: Sequence[Found]) -> dict[str, A
         "per_1000": round(1000 * len(hits) / runs, 2) if runs else None,
         "median": None if middle == NEVER else round(middle, 2),
         "kinds": dict(kinds.most_common()),
-        "trouble": next((each.trouble for each in tries if each.trouble), ""),
+        "trouble": next((each.error for each in tries if each.error), ""),
         "replay": next((each.replay for each in good or hits), ""),
         "control": {
             "runs": sum(each.runs for each in controls),
             "kinds": sorted(anyway),
-            "trouble": next((each.trouble for each in controls if each.trouble), ""),
+            "trouble": next((each.error for each in controls if each.error), ""),
         },
     }
 
@@ -147,7 +147,7 @@ def _hardness(row: Mapping[str, Any]) -> tuple[Any, ...]:
     )
 
 
-def _control(found: Found) -> dict[str, Any]:
+def _control(found: BugSearchResult) -> dict[str, Any]:
     search = found.search
     system = registry.find("systems", search.system).value
     return {
@@ -160,6 +160,6 @@ def _control(found: Found) -> dict[str, Any]:
         "promised": not not_promised(system, search.faults or ()),
         "kinds": list(found.kinds),
         "summary": found.summary,
-        "trouble": found.trouble,
+        "trouble": found.error,
         "replay": found.replay or None,
     }

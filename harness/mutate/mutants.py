@@ -13,7 +13,7 @@ from pathlib import Path
 from types import CodeType, FunctionType
 from typing import TYPE_CHECKING
 
-from ..explore.cause.probes import nested_code, place_of
+from ..diagnosis.cause.probes import nested_code, place_of
 from .operators import changes_of
 
 if TYPE_CHECKING:

@@ -13,16 +13,16 @@ from random import Random
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from ..errors import HarnessError, UsageError
-from ..explore.explore import explore, plan_campaign
-from ..explore.generate.space import open_space
-from ..workers import Pool
+from ..search.explore import explore, plan_campaign
+from ..search.generate.space import open_space
+from ..support.workers import Pool
 from .mutants import mutants_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ..explore.explore import Task
-    from ..explore.generate.space import Limits
+    from ..search.explore import Task
+    from ..search.generate.space import Limits
     from .mutants import Mutant
 
 CRASH = "CRASH"

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ..revisions import git
+from ..plugins.revisions import git
 from .text import DEFAULT_WIDTH, plural, printable, wrap
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from ..explore.bisect.search import Answer
+    from ..diagnosis.bisect.search import Answer
 
 SHOWN = 5
 """Commits that are listed while none is sure."""

@@ -5,29 +5,30 @@ from __future__ import annotations
 from bisect import bisect_right
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import SECOND
+
 from ..verdict import kind_in_words
 from .cause_events import decisions
 from .text import DEFAULT_WIDTH, plural, printable, wrap
 
 if TYPE_CHECKING:
-    from ..explore.cause.curves import Curve
-    from ..explore.cause.futures import Luck
-    from ..explore.cause.search import Cause
+    from ..diagnosis.cause.curves import Curve
+    from ..diagnosis.cause.futures import Continuation
+    from ..diagnosis.cause.search import Cause
     from .cause_events import Decision
 
-LUCK: dict[Luck, str] = {
+CONTINUATIONS: dict[Continuation, str] = {
     "same": "faults as before",
     "good": "nothing more breaks",
     "silence": "no more messages",
 }
 """What each kind of future is called."""
-IN_WHICH: dict[Luck, str] = {
+IN_WHICH: dict[Continuation, str] = {
     "same": "if faults and clients go on, at other times",
     "good": "even if nothing more breaks",
     "silence": "even if no node sends another one anything more",
 }
 BARS = "▁▂▃▄▅▆▇█"
-SECOND = 1_000_000_000
 
 
 def render_cause(cause: Cause, *, width: int = DEFAULT_WIDTH) -> str:
@@ -40,11 +41,11 @@ def render_cause(cause: Cause, *, width: int = DEFAULT_WIDTH) -> str:
         *wrap(opening(cause), width),
         "",
     ]
-    margin = max(map(len, LUCK.values())) + 4
+    margin = max(map(len, CONTINUATIONS.values())) + 4
     room = width - margin - 8
     end = cause.times[-1]
-    for luck, curve in cause.curves.items():
-        lines.append(f"  {LUCK[luck]:<{margin - 2}}{_bars(curve, cause.times, room)}")
+    for continuation, curve in cause.curves.items():
+        lines.append(f"  {CONTINUATIONS[continuation]:<{margin - 2}}{_bars(curve, cause.times, room)}")
     lines += [
         " " * margin + _marks(found, end, room),
         f"{' ' * margin}0 s{f'{end / SECOND:.3f} s':>{room - 3}}",
@@ -68,12 +69,21 @@ def cause_to_json(cause: Cause) -> dict[str, Any]:
         "futures": cause.futures,
         "seconds": round(cause.seconds, 3),
         "decided": [
-            {**each._asdict(), "time": each.time / SECOND, "until": each.until / SECOND}
+            {
+                **{
+                    "luck" if name == "continuation" else name: value
+                    for name, value in each._asdict().items()
+                },
+                "time": each.time / SECOND,
+                "until": each.until / SECOND,
+            }
             for each in decisions(cause)
         ],
         "curves": {
-            luck: [[cause.times[each.step] / SECOND, each.failed, each.tried] for each in curve.shares()]
-            for luck, curve in cause.curves.items()
+            continuation: [
+                [cause.times[each.step] / SECOND, each.failed, each.tried] for each in curve.shares()
+            ]
+            for continuation, curve in cause.curves.items()
         },
     }
 
@@ -91,7 +101,7 @@ def fared(decision: Decision) -> str:
     """Say what share of the futures failed before and after a turning point."""
     start = "here" if decision.until - decision.time < SECOND // 10 else f"{decision.until / SECOND:.3f} s"
     return (
-        f"From {start} on {decision.after:.0%} of the futures fail {IN_WHICH[decision.luck]}; "
+        f"From {start} on {decision.after:.0%} of the futures fail {IN_WHICH[decision.continuation]}; "
         f"just before it, {decision.before:.0%}."
     )
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..explore.cause.search import STEPS
+from ..diagnosis.cause.search import STEPS
 from .narrative.events import read_events
-from .narrative.faults_and_notes import STARTED, incident_sentences, life_in_words, telling_notes
+from .narrative.faults_and_notes import STARTED, describe_node_event, incident_sentences, telling_notes
 from .narrative.messages import between_nodes
 from .narrative.operations import asked, name
 from .narrative.phrases import say_fields, say_message
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ..backends.sim.trace import TraceEntry
-    from ..explore.cause.futures import Luck
-    from ..explore.cause.search import Cause
+    from ..diagnosis.cause.futures import Continuation
+    from ..diagnosis.cause.search import Cause
     from .narrative.events import Message, Operation, RunEvents
 
 MOST_PARTS = 3
@@ -32,7 +32,7 @@ class Decision(NamedTuple):
 
     time: int
     text: str
-    luck: Luck
+    continuation: Continuation
     before: float
     after: float
     until: int
@@ -46,13 +46,15 @@ def decisions(cause: Cause) -> list[Decision]:
     teller = _Teller(cause)
     told = []
     for point in cause.turning_points:
-        shares = {share.step: share.value for share in cause.curves[point.luck].shares()}
+        shares = {share.step: share.value for share in cause.curves[point.continuation].shares()}
         parts = teller.between(point.before, point.after)
         text = "; ".join(part for _, part in parts)
         origin = cause.steps[point.after - 1].handler if cause.steps else None
         handler = in_words(origin) if origin else ""
         before, after = shares[point.before], shares[point.after]
-        told.append(Decision(parts[0][0], text, point.luck, before, after, cause.times[point.after], handler))
+        told.append(
+            Decision(parts[0][0], text, point.continuation, before, after, cause.times[point.after], handler)
+        )
     return told
 
 
@@ -109,12 +111,14 @@ class _Teller:
             return f"the timer {entry.fields} of {node} runs out"
         if entry.kind == "synced":
             return f"the disk of {node} has synced"
-        life = next(
+        node_event = next(
             each
-            for each in self._events.lives
+            for each in self._events.node_events
             if each.kind == "start" and each.time == entry.time and each.node == node
         )
-        return f"{node} {life_in_words(life)}" if life.fields["life"] > 1 else f"{node} starts"
+        return (
+            f"{node} {describe_node_event(node_event)}" if node_event.fields["life"] > 1 else f"{node} starts"
+        )
 
     def _received(self, node: str, message: Message) -> str:
         operation = self._requests.get(message.number)

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .cause import IN_WHICH, LUCK, SECOND, opening, undecided
+from splitbrain.systems.contract import SECOND
+
+from .cause import CONTINUATIONS, IN_WHICH, opening, undecided
 from .cause_events import decisions
 from .pages import render
 from .svg import element, group, line, text
@@ -12,8 +14,8 @@ from .svg import element, group, line, text
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..explore.cause.curves import Curve
-    from ..explore.cause.search import Cause
+    from ..diagnosis.cause.curves import Curve
+    from ..diagnosis.cause.search import Cause
     from .cause_events import Decision
 
 WIDTH, HEIGHT = 900.0, 96.0
@@ -36,7 +38,7 @@ def render_cause_page(cause: Cause, file: str) -> str:
                 "time": f"{each.time / SECOND:.3f} s",
                 "text": each.text,
                 "handler": each.handler,
-                "luck": IN_WHICH[each.luck],
+                "luck": IN_WHICH[each.continuation],
                 "before": f"{each.before:.0%}",
                 "after": f"{each.after:.0%}",
             }
@@ -64,11 +66,11 @@ def draw_cause(cause: Cause, found: Sequence[Decision]) -> str:
             text(str(number), x, TOP - 10.5, "rank-number", anchor="middle"),
         ]
         parts.append(group(mark, title=f"{each.time / SECOND:.3f} s: {each.text}"))
-    for place, (luck, curve) in enumerate(cause.curves.items()):
+    for place, (continuation, curve) in enumerate(cause.curves.items()):
         top = TOP + place * (HEIGHT + GAP)
         parts += [
             line(MARGIN, top + HEIGHT, MARGIN + WIDTH, top + HEIGHT, class_="axis"),
-            text(f"futures that fail: {LUCK[luck]}", MARGIN + 4, top + 12, "row"),
+            text(f"futures that fail: {CONTINUATIONS[continuation]}", MARGIN + 4, top + 12, "row"),
             _draw(curve, [across(time) for time in cause.times], top),
         ]
     for tick in range(TICKS + 1):

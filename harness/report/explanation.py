@@ -117,16 +117,16 @@ def _violation(violation: Mapping[str, Any], width: int, *, headed: bool) -> Ite
 
 def _forced(evidence: Mapping[str, Any], width: int) -> Iterator[str]:
     """Tell why one operation comes before another; a star marks those that run in a circle."""
-    circle = [(edge["from"], edge["to"], edge["why"]) for edge in evidence.get("circle", ())]
+    cycle = [(edge["from"], edge["to"], edge["why"]) for edge in evidence.get("circle", ())]
     edges = sorted(
-        evidence.get("edges", ()), key=lambda edge: (edge["from"], edge["to"], edge["why"]) not in circle
+        evidence.get("edges", ()), key=lambda edge: (edge["from"], edge["to"], edge["why"]) not in cycle
     )
-    if not edges or ("cut" in evidence and not circle):
+    if not edges or ("cut" in evidence and not cycle):
         return  # real time alone says nothing that the picture doesn't
-    circular = ", where * marks a cycle" if circle else ""
+    circular = ", where * marks a cycle" if cycle else ""
     yield from wrap(f"What must come before what (by position){circular}:", width)
     for edge in edges[:EDGES_SHOWN]:
-        star = "*" if (edge["from"], edge["to"], edge["why"]) in circle else " "
+        star = "*" if (edge["from"], edge["to"], edge["why"]) in cycle else " "
         head = f" {star} {edge['from']} before {edge['to']}: "
         yield from wrap(f"{edge['text']} ({edge['why']})", width, head)
     if len(edges) > EDGES_SHOWN:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from ..store.findings import STATES
-from ..typed_json import to_json
+from ..findings.catalog import STATES
+from ..support.typed_json import to_json
 from ..verdict import kind_in_words
 from .text import plural, printable, terminal_width, wrap
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from pathlib import Path
 
-    from ..store.findings import Finding, Seen
+    from ..findings.catalog import Finding, Sighting
 
 DAMAGED_SHOWN = 5
 
@@ -37,7 +37,7 @@ def rate_of(finding: Finding) -> str:
     return f"{finding.runs:,} of {finding.of:,} runs ({finding.per_1000:.3g} in 1,000)"
 
 
-def seen(when: Seen) -> str:
+def seen(when: Sighting) -> str:
     """Say when a finding was seen, and in which revision."""
     return when.at[:16].replace("T", " ") + (f" in {when.revision}" if when.revision else "")
 

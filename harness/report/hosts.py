@@ -9,7 +9,7 @@ from .text import plural
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ..backends.hosts.errands import Report
+    from ..backends.hosts.admin import Report
 
 FAULTS = {"cut": "partitions and lossy links", "clocks": "clocks that are off", "disks": "failing disks"}
 """What the abilities of a host are good for."""
@@ -18,7 +18,7 @@ FAULTS = {"cut": "partitions and lossy links", "clocks": "clocks that are off", 
 def render_hosts(reports: Mapping[str, Report]) -> str:
     """Return a line for each host: its problem, or what was found or cleaned there."""
     return "\n".join(
-        f"{name}: {report.trouble or (_cleaned if 'cleaned' in report.told else _checked)(report)}"
+        f"{name}: {report.failure or (_cleaned if 'cleaned' in report.told else _checked)(report)}"
         for name, report in reports.items()
     )
 
@@ -29,7 +29,10 @@ def hosts_document(reports: Mapping[str, Report]) -> dict[str, Any]:
 
 
 def _document(report: Report) -> dict[str, Any]:
-    document = {**report.told, "trouble": None if report.trouble is None else report.trouble._asdict()}
+    failure = None if report.failure is None else report.failure._asdict()
+    if failure is not None:
+        failure["remedy"] = failure.pop("advice")
+    document = {**report.told, "trouble": failure}
     if report.clock is not None:
         document["clock"] = {"ahead": report.clock.wall / 1e9, "margin": report.clock.margin / 1e9}
     return document

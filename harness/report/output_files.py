@@ -7,7 +7,7 @@ import os
 import sys
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..checking.loading import load_history
+from ..analysis.loading import load_history
 from ..compat.certificates import versioned
 from ..errors import UsageError
 from ..store.recognise import is_run

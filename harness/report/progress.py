@@ -10,7 +10,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, NamedTuple, TextIO
 
-from ..terminal import overwrite_line
+from ..support.terminal import overwrite_line
 from .text import shorten, terminal_width
 
 if TYPE_CHECKING:

@@ -259,8 +259,8 @@ def _diagram(
     """Draw the messages of a simulated run that broke a promise; or say why that can't be done."""
     if spec.on != "sim" or verdict["valid"] is not False or outcome is None:
         return "", ""
-    from ..explore.check_case import assess  # noqa: PLC0415  only simulated runs need it
-    from ..explore.simulate import simulate  # noqa: PLC0415  as above
+    from ..simulation.check_case import assess  # noqa: PLC0415  only simulated runs need it
+    from ..simulation.simulate import simulate  # noqa: PLC0415  as above
     from .spacetime.diagram import render_lamport  # noqa: PLC0415  as above
 
     try:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..explore.cause.locate import SECONDS, locate
-from ..explore.cause.search import DEFAULT_TIME, find_cause
+from ..diagnosis.cause.locate import SECONDS, locate
+from ..diagnosis.cause.search import DEFAULT_TIME, find_cause
 from ..verdict import conclude
 from .cause import cause_to_json, render_cause
 from .cause_page import render_cause_page

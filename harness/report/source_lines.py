@@ -7,10 +7,10 @@ import linecache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from splitbrain.systems.contract import Note, Reply
+from splitbrain.systems.contract import SECOND, Note, Reply
 
-from ..explore.cause.executed import RAISED
-from ..explore.cause.trials import ALWAYS
+from ..diagnosis.cause.executed import RAISED
+from ..diagnosis.cause.trials import ALWAYS
 from .narrative.events import read_events
 from .narrative.messages import seconds
 from .narrative.operations import answering
@@ -24,15 +24,14 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import Effect
 
-    from ..explore.cause.executed import Origin, Step
-    from ..explore.cause.locate import Located, Place
-    from ..explore.cause.remedies import Remedy
+    from ..diagnosis.cause.executed import HandledEvent, Origin
+    from ..diagnosis.cause.locate import Located, Place
+    from ..diagnosis.cause.remedies import Remedy
     from .narrative.events import RunEvents
 
 MOST_EVENTS = 6
 MOST_PLACES = 5
 LONGEST_TEXT = 60
-SECOND = 1_000_000_000
 
 
 class Deciding(NamedTuple):
@@ -87,7 +86,7 @@ def deciding(located: Located) -> list[Deciding]:
     return sorted(found, key=lambda each: each.time)[-MOST_EVENTS:]
 
 
-def _cited(events: RunEvents, steps: Sequence[Step]) -> Iterator[tuple[int, str, Origin | None]]:
+def _cited(events: RunEvents, steps: Sequence[HandledEvent]) -> Iterator[tuple[int, str, Origin | None]]:
     for note in events.notes:
         if note.cited:
             origin = _made(steps, note.node, note.time, _is_note(note.kind, dict(note.fields)))
@@ -114,7 +113,9 @@ def _is_reply(client: str, request: object) -> Callable[[Effect], bool]:
     return lambda each: isinstance(each, Reply) and (each.dest, each.msg_id) == (client, request)
 
 
-def _made(steps: Sequence[Step], node: str, time: int, wanted: Callable[[Effect], bool]) -> Origin | None:
+def _made(
+    steps: Sequence[HandledEvent], node: str, time: int, wanted: Callable[[Effect], bool]
+) -> Origin | None:
     """Find the line that made an effect. It may have waited for the disk, so its step may be earlier."""
     for step in reversed(steps):
         if step.node == node and step.time <= time:
@@ -155,7 +156,7 @@ def _places(located: Located, width: int) -> list[str]:
     return lines
 
 
-def _evidence(place: Place, steps: Sequence[Step]) -> str:
+def _evidence(place: Place, steps: Sequence[HandledEvent]) -> str:
     if place.remedy is not None:
         return _remedy(place.remedy, steps)
     assert place.contrast is not None
@@ -165,7 +166,7 @@ def _evidence(place: Place, steps: Sequence[Step]) -> str:
     return f"It {what}{often} in {plural(seen.failing, 'failing run')} and {seen.passing:,} passing."
 
 
-def _remedy(remedy: Remedy, steps: Sequence[Step]) -> str:
+def _remedy(remedy: Remedy, steps: Sequence[HandledEvent]) -> str:
     trial, step = remedy.trial, steps[remedy.first - 1]
     when = ""
     if trial.steps != ALWAYS:

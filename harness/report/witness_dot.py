@@ -18,7 +18,7 @@ WIDTH = 90
 """Characters of a line of a heading."""
 STUCK = 'color="#b3261e", penwidth=2.5, fillcolor="#fbe3e1"'
 CRASHED = 'style="rounded,filled,dashed"'
-CIRCLE = 'color="#b3261e", fontcolor="#b3261e", penwidth=2.2'
+CYCLE = 'color="#b3261e", fontcolor="#b3261e", penwidth=2.2'
 STYLES = {
     "real-time": 'color="#5f6368"',
     "reads": 'color="#1a73a8", style=dashed',
@@ -62,9 +62,9 @@ def _violation(prefix: str, evidence: Mapping[str, Any]) -> Iterator[str]:
         where = f"process {operation.get('process')}, position {operation['position']}"
         label = _quoted(label_of(operation), where, *(["may not have happened"] if crashed else []))
         yield f"{prefix}_{operation['position']} [label={label}{f', {style}' if style else ''}];"
-    circle = {(edge["from"], edge["to"]) for edge in evidence.get("circle", ())}
+    cycle = {(edge["from"], edge["to"]) for edge in evidence.get("circle", ())}
     for (source, target), (why, text) in _joined(evidence).items():
-        style = CIRCLE if (source, target) in circle else STYLES.get(why, "")
+        style = CYCLE if (source, target) in cycle else STYLES.get(why, "")
         attributes = f"label={_quoted(why)}, tooltip={_quoted(text)}{f', {style}' if style else ''}"
         yield f"{prefix}_{source} -> {prefix}_{target} [{attributes}];"
 

@@ -103,7 +103,7 @@ def _violation(violation: Mapping[str, Any], name: str, *, told: bool) -> dict[s
     evidence = violation.get("evidence") or {}
     operations = list(evidence.get("operations", ()))
     labels = {each["position"]: printable(label_of(each)) for each in operations}
-    circle = list(evidence.get("circle", ()))
+    cycle = list(evidence.get("circle", ()))
     marked = marked_operation(evidence, operations) if operations else None
     story = [printable(str(each)) for each in evidence.get("explanation", ())]
     kind = str(violation.get("kind"))
@@ -122,7 +122,7 @@ def _violation(violation: Mapping[str, Any], name: str, *, told: bool) -> dict[s
                 "text": printable(edge["text"]),
                 "why": WHYS.get(edge["why"], edge["why"]),
             }
-            for edge in circle
+            for edge in cycle
         ],
         "furthest": _furthest(evidence, labels),
         "operations": [_operation(each, evidence, marked, labels) for each in operations],
@@ -179,11 +179,11 @@ def _operation(
         "label": printable(label_of(each)),
         "returned": "never" if complete is None or each["status"] == "info" else f"{complete}",
         "why": "; ".join(reasons) or "part of the contradiction",
-        "role": "stuck" if position == marked else "circle" if _on_circle(position, evidence) else "plain",
+        "role": "stuck" if position == marked else "circle" if _on_cycle(position, evidence) else "plain",
     }
 
 
-def _on_circle(position: int, evidence: Mapping[str, Any]) -> bool:
+def _on_cycle(position: int, evidence: Mapping[str, Any]) -> bool:
     return any(position in (edge["from"], edge["to"]) for edge in evidence.get("circle", ()))
 
 

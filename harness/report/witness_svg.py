@@ -55,26 +55,26 @@ def draw_witness(evidence: Mapping[str, Any], name: str) -> str:
     places = list(_places(rows, across))
     width = max(place.right for place in places) + TAIL + MARGIN
     height = TOP + len(rows) * ROW + MARGIN
-    circle = list(evidence.get("circle", ()))
-    in_circle = {edge[end] for edge in circle for end in ("from", "to")}
+    cycle = list(evidence.get("circle", ()))
+    in_cycle = {edge[end] for edge in cycle for end in ("from", "to")}
     ranks = {position: rank for rank, position in enumerate(_order(evidence), start=1)}
     by_position = {place.bar.position: place for place in places}
     sources = [
         _source(by_position[edge["from"]], by_position[edge["to"]], edge)
         for edge in evidence.get("edges", ())
-        if edge["why"] in SOURCES and edge not in circle
+        if edge["why"] in SOURCES and edge not in cycle
     ]
     labels = [
         text(row_name(row[0]), MARGIN, TOP + number * ROW + BAR / 2 + 4, "row")
         for number, row in enumerate(rows)
     ]
     drawn = [
-        _draw(place, in_circle=place.bar.position in in_circle, rank=ranks.get(place.bar.position))
+        _draw(place, in_cycle=place.bar.position in in_cycle, rank=ranks.get(place.bar.position))
         for place in places
     ]
     arrows = [
         _arrow(by_position[edge["from"]], by_position[edge["to"]], number, edge, name)
-        for number, edge in enumerate(circle, start=1)
+        for number, edge in enumerate(cycle, start=1)
         if edge["from"] in by_position and edge["to"] in by_position
     ]
     return element(
@@ -104,9 +104,9 @@ def _places(rows: Sequence[Sequence[Bar]], across: Mapping[int, float]) -> Itera
             yield _Place(bar, begin, end, TOP + number * ROW)
 
 
-def _draw(place: _Place, *, in_circle: bool, rank: int | None) -> str:
+def _draw(place: _Place, *, in_cycle: bool, rank: int | None) -> str:
     bar, width = place.bar, place.right - place.left
-    kind = "stuck" if bar.marked else "circle" if in_circle else "plain"
+    kind = "stuck" if bar.marked else "circle" if in_cycle else "plain"
     ended = f"{bar.complete}" if bar.complete is not None else "never returned"
     parts = [
         element("rect", x=place.left, y=place.top, width=width, height=BAR, rx=5, class_=f"bar {kind}"),

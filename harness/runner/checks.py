@@ -16,8 +16,8 @@ from splitbrain.checkers.protocols.promises import decide
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.systems.promise import Disturbance, Exit, FaultSpan, Run
 
-from .. import registry
 from ..errors import UsageError
+from ..plugins import registry
 from .healthy_spans import Reach, healthy_spans, membership_changes, patience
 from .resolve import CONSISTENCY, LINEARIZABLE
 
@@ -57,7 +57,7 @@ class Remains:
     """If something else can: from when on it could not any more, if ever."""
 
     @property
-    def troubles(self) -> Sequence[Reach]:
+    def errors(self) -> Sequence[Reach]:
         """`reach`, with all members counted as silent while a slow or lossy environment excuses them.
 
         Every change keeps its entry, since a promise may ask what began within some span of time.
@@ -103,7 +103,7 @@ def as_run(remains: Remains) -> Run:
         margins=remains.margins,
         disturbances=[
             Disturbance(each.time, frozenset(each.silent), frozenset(each.impaired))
-            for each in remains.troubles
+            for each in remains.errors
         ],
     )
 
@@ -162,7 +162,7 @@ def _liveness(resolved: Resolved, remains: Remains) -> list[CheckResult]:
     if not remains.certain or remains.ended < bound:
         return []
     spans = healthy_spans(
-        remains.troubles,
+        remains.errors,
         remains.members,
         resolved.system,
         remains.ended,

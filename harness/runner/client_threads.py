@@ -31,7 +31,7 @@ class Session:
     timers: dict[str, int] = field(default_factory=dict)
 
 
-class Sessions:
+class ClientThreads:
     """All threads. Thread i is process i at first and prefers node i mod n for good.
 
     Raises:

@@ -26,6 +26,7 @@ from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.checkers.liveness import HealthySpan
+from splitbrain.systems.contract import SECOND
 from splitbrain.systems.topology import Up
 
 from ..backends.base import CLIENTS
@@ -39,7 +40,6 @@ if TYPE_CHECKING:
     from ..faults.occurrence import FaultRecord
 
 Link = tuple[str, str]
-SECOND = 1_000_000_000
 
 
 class Reach(NamedTuple):

@@ -35,8 +35,8 @@ from splitbrain.systems.crash import describe_crash, returned_nothing
 from ..backends.base import ClientDisconnected, ClientMessage, ClientUnreachable
 from ..errors import HarnessError, UsageError
 from ..generators.base import Completion, Context, Generator, Invocation, Liftable, Pending, lift
-from ..random_streams import WORD, advance, draw
-from .client_threads import NEVER, Session, Sessions
+from ..support.random_streams import WORD, advance, draw
+from .client_threads import NEVER, ClientThreads, Session
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -108,7 +108,7 @@ class Interpreter:
         self.counts: dict[str, dict[str, int]] = {}
         """Outcomes by function: {"read": {"ok": 3, "fail": 0, "info": 1}}."""
         self._generator: Generator = lift(generator)
-        self._sessions = Sessions(concurrency, nodes, client)
+        self._sessions = ClientThreads(concurrency, nodes, client)
         self._append = journal.append
         self._index = 0
         self._everyone = self._free = (1 << concurrency) - 1

@@ -19,20 +19,20 @@ from splitbrain.checkers.sensitivity.score import measure_sensitivity
 from splitbrain.histories import HistoryError, read_history
 from splitbrain.histories.errors import MemoryLimitError
 
-from .. import registry
 from ..compat.certificates import versioned
 from ..compat.runs import current_notes
 from ..errors import UsageError
 from ..faults.base import not_promised
 from ..maelstrom.results import final_reads, measure_programs
+from ..plugins import registry
 from ..servers.adapter import GAVE_UP, Servers
 from ..verdict import Gate, Requirement, Verdict, conclude
 from .checks import Remains, as_run, check_run
-from .gates import evaluate_gates
 from .measurements import measure, parse_requirements
 from .record import Outcome, altered, damage, read_record
 from .resolve import LINEARIZABLE, resolve
 from .run_code import find_code
+from .sanity_checks import evaluate_gates
 from .spec import is_quick, settled_at
 from .timeline import disturbances
 
@@ -255,14 +255,14 @@ def _never_ok(history: History, resolved: Resolved) -> list[str]:
             errors[each.f][str(each.error).removesuffix(".")] += 1
     if not any(status == "ok" for _, status in ended):
         return []
-    troubles = {
+    problems = {
         f: f"More {f} calls had an unknown outcome than succeeded" if ended[f, "ok"] else f"No {f} succeeded"
         for f in sorted(errors)
         if not ended[f, "ok"] or ended[f, "info"] > ended[f, "ok"]
     }
     return [
-        f"{trouble}. The commonest error, {count:,} times: {error}."
-        for f, trouble in troubles.items()
+        f"{problem}. The commonest error, {count:,} times: {error}."
+        for f, problem in problems.items()
         for error, count in errors[f].most_common(1)
     ]
 

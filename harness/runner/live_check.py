@@ -28,8 +28,8 @@ from splitbrain.checkers.protocols.reading import UnreadableError, readable
 from splitbrain.histories import build_history
 from splitbrain.systems.promise import Promise, Run
 
-from .. import registry
 from ..errors import UsageError
+from ..plugins import registry
 from ..store.directory import RunDirectory
 from .record import read_record
 from .resolve import CONSISTENCY, LINEARIZABLE, resolve

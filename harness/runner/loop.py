@@ -15,6 +15,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
+from splitbrain.systems.contract import SECOND
+
 from ..backends.base import (
     Aborted,
     BackendEvent,
@@ -34,7 +36,6 @@ if TYPE_CHECKING:
     from ..generators import Liftable
     from .interpreter import Action, Interpreter
 
-SECOND = 1_000_000_000
 PROGRESS_INTERVAL = SECOND // 5
 """How often the watcher of a run is told how it goes, in nanoseconds."""
 
@@ -211,8 +212,8 @@ class _Run:
             )  # it explains the answers that are missing
             return
         if isinstance(event, NodeExited):
-            if event.trouble:
-                self.remarks.append(event.trouble)
+            if event.error:
+                self.remarks.append(event.error)
             else:
                 self.exits.append(event)
         self.nemesis.deliver(event, now)

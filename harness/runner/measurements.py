@@ -23,6 +23,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories.history import FAIL, INFO, NO_TIME, OK
+from splitbrain.systems.contract import SECOND
 from splitbrain.systems.errors import was_decided
 
 from ..errors import UsageError
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
 
     from splitbrain.histories import History
 
-SECOND = 1_000_000_000
 MILLISECOND = 1_000_000
 SLICE = SECOND // 10
 """Length of the time slices of which `served` is a share, in nanoseconds."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.histories.limits import NODES
 from splitbrain.systems.json_text import parse
 from splitbrain.systems.topology import Up
 
 from ..errors import UsageError, check_limit, meant
+from ..limits import NODES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

@@ -19,8 +19,7 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import Client
 from splitbrain.systems.system import find_bug
 
-from .. import registry
-from ..backends.abilities import NOT_EVERYWHERE, SIM
+from ..backends.capabilities import NOT_EVERYWHERE, SIM
 from ..backends.external_nodes import prepare_nodes
 from ..errors import UsageError
 from ..faults.base import check_usable
@@ -28,7 +27,8 @@ from ..faults.plan import Plan, read_plan, validate_plan
 from ..faults.random_plan import SLACK_GAP, draw_plan
 from ..faults.targets import Cluster
 from ..generators import lift
-from ..source_files import is_ours, source_of
+from ..plugins import registry
+from ..plugins.source_files import is_ours, source_of
 from ..store.directory import RunDirectory, is_run
 from .measurements import parse_requirements
 from .members import read_members, read_settings
@@ -300,7 +300,7 @@ def _faults(options: RunOptions, system: type[System], on: str, nodes: int) -> d
     return {name: fault for name, fault in found.items() if _possible(fault, system, on, nodes)}
 
 
-def _named(find: Callable[[str, str], registry.Found], names: Sequence[str]) -> dict[str, Fault]:
+def _named(find: Callable[[str, str], registry.Plugin], names: Sequence[str]) -> dict[str, Fault]:
     found = {name: find("faults", name) for name in names}
     return {each.reference if each.file else name: each.make() for name, each in found.items()}
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ..allowed_code import admit_program
 from ..errors import UsageError
 from ..maelstrom.cluster import ProgramCluster, why_not_direct
 from ..maelstrom.system import Executable, ProgramSystem, check_executable
 from ..maelstrom.workloads import Converging, MaelstromWorkload
+from ..plugins.allowed_code import admit_program
 
 if TYPE_CHECKING:
     from ..backends.base import Backend

@@ -27,7 +27,7 @@ from ..compat.versions import version_of
 from ..errors import UsageError
 from ..faults.occurrence import FaultRecord
 from ..store.directory import RECORD_VERSION
-from ..typed_json import Count, from_json, load_json, to_json
+from ..support.typed_json import Count, from_json, load_json, to_json
 from .healthy_spans import Reach
 from .run_code import SourceFile, changed_code, changed_modules, find_code
 from .spec import RunSpec

@@ -11,16 +11,16 @@ from splitbrain.checkers.models import ModelMismatch
 from splitbrain.histories import build_history
 from splitbrain.systems.system import node_classes
 
-from .. import registry
 from ..errors import UsageError
 from ..faults.targets import Cluster
-from .speech import speech_of
+from ..plugins import registry
+from .message_samples import sample_messages
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from splitbrain.checkers.models import Model
-    from splitbrain.systems.contract import Member, Node
+    from splitbrain.systems.contract import BaseNode, Member
     from splitbrain.systems.promise import Promise
     from splitbrain.systems.system import System
 
@@ -39,7 +39,7 @@ class Resolved:
     """The classes behind a run's names. Resolving costs more than a simulated run, so such runs share it."""
 
     system: type[System]
-    classes: Mapping[str, type[Node]]
+    classes: Mapping[str, type[BaseNode]]
     """The node class of each role, with the run's bugs in it."""
     workload: type[Workload]
     model: Model | None
@@ -56,7 +56,7 @@ class Resolved:
         return Cluster(
             members,
             tuple(self.system.leaders),
-            lambda: speech_of(self.system, self.classes, self.workload, members),
+            lambda: sample_messages(self.system, self.classes, self.workload, members),
         )
 
     def members(self, spec: RunSpec) -> tuple[Member, ...]:

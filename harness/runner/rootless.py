@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from ..backends.netns.network import as_root
 from ..errors import HarnessError, UndecidedError, UsageError
 from ..store.directory import RunDirectory
-from ..typed_json import from_json, to_json
+from ..support.typed_json import from_json, to_json
 from .judge import judge
 from .prepare import prepare_again
 from .run import execute

@@ -9,13 +9,14 @@ import signal
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories import Journal
+from splitbrain.systems.contract import SECOND
 
-from .. import registry
 from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError
-from ..faults.base import abilities_for
+from ..faults.base import capabilities_for
 from ..faults.nemesis import Nemesis
 from ..generators import stagger
-from ..revisions import revision_of
+from ..plugins import registry
+from ..plugins.revisions import revision_of
 from ..servers import Servers
 from ..store.directory import RunDirectory, create_run, withdraw
 from .interpreter import Interpreter
@@ -38,8 +39,6 @@ if TYPE_CHECKING:
     from ..workloads.base import Workload
     from .loop import Course, Watcher
     from .prepare import Prepared
-
-SECOND = 1_000_000_000
 
 
 def execute(
@@ -170,7 +169,7 @@ def _backend(prepared: Prepared, directory: RunDirectory) -> Backend:
         "directory": directory.nodes,
         "seed": spec.seed,
         "watch": resolved.leader_notes,
-        "needs": abilities_for(spec.plan, resolved.faults),
+        "needs": capabilities_for(spec.plan, resolved.faults),
     }
     if runs_directly(spec, resolved):
         return program_cluster(spec, resolved, **options)

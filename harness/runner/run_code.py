@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 from msgspec.structs import replace
 
-from ..allowed_code import code_files, digest
-from ..source_files import is_ours, package_of, source_of
+from ..plugins.allowed_code import code_files, digest
+from ..plugins.source_files import is_ours, package_of, source_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -6,14 +6,14 @@ import secrets
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from ..allowed_code import admit_beside
-from ..backends.abilities import LOCAL, NETNS
+from ..backends.capabilities import LOCAL, NETNS
 from ..errors import UsageError
 from ..faults.kinds.process import PowerCut
+from ..plugins.allowed_code import admit_beside
 from ..servers import Servers
-from ..servers.beside import adapter_files, files_beside, texts_of
 from ..servers.checks import check_attributes, check_backend, check_methods
 from ..servers.launch import Deployment, describe
+from ..servers.local_files import adapter_files, files_beside, texts_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -12,18 +12,18 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
-from msgspec import Meta, Struct
+from msgspec import Meta, Struct, field
 
-from splitbrain.histories import limits
 from splitbrain.systems.contract import Member
 
-from ..adversary_actions import FAULTS_OF_ACTION
+from .. import limits
 from ..backends.hosts.inventory import NamedHost
 from ..backends.sim.environment import EVEN, Environment
-from ..backends.sim.overrides import CrashPoint, Deviation
+from ..backends.sim.overrides import CrashPoint, Override
 from ..errors import check_limit
 from ..faults.plan import Plan
-from ..typed_json import Count, Positive, Seconds
+from ..support.adversary_actions import FAULTS_OF_ACTION
+from ..support.typed_json import Count, Positive, Seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -59,7 +59,7 @@ class Operation(Struct, frozen=True, array_like=True):
 class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """A run.
 
-    `system` and `workload` are names or references (`splitbrain.registry`); `settings` override those of
+    `system` and `workload` are names or references (`plugins.registry`); `settings` override those of
     the system, `workload_options` those of the workload. `operations` is None for the endless stream of
     the workload at `rate` a second. `plan.duration` is how long operations and faults go on; `patience`
     is how many seconds the system then has, without faults, to serve an operation. Times in `plan`
@@ -86,7 +86,7 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     plan: Plan
     crash_points: tuple[CrashPoint, ...] = ()
     environment: Environment = EVEN
-    deviations: tuple[Deviation, ...] = ()
+    overrides: tuple[Override, ...] = field(default=(), name="deviations")
 
     def __post_init__(self) -> None:
         for number, each in enumerate(self.operations or ()):
@@ -147,19 +147,19 @@ def is_quick(case: RunSpec) -> bool:
     """Tell whether nothing but planned faults and crash points can have kept a system from serving."""
     network, disk = case.environment.network, case.environment.disk
     slowest = max(network.latency + network.spread + network.tail_latency, disk.sync + disk.spread)
-    return slowest <= QUICK and not network.loss and not network.adversary and not _has_slow_deviations(case)
+    return slowest <= QUICK and not network.loss and not network.adversary and not _has_slow_overrides(case)
 
 
 def settled_at(case: RunSpec) -> int | None:
     """Return from which time on a case that is not quick becomes so, None if it may never."""
     settles, adversary = case.environment.settles, case.environment.network.adversary
-    if not isinstance(settles, int) or _has_slow_deviations(case):
+    if not isinstance(settles, int) or _has_slow_overrides(case):
         return None
     return max(settles, adversary.until if adversary else 0)
 
 
-def _has_slow_deviations(case: RunSpec) -> bool:
-    return any(each.delay is None or each.delay > QUICK for each in case.deviations)
+def _has_slow_overrides(case: RunSpec) -> bool:
+    return any(each.delay is None or each.delay > QUICK for each in case.overrides)
 
 
 def places(members: Sequence[Member]) -> tuple[Place, ...]:

@@ -24,7 +24,6 @@ if TYPE_CHECKING:
 
     from ..faults.occurrence import FaultRecord
 
-SECOND = 1_000_000_000
 FOREVER = 2**63 - 1
 CHANCE = 0.01
 """What is less probable than this is not put down to chance."""

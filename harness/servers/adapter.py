@@ -31,7 +31,7 @@ class Aborted(Failed):
 
 
 @dataclass(frozen=True)
-class Node:
+class ServerNode:
     """One server of the cluster. Paths are those on its host."""
 
     name: str
@@ -44,13 +44,13 @@ class Node:
     """For its data: empty at first, its working directory, and the disk that faults hit."""
     home: PurePosixPath
     """For configuration files and sockets. No fault touches it."""
-    first_life: bool = field(default=True, compare=False)
+    first_incarnation: bool = field(default=True, compare=False)
     """False when it is restarted."""
-    cluster: Sequence[Node] = field(default=(), repr=False, compare=False)
+    cluster: Sequence[ServerNode] = field(default=(), repr=False, compare=False)
     """All nodes, this one included."""
 
 
-class Unmodified(contract.Node):
+class Unmodified(contract.BaseNode):
     """Stands for a server where the harness expects a node class."""
 
     def step(self, event: Event, now: Now) -> list[Effect]:
@@ -119,25 +119,25 @@ class Servers(System):
 
     # On the controller.
 
-    def start(self, node: Node) -> Sequence[object]:
+    def start(self, node: ServerNode) -> Sequence[object]:
         """Return the command that runs a server in the foreground, listening on `node.address`."""
         raise NotImplementedError
 
-    def files(self, node: Node) -> Mapping[Any, str]:  # noqa: ARG002  for subclasses
+    def files(self, node: ServerNode) -> Mapping[Any, str]:  # noqa: ARG002  for subclasses
         """Return the texts of files to write before the first start, by path; relative to `node.home`."""
         return {}
 
-    def prepare(self, node: Node) -> Sequence[Sequence[object]]:  # noqa: ARG002  for subclasses
+    def prepare(self, node: ServerNode) -> Sequence[Sequence[object]]:  # noqa: ARG002  for subclasses
         """Return commands to run before the first start, such as `initdb`."""
         return ()
 
-    def environment(self, node: Node) -> Mapping[str, object]:  # noqa: ARG002  for subclasses
+    def environment(self, node: ServerNode) -> Mapping[str, object]:  # noqa: ARG002  for subclasses
         """Return a server's environment variables. It inherits only PATH."""
         return {}
 
     # In the client process.
 
-    def connect(self, node: Node, timeout: float) -> Any:
+    def connect(self, node: ServerNode, timeout: float) -> Any:
         """Return what one session passes to its operations as `db`: a client, or any object of your own."""
         raise NotImplementedError
 

@@ -6,9 +6,9 @@ import inspect
 import platform
 from typing import TYPE_CHECKING, Any
 
-from ..backends.abilities import SIM
+from ..backends.capabilities import SIM
 from ..errors import UsageError, meant
-from ..source_files import source_of
+from ..plugins.source_files import source_of
 from .adapter import Servers
 
 if TYPE_CHECKING:

@@ -27,7 +27,7 @@ from contextlib import suppress
 from threading import Lock, Thread
 from typing import TYPE_CHECKING, Any
 
-from .. import registry
+from ..plugins import registry
 from .adapter import Servers
 from .launch import Deployment, blame, error_text
 from .sessions import MISTAKES, Caller, Session
@@ -51,7 +51,7 @@ class NotFormedError(Exception):
         self.mistake = mistake
 
 
-class Sessions:
+class SessionPool:
     """All sessions of a run. `output` is the descriptor on which the controller listens."""
 
     def __init__(self, deployment: Deployment, served: Sequence[str], output: int) -> None:
@@ -228,7 +228,7 @@ def main() -> None:
         deployment = Deployment(**first["deployment"])
         listener = socket.socket(fileno=first["sessions"])
         confine({address for _, _, address, _ in deployment.nodes})
-        sessions = Sessions(deployment, first["served"], output)
+        sessions = SessionPool(deployment, first["served"], output)
         orders.readline()
         sessions.form()
         sessions.accept(listener)

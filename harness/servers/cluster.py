@@ -7,7 +7,7 @@ import secrets
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.systems.contract import Note
+from splitbrain.systems.contract import SECOND, Note
 from splitbrain.systems.runtime.notes_file import NotesFile
 
 from ..backends.base import (
@@ -24,9 +24,9 @@ from ..backends.base import (
 from ..backends.hosts.cluster import HostsCluster
 from ..backends.hosts.remote import Host
 from ..backends.hosts.transport import CommandTransport
-from ..backends.process_cluster import OPEN_SECONDS, SECOND, with_log
+from ..backends.process_cluster import OPEN_SECONDS, with_log
 from ..errors import UndecidedError, UsageError
-from ..registry import Shipment
+from ..plugins.registry import Shipment
 from .adapter import GAVE_UP, LEADS
 from .clients import Clients
 from .launch import describe

@@ -9,8 +9,8 @@ from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
-from ..source_files import line_of, source_of
-from .adapter import Node, Servers
+from ..plugins.source_files import line_of, source_of
+from .adapter import ServerNode, Servers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -37,15 +37,17 @@ class Deployment:
         vars(adapter).update(settings=dict(self.settings), workload=self.workload, timeout=self.timeout)
         return adapter
 
-    def cluster(self, system: type[Servers], *, first_life: bool = True) -> list[Node]:
+    def cluster(self, system: type[Servers], *, first_incarnation: bool = True) -> list[ServerNode]:
         """Return the nodes as the adapter sees them."""
-        cluster: list[Node] = []
+        cluster: list[ServerNode] = []
         numbers: Counter[str] = Counter()
         for name, role, address, place in self.nodes:
             numbers[role] += 1
             port = system.port if isinstance(system.port, int) else system.port[role]
             folder, home = PurePosixPath(place, "data"), PurePosixPath(place, "home")
-            cluster.append(Node(name, role, numbers[role], address, port, folder, home, first_life, cluster))
+            cluster.append(
+                ServerNode(name, role, numbers[role], address, port, folder, home, first_incarnation, cluster)
+            )
         return cluster
 
 
@@ -56,11 +58,13 @@ def describe(system: type[Servers], deployment: Deployment) -> dict[str, dict[st
         UsageError: a method of the adapter raised, or returned something else than it should.
     """
     adapter = deployment.adapter(system)
-    lives = zip(deployment.cluster(system), deployment.cluster(system, first_life=False), strict=True)
-    return {node.name: _describe(adapter, node, restarted) for node, restarted in lives}
+    incarnations = zip(
+        deployment.cluster(system), deployment.cluster(system, first_incarnation=False), strict=True
+    )
+    return {node.name: _describe(adapter, node, restarted) for node, restarted in incarnations}
 
 
-def _describe(adapter: Servers, node: Node, restarted: Node) -> dict[str, Any]:
+def _describe(adapter: Servers, node: ServerNode, restarted: ServerNode) -> dict[str, Any]:
     system = type(adapter)
     with blaming(system, "start"):
         start = _command(adapter.start(node))
@@ -95,7 +99,7 @@ def _command(words: object) -> list[str]:
     return [str(word) for word in words]
 
 
-def _inside(node: Node, name: str) -> str:
+def _inside(node: ServerNode, name: str) -> str:
     path = node.home / name
     if ".." in path.parts or not (node.home in path.parents or node.folder in path.parents):
         raise ValueError(f"the file {name} is outside node.home and node.folder")

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     import asyncio
     from collections.abc import Awaitable, Callable
 
-    from .adapter import Node, Servers
+    from .adapter import ServerNode, Servers
 
 MISTAKES = (NameError, AttributeError, TypeError, ImportError, NotImplementedError)
 """Exceptions that usually mean a mistake in the adapter, not trouble with the server."""
@@ -74,7 +74,7 @@ def _run_loop(loop: asyncio.AbstractEventLoop) -> None:
 class Session:
     """One connection to a node, made when it is first needed."""
 
-    def __init__(self, adapter: Servers, node: Node, call: Caller) -> None:
+    def __init__(self, adapter: Servers, node: ServerNode, call: Caller) -> None:
         self.node = node
         self._adapter = adapter
         self._call = call

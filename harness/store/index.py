@@ -25,8 +25,8 @@ from typing import TYPE_CHECKING, Any
 from zlib import crc32
 
 from .directory import RunDirectory, is_run
-from .elsewhere import TABLES, read_journals
 from .rows import MEASURED, row_of
+from .run_journals import TABLES, read_journals
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from msgspec import DecodeError, Struct, field, to_builtins
 from msgspec.json import Decoder, encode
 
-from ..adversary_actions import FAULTS_OF_ACTION
 from ..compat.runs import is_old_run
 from ..errors import UsageError
 from ..findings.fingerprint import NOTHING, fingerprint, with_needs
+from ..support.adversary_actions import FAULTS_OF_ACTION
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -14,14 +14,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.system import System
 
-from .. import registry
-from ..backends.abilities import LOCAL, NETNS
+from ..api import execute_run
+from ..backends.capabilities import LOCAL, NETNS
 from ..errors import UsageError
+from ..plugins import registry
 from ..report.verdict import render_verdict
 from ..runner.members import as_typed
 from ..runner.prepare import RunOptions, prepare
 from ..runner.servers import usual_backend
-from ..running import execute_run
 from .failures import Inconclusive, ViolationFound
 from .simulating import reference
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..terminal import plain
+from ..support.terminal import plain
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from splitbrain.checkers.result import CheckResult
 
-    from ..explore.determinism import Divergence
+    from ..simulation.determinism import Divergence
 
 
 class SimulationFailure(AssertionError):  # noqa: N818  tests have failures, not errors

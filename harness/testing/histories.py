@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.linearizability.check import UNSET
 
-from ..checking.loading import path_of
-from ..checking.options import CheckOptions, Initial
-from ..checking.pipeline import check_source
+from ..analysis.loading import path_of
+from ..analysis.options import CheckOptions, Initial
+from ..analysis.pipeline import check_source
 from ..report.explanation import render_explanation
 from ..store.directory import RunDirectory, is_run
 from .failures import Inconclusive, NotConsistent, NotLinearizable
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.models import Model
     from splitbrain.checkers.result import CheckResult
 
-    from ..checking.loading import HistorySource
+    from ..analysis.loading import HistorySource
     from ..verdict import Verdict
 
 TIMEOUT = 60.0

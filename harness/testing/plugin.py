@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from splitbrain.systems.contract import Node
+    from splitbrain.systems.contract import BaseNode
     from splitbrain.systems.system import System
 
     from .deploying import Deployment
@@ -35,7 +35,7 @@ class Simulator:
         self.usual = usual
         self.directory = directory
 
-    def __call__(self, tested: type[System | Node] | str, **options: Any) -> Simulation:
+    def __call__(self, tested: type[System | BaseNode] | str, **options: Any) -> Simulation:
         """Simulate; the options are those of `splitbrain.testing.simulate`.
 
         The command line's number of seeds wins over that of the call, which wins over the ini file's.

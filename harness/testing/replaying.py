@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from .. import registry
-from ..explore.replay.file import read_replay
-from ..explore.replay.regression import retest
+from ..plugins import registry
+from ..replay.file import read_replay
+from ..replay.regression import retest
 from ..report.narrative.render import render_narrative
 from .failures import Inconclusive, ViolationFound
 from .simulating import subject_of
@@ -18,7 +18,7 @@ from .simulating import subject_of
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from splitbrain.systems.contract import Client, Node
+    from splitbrain.systems.contract import BaseNode, Client
     from splitbrain.systems.system import System
 
 
@@ -35,7 +35,7 @@ class Replayed:
 
 def replay(
     path: Path | str,
-    tested: type[System | Node] | str | None = None,
+    tested: type[System | BaseNode] | str | None = None,
     *,
     client: type[Client] | None = None,
     bugs: Sequence[str] | None = None,

@@ -22,27 +22,27 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec.structs import replace
 
-from splitbrain.systems.contract import Node
+from splitbrain.systems.contract import BaseNode
 from splitbrain.systems.system import System, system_of
 
-from .. import registry
 from ..errors import HarnessError, UsageError
-from ..explore.check_case import assess
-from ..explore.coverage import milestones_of
-from ..explore.determinism import Divergence, compare_traces, explain_outside, first_difference
-from ..explore.explore import reached
-from ..explore.extent import Extent, states_of
-from ..explore.generate.cases import draw, survey
-from ..explore.generate.space import Limits
-from ..explore.outside_state import changed_by
-from ..explore.replay.file import write_replay
-from ..explore.replay.replay import record, repeat
-from ..explore.shrink.shrinker import shrink
-from ..explore.simulate import simulate as run
+from ..plugins import registry
+from ..replay.file import write_replay
+from ..replay.replay import record, repeat
 from ..report.explore import extent_in_words
 from ..report.narrative.render import render_narrative
 from ..report.spacetime.diagram import render_lamport
 from ..report.text import plural
+from ..search.explore import reached
+from ..search.extent import Extent, states_of
+from ..search.generate.cases import draw, survey
+from ..search.generate.space import Limits
+from ..shrink.shrinker import shrink
+from ..simulation.check_case import assess
+from ..simulation.coverage import milestones_of
+from ..simulation.determinism import Divergence, compare_traces, explain_outside, first_difference
+from ..simulation.global_state import changed_by
+from ..simulation.simulate import simulate as run
 from .failures import Inconclusive, NotDeterministic, ViolationFound
 
 if TYPE_CHECKING:
@@ -51,11 +51,11 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import Client
 
     from ..backends.sim.trace import Trace
-    from ..explore.generate.space import Space
-    from ..explore.simulate import Outcome
     from ..faults.base import Fault
     from ..runner.resolve import Resolved
     from ..runner.spec import RunSpec
+    from ..search.generate.space import Space
+    from ..simulation.simulate import Outcome
     from ..workloads.base import Workload
 
 SEEDS = 100
@@ -93,7 +93,7 @@ class _Means(NamedTuple):
 
 
 def simulate(
-    tested: type[System | Node] | str,
+    tested: type[System | BaseNode] | str,
     *,
     workload: str | type[Workload] | None = None,
     nodes: int | str | None = None,
@@ -309,12 +309,12 @@ def subject_of(tested: Any, client: type[Client] | None = None) -> Subject:
         if client is not None:
             raise UsageError(f"The system {tested} has a client of its own; leave `client` out.")
         return Subject(tested, registry.find("systems", tested).value, {}, findable=True)
-    if not isinstance(tested, type) or not issubclass(tested, (Node, System)):
+    if not isinstance(tested, type) or not issubclass(tested, (BaseNode, System)):
         raise UsageError(
             f"{tested!r} can't be simulated: a subclass of splitbrain.systems.contract.Node or of "
             "splitbrain.systems.system.System is wanted, or the name of a system."
         )
-    if issubclass(tested, Node):
+    if issubclass(tested, BaseNode):
         system = system_of(tested, client)
     elif client is None:
         system = tested

@@ -19,15 +19,15 @@ from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
-from .. import registry
 from ..errors import UsageError
+from ..findings.catalog import WANTING, find, findings, runs_of
+from ..plugins import registry
 from ..report.findings import rate_of, rows_of, state_of, story_of
 from ..report.pages import render
 from ..report.run_page import report_page
 from ..report.runs import BAD, describe, differences, verdict_of, what
 from ..report.trends import draw_trends
 from ..store.directory import RunDirectory
-from ..store.findings import WANTING, find, findings, runs_of
 from ..store.index import VERDICTS, Index, Query
 from ..store.rows import PLANNED
 from .campaigns import campaign_page, campaigns
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
     from pathlib import Path
 
-    from ..store.findings import Finding
+    from ..findings.catalog import Finding
 
 PAGE = 100
 """Runs on one page."""

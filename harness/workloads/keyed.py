@@ -25,7 +25,7 @@ from ..generators import (
     Generator,
     Invocation,
 )
-from ..random_streams import advance, draw, new_stream
+from ..support.random_streams import advance, draw, new_stream
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

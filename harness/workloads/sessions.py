@@ -47,7 +47,7 @@ class Accesses(Generator):
         )
 
 
-class Sessions(Workload):
+class SessionsWorkload(Workload):
     """Eight gets to a put and a delete; no two puts write the same value."""
 
     name: ClassVar[str] = "sessions"

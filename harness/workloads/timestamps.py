@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..generators import PENDING, Answer, Completion, Context, Event, Generator, Invocation
-from ..random_streams import advance, draw, new_stream
+from ..support.random_streams import advance, draw, new_stream
 from .base import Workload
 
 if TYPE_CHECKING:

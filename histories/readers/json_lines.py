@@ -19,9 +19,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
 import orjson
 
+from splitbrain.limits import DIGITS, NESTING
+
 from ..builder import show
 from ..errors import HistoryError, TornHistoryError
-from ..limits import DIGITS, NESTING
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -34,7 +35,7 @@ MOST_DIGITS = DIGITS.most
 """Digits of a whole number. Python writes none of more than 4,300, and a checker adds numbers up."""
 LONG_NUMBER = re.compile(rb"[0-9]{19}")
 DIGITS_ALIKE = bytes(ord("0") if chr(code).isdigit() and code < 128 else code for code in range(256))
-LONG = b"0" * 19
+LONG_NUMBER_DIGITS = b"0" * 19
 """A long number in a text whose digits are alike; to look for it is six times as fast as the pattern."""
 STRING = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"', re.DOTALL)
 BRACKETS = re.compile(rb"[\[\]{}]")
@@ -86,7 +87,7 @@ def _parse_flat(text: bytes) -> list[dict[str, Any]] | None:
     count = text.count(b"\n")
     if text.count(b"{") != count or text.count(b"\n{") != count - 1:
         return None
-    if LONG in text.translate(DIGITS_ALIKE) or _brackets(text) >= DEEPEST:
+    if LONG_NUMBER_DIGITS in text.translate(DIGITS_ALIKE) or _brackets(text) >= DEEPEST:
         return None
     try:
         entries: list[Any] = orjson.loads(b"[%b]" % text[:-1].replace(b"\n", b","))

@@ -9,7 +9,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
 
-from ..limits import MEGABYTE, UNPACKED
+from splitbrain.limits import MEGABYTE, UNPACKED
 
 if TYPE_CHECKING:
     from types import ModuleType

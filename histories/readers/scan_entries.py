@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from splitbrain.kernels.runtime import kernel, part
+
 from ..columns import eight_bytes
 from ..history import INFO, NEVER, NO_TIME, OK
-from ..kernels import kernel, part
 from .scan_layouts import NO_HOLE, NO_NODE, ROOT, follow, learn
 from .scan_values import (
     CLOSE_LIST,

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from splitbrain.kernels.runtime import part
+
 from ..columns import eight_bytes, filled, zeros
-from ..kernels import part
 from .scan_values import COLON, SPACE
 
 if TYPE_CHECKING:

@@ -12,8 +12,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from splitbrain.kernels.runtime import part
+
 from ..columns import eight_bytes
-from ..kernels import part
 
 if TYPE_CHECKING:
     from ..columns import Buffer, Text

@@ -15,12 +15,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import orjson
 
+from splitbrain.kernels.runtime import is_compiled, kernel
+
 from ..builder import NEMESIS
 from ..builder_fast_path import take_plain
 from ..columns import column, filled, number_rows, picked, zeros
 from ..errors import HistoryError
 from ..history import NEVER, Draft
-from ..kernels import is_compiled, kernel
 from ..tabled import Tabled
 from . import scan_entries as scan
 from .etcd_reports import is_etcd

@@ -11,8 +11,9 @@ import codecs
 import os
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
+from splitbrain.limits import LINE, MEGABYTE, resident_megabytes
+
 from ..errors import HistoryError, MemoryLimitError
-from ..limits import LINE, MEGABYTE, resident_megabytes
 from .packed import Opened, UnpackError
 
 if TYPE_CHECKING:

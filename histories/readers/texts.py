@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from splitbrain.kernels.runtime import kernel, part
+
 from ..columns import eight_bytes, filled, mixed
-from ..kernels import kernel, part
 
 if TYPE_CHECKING:
     from array import array

@@ -13,10 +13,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple, overload
 
 import orjson
 
+from splitbrain.kernels.runtime import kernel, part
+
 from ..columns import filled, number_rows, picked, zeros
 from ..conventions import TRANSACTION
 from ..history import OK, Actions
-from ..kernels import kernel, part
 from .scan_values import (
     CLOSE_LIST,
     COMMA,

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ..contract import Body
 
 
-class Sessions(KeyValueRequests):
+class SessionRequests(KeyValueRequests):
     """Requests with the vector of what the session has seen, which each answer brings up to date.
 
     A session that no replica is new enough for ends with an operation of unknown outcome, and its client
@@ -28,7 +28,7 @@ class Sessions(KeyValueRequests):
         self, name: str, nodes: Sequence[str], preferred: str, settings: Mapping[str, Json]
     ) -> SessionClient:
         """Return a session with a memory of its own."""
-        return super(Sessions, copy(self)).__call__(name, nodes, preferred, settings)
+        return super(SessionRequests, copy(self)).__call__(name, nodes, preferred, settings)
 
     def request(self, f: str, key: Json, value: Json) -> dict[str, Json]:
         """Tell what the session has seen."""

@@ -3,7 +3,7 @@
 from .. import NotePattern, Role, System, Up
 from .bugs import BUGS
 from .replica import Replica
-from .session import Sessions
+from .session import SessionRequests
 
 
 class EventualKv(System):
@@ -13,7 +13,7 @@ class EventualKv(System):
     summary = "last writer wins, anti-entropy and session tokens (Terry et al. 1994; Dynamo 2007)"
     roles = {"replica": Role(Replica, 5, least=2)}
     # A second replica would write the same value again, later than what the session does next.
-    client = Sessions("get", "put", "delete", unrepeatable=("put", "delete"))
+    client = SessionRequests("get", "put", "delete", unrepeatable=("put", "delete"))
     workloads = ("sessions",)
     promises = ("session-guarantees", "convergence")
     settings = {"interval": 0.05}

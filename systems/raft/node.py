@@ -51,7 +51,7 @@ from typing import TYPE_CHECKING
 from .election import Election
 from .membership import Membership
 from .reads import Reads
-from .sessions import Sessions
+from .sessions import ClientSessions
 from .storage import Durability
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ FROM_LEADERS = ("append_entries", "install_snapshot")
 """The messages that only the leader of a term sends."""
 
 
-class RaftNode(Election, Reads, Sessions, Membership):
+class RaftNode(Election, Reads, ClientSessions, Membership):
     """One server of the cluster."""
 
     once = False  # its clients' sessions are replicated (thesis 6.3)

@@ -24,7 +24,7 @@ APPLY_LIMIT = 1_000
 """Entries applied in one step: a node that comes back with a long log must not miss its heartbeats."""
 
 
-class Sessions(Replication):
+class ClientSessions(Replication):
     """The rules of sessions, and the application of entries."""
 
     def replicate(self, led: Leadership, request: Request, operation: dict[str, Json]) -> None:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ..contract import Member, Node
+from ..contract import BaseNode, Member
 from ..external import External
 from ..outbox import ContractError
 from ..system import System, node_classes, system_of
@@ -108,14 +108,14 @@ def load_system(name: str) -> type[System]:
         raise ConfigError(f"The system {name} can't be loaded: {error}.") from error
     except AttributeError as error:
         raise ConfigError(f"The system {name} can't be loaded: {source} has no {attribute}.") from error
-    if isinstance(found, type) and issubclass(found, Node):
+    if isinstance(found, type) and issubclass(found, BaseNode):
         found = system_of(found)
     if not (isinstance(found, type) and issubclass(found, System)):
         raise ConfigError(f"The system {name} is not a subclass of splitbrain.systems.system.System.")
     return found
 
 
-def build_node(config: Config) -> Node:
+def build_node(config: Config) -> BaseNode:
     """Return the node that the configuration asks for, bugs included.
 
     Raises:

@@ -33,7 +33,7 @@ from ..outbox import ContractError, Outbox
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ..contract import Body, Effect, Event, Json, Node
+    from ..contract import BaseNode, Body, Effect, Event, Json
     from .log import Log
     from .triggers import Triggers
 
@@ -48,7 +48,7 @@ class Driver:
 
     def __init__(
         self,
-        node: Node,
+        node: BaseNode,
         log: Log,
         *,
         now: Callable[[], Now],

@@ -27,7 +27,7 @@ from .triggers import Triggers
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ..contract import Body, Effect, Json, Node
+    from ..contract import BaseNode, Body, Effect, Json
     from .config import Config
     from .control import Control
 
@@ -40,7 +40,7 @@ class Runtime:
 
     def __init__(
         self,
-        node: Node,
+        node: BaseNode,
         config: Config,
         control: Control,
         log: Callable[[str], None],

@@ -5,7 +5,8 @@ from types import SimpleNamespace
 import pytest
 
 from splitbrain.agent import clock_readings
-from splitbrain.agent.clock_readings import SECOND, ClockReadings
+from splitbrain.agent.clock_readings import ClockReadings
+from splitbrain.systems.contract import SECOND
 
 STALL = SECOND // 100
 
@@ -22,8 +23,10 @@ def told(monkeypatch, rate, offset, stalled=None):
     time = SimpleNamespace(time_ns=wall_of_the_agent, monotonic_ns=lambda: now)
     monkeypatch.setattr(clock_readings, "time", time)
     readings = ClockReadings(SimpleNamespace(after=lambda *_: None), lambda _, each: outcomes.append(each))
-    life, equipment = SimpleNamespace(stopped=False), SimpleNamespace(clock=None)
-    readings.confirm(1, SimpleNamespace(life=life, equipment=equipment, tell=lambda _: True), 2.0, 5.0)
+    incarnation, devices = SimpleNamespace(stopped=False), SimpleNamespace(clock=None)
+    readings.confirm(
+        1, SimpleNamespace(incarnation=incarnation, devices=devices, tell=lambda _: True), 2.0, 5.0
+    )
     for which in ("first", "second"):
         steady, after = rate * now, now + STALL * (stalled == which)
         readings.heard(1, {"before": now, "steady": steady, "wall": steady + offset * SECOND, "after": after})

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from splitbrain.backends.base import ActionDone
-from splitbrain.backends.probes import SECOND, Probes
+from splitbrain.backends.probes import Probes
+from splitbrain.systems.contract import SECOND
 
 LINK = ("n1", "n2")
 

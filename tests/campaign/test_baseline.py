@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from splitbrain.campaign.baseline import keep_baseline
-from splitbrain.campaign.conduct import open_campaign
+from splitbrain.campaign.execute import open_campaign
 from splitbrain.campaign.journal import Journal, Run
 from splitbrain.campaign.summary import summarise
 from splitbrain.report.campaign import render_campaign, render_campaign_junit

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.campaign.conduct import keep_record, open_campaign
+from splitbrain.campaign.execute import keep_record, open_campaign
 from splitbrain.campaign.journal import Journal, Run, read_runs
 from splitbrain.main import main
 from splitbrain.store.directory import is_run

@@ -11,7 +11,7 @@ from collections import Counter
 import pytest
 from distributed import LocalCluster
 
-from splitbrain.campaign.conduct import conduct, open_campaign
+from splitbrain.campaign.execute import conduct, open_campaign
 from splitbrain.campaign.journal import read_runs
 from splitbrain.campaign.summary import summarise
 from splitbrain.errors import UsageError

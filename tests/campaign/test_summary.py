@@ -6,14 +6,14 @@ import shutil
 
 import pytest
 
-from splitbrain.campaign.conduct import open_campaign
+from splitbrain.campaign.execute import open_campaign
 from splitbrain.campaign.journal import Journal, Run
 from splitbrain.campaign.summary import summarise
-from splitbrain.explore.extent import LEAST_RUNS
 from splitbrain.findings.fingerprint import fingerprint, with_needs
+from splitbrain.findings.marks import change_remark
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page
-from splitbrain.store.remarks import change_remark
+from splitbrain.search.extent import LEAST_RUNS
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 KNOWN = '[[known]]\n{what}\nuntil = {until}\nwhy = "ticket 12"\n'

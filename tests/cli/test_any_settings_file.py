@@ -9,12 +9,12 @@ import tomlkit
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from splitbrain import registry
 from splitbrain.backends.hosts.inventory import read_host, read_hosts
 from splitbrain.campaign.plan import read_plan
 from splitbrain.errors import UsageError
-from splitbrain.explore.simulate import simulate
+from splitbrain.plugins import registry
 from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.simulation.simulate import simulate
 
 SEEDED = settings(derandomize=True, deadline=None, database=None, max_examples=150)
 

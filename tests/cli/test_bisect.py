@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.explore.replay.file import write_replay
-from splitbrain.explore.replay.replay import record
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
+from splitbrain.replay.file import write_replay
+from splitbrain.replay.replay import record
 from splitbrain.runner.spec import Operation, Place, RunSpec
 
-sys.path.append(str(Path(__file__).parents[1] / "explore"))
+sys.path.append(str(Path(__file__).parents[1] / "simulation"))
 from planted import REFERENCE, git, plant
 
 REPLAYS = Path(__file__).parents[1] / "replays"

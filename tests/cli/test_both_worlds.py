@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain import registry
+from splitbrain.plugins import registry
 
 EXAMPLES = Path(__file__).parents[2] / "docs" / "examples"
 COUNTERS = f"{EXAMPLES}/counter.py:Counters"

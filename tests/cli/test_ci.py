@@ -53,14 +53,14 @@ def test_what_a_github_job_runs_works_and_leaves_what_it_keeps(tmp_path, monkeyp
     assert all((tmp_path / each).exists() for each in kept)
 
 
-@pytest.mark.parametrize("forge", ["github", "gitlab", "container"])
-def test_a_file_that_exists_is_not_overwritten(forge, capsys):
-    assert main(["ci", forge, "raft", *INSTALL]) == 0
+@pytest.mark.parametrize("provider", ["github", "gitlab", "container"])
+def test_a_file_that_exists_is_not_overwritten(provider, capsys):
+    assert main(["ci", provider, "raft", *INSTALL]) == 0
     (written,) = capsys.readouterr().out.split()
     text = Path(written).read_text()
     assert "pip install" in text
     assert not re.search(r"\$[a-z]+_name|\$install|\$run", text)
-    assert main(["ci", forge, "raft", *INSTALL]) == 64
+    assert main(["ci", provider, "raft", *INSTALL]) == 64
 
 
 def test_a_system_that_does_not_exist_is_said_before_the_first_job_fails():

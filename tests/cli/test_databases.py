@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain import registry
 from splitbrain.errors import UsageError
+from splitbrain.plugins import registry
 
 DOCS = Path(__file__).parents[2] / "docs"
 ROW = re.compile(r"^\| `splitbrain run (.+?)` \| (?:valid|\*\*invalid\*\*: .*?`(.+?)`)", re.MULTILINE)

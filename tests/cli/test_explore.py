@@ -49,7 +49,7 @@ def test_every_crash_of_a_seed_s_case_names_the_points_that_do_harm(explore):
 
 @pytest.mark.slow
 def test_a_system_that_keeps_state_outside_its_nodes_is_not_searched(explore):
-    system = Path(__file__).parents[1] / "explore" / "unfaithful.py"
+    system = Path(__file__).parents[1] / "simulation" / "unfaithful.py"
     ended = explore(f"{system}:UnfaithfulSystem", "--bug", "module", "--seeds", 100)
     assert ended.code == 2
     assert ended.verdict["runs"] == 0

@@ -7,9 +7,10 @@ import lzma
 
 import pytest
 
-from splitbrain.histories import HistoryError, limits, read_history
-from splitbrain.histories.limits import MEGABYTE, resident_megabytes
+from splitbrain import limits
+from splitbrain.histories import HistoryError, read_history
 from splitbrain.histories.readers import packed, source
+from splitbrain.limits import MEGABYTE, resident_megabytes
 from splitbrain.main import main
 
 WRITE = (

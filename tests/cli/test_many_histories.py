@@ -9,10 +9,10 @@ from xml.etree import ElementTree as ET
 import pytest
 
 import splitbrain
-from splitbrain import workers
-from splitbrain.checking import batch
+from splitbrain.analysis import batch
 from splitbrain.errors import UsageError
 from splitbrain.main import main
+from splitbrain.support import workers
 from splitbrain.verdict import Verdict
 
 

@@ -4,7 +4,7 @@ import pickle
 
 import pytest
 
-from splitbrain import registry
+from splitbrain.plugins import registry
 from splitbrain.report.narrative.phrases import NO_WORDS, words_of
 from splitbrain.runner.prepare import plan_of
 from splitbrain.runner.resolve import resolve_parts

@@ -7,9 +7,9 @@ import shutil
 
 import pytest
 
-from splitbrain.explore.replay.file import Expectation, Replay, write_replay
 from splitbrain.faults.plan import Plan
 from splitbrain.main import main
+from splitbrain.replay.file import Expectation, Replay, write_replay
 from splitbrain.runner.spec import Place, RunSpec
 
 HEALTHY = (
@@ -42,7 +42,7 @@ def healthy(shared_run, tmp_path):
 
 
 @pytest.fixture
-def convicted(shared_run, tmp_path):
+def detected(shared_run, tmp_path):
     ended = shared_run(*CONVICTED)
     assert (ended.code, ended.kinds) == (1, {"ATOM"})
     return shutil.copytree(ended.run, tmp_path / "run")
@@ -89,27 +89,27 @@ def test_a_history_that_was_cut_at_the_end_of_a_line_is_inconclusive_and_named(s
 
 @pytest.mark.slow
 @pytest.mark.parametrize("how", ["emptied", "missing"])
-def test_without_the_notes_of_one_node_a_convicted_run_never_becomes_valid(how, convicted, judged):
-    for notes in sorted(convicted.glob("nodes/*/notes.jsonl")):
+def test_without_the_notes_of_one_node_a_convicted_run_never_becomes_valid(how, detected, judged):
+    for notes in sorted(detected.glob("nodes/*/notes.jsonl")):
         kept = notes.read_bytes()
         notes.unlink() if how == "missing" else notes.write_bytes(b"")
-        code, verdict = judged(convicted)
+        code, verdict = judged(detected)
         assert code in (1, 2)
         assert any(f"nodes/{notes.parent.name}/notes.jsonl" in told for told in named(verdict))
         notes.write_bytes(kept)
 
 
-def test_with_a_quarter_of_all_notes_a_convicted_run_never_becomes_valid(convicted, judged):
-    for notes in convicted.glob("nodes/*/notes.jsonl"):
+def test_with_a_quarter_of_all_notes_a_convicted_run_never_becomes_valid(detected, judged):
+    for notes in detected.glob("nodes/*/notes.jsonl"):
         shorten(notes, 0.25)
-    code, verdict = judged(convicted)
+    code, verdict = judged(detected)
     assert code in (1, 2)
     assert len(named(verdict)) == 4
 
 
-def test_what_remains_may_prove_the_violation_all_the_same(convicted, judged):
-    shorten(convicted / "history.jsonl", 0.5)
-    code, verdict = judged(convicted)
+def test_what_remains_may_prove_the_violation_all_the_same(detected, judged):
+    shorten(detected / "history.jsonl", 0.5)
+    code, verdict = judged(detected)
     assert code == 1
     assert "files-complete" in {gate["gate"] for gate in verdict["gates"] if not gate["held"]}
 
@@ -214,13 +214,13 @@ def test_an_edited_record_is_refused_in_one_sentence(edit, healthy, capsys):
     assert len(err) < 400
 
 
-def test_a_record_without_its_faults_is_refused(convicted, judged):
-    record = convicted / "run.json"
+def test_a_record_without_its_faults_is_refused(detected, judged):
+    record = detected / "run.json"
     document = json.loads(record.read_text())
     assert document["outcome"]["faults"]
     document["outcome"]["faults"] = []
     record.write_text(json.dumps(document))
-    assert judged(convicted)[0] == 64
+    assert judged(detected)[0] == 64
 
 
 OWN = """
@@ -326,7 +326,7 @@ def test_a_plan_loads_no_file_that_its_user_did_not_name(evil, tmp_path, capsys)
 def test_a_run_from_elsewhere_loads_no_file_that_its_user_did_not_name(field, evil, healthy, judged):
     from splitbrain.runner.record import RunRecord, write_record
     from splitbrain.store.directory import RunDirectory
-    from splitbrain.typed_json import from_json
+    from splitbrain.support.typed_json import from_json
 
     file, marker = evil
     document = json.loads((healthy / "run.json").read_text())
@@ -354,7 +354,7 @@ def test_a_compiled_file_beside_allowed_code_is_not_read(allowed, own, own_run, 
 def test_a_module_is_code_too(tmp_path, healthy, judged, monkeypatch):
     from splitbrain.runner.record import RunRecord, write_record
     from splitbrain.store.directory import RunDirectory
-    from splitbrain.typed_json import from_json
+    from splitbrain.support.typed_json import from_json
 
     marker = tmp_path / "marker"
     (tmp_path / "evil_module.py").write_text(EVIL.format(marker=str(marker)))

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from splitbrain import registry
-from splitbrain.explore.replay.file import write_replay
-from splitbrain.explore.replay.replay import record
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
 from splitbrain.main import main
+from splitbrain.plugins import registry
+from splitbrain.replay.file import write_replay
+from splitbrain.replay.replay import record
 from splitbrain.runner.record import RunRecord, read_record, write_record
 from splitbrain.runner.spec import Operation, RunSpec, places
 from splitbrain.store.directory import RunDirectory

@@ -7,7 +7,7 @@ simulation too: both worlds promise the same.
 
 import pytest
 
-from splitbrain import registry
+from splitbrain.plugins import registry
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(300)]
 

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from splitbrain.terminal import PlainStream, overwrite_line, plain
+from splitbrain.support.terminal import PlainStream, overwrite_line, plain
 from splitbrain.testing.failures import SimulationFailure
 
 STEERING = (

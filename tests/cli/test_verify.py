@@ -7,9 +7,9 @@ import sys
 
 import pytest
 
+from splitbrain.analysis.verifying import differing_assumption
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.models import BUILT_IN
-from splitbrain.checking.verifying import differing_assumption
 from splitbrain.faults.plan import Plan
 from splitbrain.histories import read_history
 from splitbrain.main import main

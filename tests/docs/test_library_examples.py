@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.explore.conformance import RULES, check_conformance
-from splitbrain.explore.explore import explore, plan_campaign, repeats
-from splitbrain.explore.generate.space import Limits
+from splitbrain.search.conformance import RULES, check_conformance
+from splitbrain.search.explore import explore, plan_campaign, repeats
+from splitbrain.search.generate.space import Limits
 from splitbrain.systems.lockstep.protocol import EFFECTS
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -23,8 +23,8 @@ SHRUNK = EXAMPLES / "pysyncobj_lost_write.json"
 AT_FAULT = "if leaderCommitIndex > self.__raftCommitIndex:"
 REPEAT_ONCE = """
 import pathlib, sys
-from splitbrain.explore.replay.file import read_replay
-from splitbrain.explore.replay.replay import repeat
+from splitbrain.replay.file import read_replay
+from splitbrain.replay.replay import repeat
 print(repeat(read_replay(pathlib.Path(sys.argv[1]))).assessment.valid)
 """
 

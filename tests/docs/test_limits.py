@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
+from splitbrain import limits
 from splitbrain.backends.netns.network import MOST_HOSTS
-from splitbrain.histories import limits
 from splitbrain.histories.readers.packed import SAMPLE
 
 PAGE = (Path(__file__).parents[2] / "docs" / "limits.md").read_text(encoding="utf-8")

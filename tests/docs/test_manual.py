@@ -6,8 +6,8 @@ from pathlib import Path
 import click
 import pytest
 
-from splitbrain import registry
 from splitbrain.cli import command as cli
+from splitbrain.plugins import registry
 from splitbrain.runner.measurements import REQUIRABLE
 from splitbrain.verdict import KINDS
 

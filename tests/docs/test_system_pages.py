@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain import registry
 from splitbrain.main import main
+from splitbrain.plugins import registry
 
 ROOT = Path(__file__).parents[2]
 PAGES = sorted((ROOT / "docs" / "systems").glob("*.md"))

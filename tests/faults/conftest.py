@@ -23,7 +23,7 @@ from splitbrain.backends.base import (
 )
 from splitbrain.faults.nemesis import Nemesis
 from splitbrain.faults.targets import Cluster
-from splitbrain.registry import find, names
+from splitbrain.plugins.registry import find, names
 from splitbrain.systems.node import Node
 from splitbrain.systems.raft import RaftSystem
 from splitbrain.systems.system import NotePattern

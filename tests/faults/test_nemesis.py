@@ -4,7 +4,7 @@ from splitbrain.backends.base import Arm, Disarm, Kill, Pause, Probe, Release, R
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, validate_plan
 from splitbrain.faults.random_plan import draw_plan
 from splitbrain.faults.targets import Cluster
-from splitbrain.registry import find
+from splitbrain.plugins.registry import find
 from splitbrain.systems.node import Node
 from splitbrain.systems.topology import Role, members_of
 

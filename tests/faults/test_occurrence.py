@@ -1,7 +1,7 @@
 import json
 
 from splitbrain.faults.occurrence import FaultRecord
-from splitbrain.typed_json import from_json, to_json
+from splitbrain.support.typed_json import from_json, to_json
 
 
 def test_a_record_survives_its_file():

@@ -5,9 +5,9 @@ import pytest
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, validate_plan
 from splitbrain.faults.targets import Cluster
+from splitbrain.support.typed_json import from_json, to_json
 from splitbrain.systems.node import Node
 from splitbrain.systems.topology import Role, members_of
-from splitbrain.typed_json import from_json, to_json
 
 NODES = ("n1", "n2", "n3", "n4", "n5")
 

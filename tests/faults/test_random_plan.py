@@ -16,15 +16,15 @@ from splitbrain.faults.random_plan import (
     draw_plan,
 )
 from splitbrain.faults.targets import Cluster
-from splitbrain.registry import find
-from splitbrain.registry import names as registered
+from splitbrain.plugins.registry import find
+from splitbrain.plugins.registry import names as registered
 from splitbrain.runner.timeline import stretches
+from splitbrain.support.typed_json import from_json, to_json
 from splitbrain.systems.node import Node
 from splitbrain.systems.raft import RaftSystem
 from splitbrain.systems.system import System
 from splitbrain.systems.topology import Role, members_of
 from splitbrain.systems.two_phase_commit import TwoPhaseCommit
-from splitbrain.typed_json import from_json, to_json
 
 SECOND = 1_000_000_000
 EVERY = {name: find("faults", name).value() for name in registered("faults") if name != "move-shards"}

@@ -3,7 +3,7 @@
 import pytest
 
 from splitbrain.backends.base import Probe
-from splitbrain.faults.seen import Observation, fast_again, links_silent, slower_than
+from splitbrain.faults.evidence import Observation, fast_again, links_silent, slower_than
 
 
 def probe(within, *, arrived):

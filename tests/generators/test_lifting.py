@@ -97,7 +97,7 @@ def test_an_info_retires_the_process_and_its_thread_goes_on_under_a_new_number()
     events = invoked(simulate(gen.limit(30, gen.repeat(READ)), crashing, concurrency=3))
     for thread in range(3):
         processes = [event.process for event in events if event.process % 3 == thread]
-        assert processes == [thread + 3 * life for life in range(len(processes))]
+        assert processes == [thread + 3 * incarnation for incarnation in range(len(processes))]
         assert len(processes) >= 5
 
 

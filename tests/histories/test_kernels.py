@@ -12,8 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.histories import columns, kernels
-from splitbrain.histories.limits import resident_megabytes
+from splitbrain.histories import columns
+from splitbrain.kernels import runtime as kernels
+from splitbrain.limits import resident_megabytes
 
 ROOT = Path(__file__).parents[2]
 FOLDERS = {"splitbrain.checkers": ROOT / "checkers", "splitbrain.histories": ROOT / "histories"}
@@ -22,7 +23,7 @@ SAMPLE = """
 from __future__ import annotations
 from typing import NamedTuple
 from splitbrain.histories.columns import Column, Text, eight_bytes, filled, shorter
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.runtime import kernel, part
 
 LARGE = 1 << 40
 
@@ -269,7 +270,7 @@ def test_a_signal_stops_a_loop_that_never_ends(loops):
 def test_a_kernel_that_changed_after_the_build_runs_as_it_is_written(project, old, new, expected):
     (project / "splitbrain_sample" / "changed.py").write_text(SAMPLE.replace(old, new))
     code = (
-        "from array import array; from splitbrain.histories.kernels import is_compiled;"
+        "from array import array; from splitbrain.kernels.runtime import is_compiled;"
         "from splitbrain_sample.changed import Pair, fetch;"
         "print(is_compiled(fetch), fetch(Pair(array('q', [1]), 0), 0))"
     )
@@ -303,7 +304,7 @@ def test_what_could_mean_something_else_compiled_is_refused_by_the_build(tree, t
 
     (tmp_path / "loops.py").write_text(
         "from splitbrain.histories.columns import zeros\n"
-        "from splitbrain.histories.kernels import kernel, part\n"
+        "from splitbrain.kernels.runtime import kernel, part\n"
         "@part\ndef bump(values: Column) -> int:\n    values[0] += 1\n    return 1\n"
         f"@kernel\ndef wrong(values: Column) -> int:\n    {body}\n"
     )

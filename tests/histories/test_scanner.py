@@ -9,8 +9,9 @@ import pytest
 from small_transactions import lines_of
 
 from splitbrain.checkers.isolation.transactions import read_transactions
-from splitbrain.histories import HistoryError, kernels, read_history, reading
+from splitbrain.histories import HistoryError, read_history, reading
 from splitbrain.histories.readers import scan_entries, scanner, source, transactions
+from splitbrain.kernels import runtime as kernels
 
 pytestmark = pytest.mark.skipif(
     not kernels.is_compiled(scan_entries.scan_lines), reason="the package was built without a C compiler"

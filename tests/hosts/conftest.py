@@ -16,7 +16,7 @@ from splitbrain.backends.hosts.cluster import HostsCluster
 from splitbrain.backends.hosts.remote import Host
 from splitbrain.backends.hosts.transport import CommandTransport
 from splitbrain.errors import UsageError
-from splitbrain.registry import Shipment
+from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
 
 RELAY = Shipment(

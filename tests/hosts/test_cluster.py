@@ -12,7 +12,7 @@ import pytest
 
 from splitbrain.agent.leftovers import processes_of
 from splitbrain.backends.base import HostLost, Kill, Pause, Probe, Restart, Resume
-from splitbrain.backends.hosts.errands import clean
+from splitbrain.backends.hosts.admin import clean
 from splitbrain.backends.hosts.inventory import NamedHost
 from splitbrain.backends.hosts.ssh import reach
 

@@ -202,9 +202,9 @@ def configure(server, tmp_path, monkeypatch):
 
 def attempt(config, via):
     """Log in; return why that failed, or None."""
-    hosts, troubles = find([NamedHost("db", via=via, config=config)])
-    if troubles:
-        return str(troubles["db"])
+    hosts, failures = find([NamedHost("db", via=via, config=config)])
+    if failures:
+        return str(failures["db"])
     transport = hosts[0].transport
     with tempfile.TemporaryFile() as log:
         read, write = transport.run(["echo", "logged in"], log)
@@ -213,7 +213,7 @@ def attempt(config, via):
             said = output.read()
         transport.close()
         log.seek(0)
-        return None if said == "logged in\n" else str(transport.trouble(log.read().decode()))
+        return None if said == "logged in\n" else str(transport.failure(log.read().decode()))
 
 
 def ssh_logs_in(config):
@@ -226,8 +226,8 @@ def test_each_transport_logs_in_where_ssh_does_and_nowhere_else(configure, case)
     config = configure(case)
     assert ssh_logs_in(config) == (not case.refused)
     for via in ("openssh", "paramiko") if case.paramiko else (None,):
-        trouble = attempt(config, via)
-        assert case.refused in (trouble or "") if case.refused else trouble is None, (via, trouble)
+        failure = attempt(config, via)
+        assert case.refused in (failure or "") if case.refused else failure is None, (via, failure)
     (host,), _ = find([NamedHost("db", config=config)])
     assert isinstance(host.transport, OpenSsh) != case.paramiko
     if not case.paramiko:

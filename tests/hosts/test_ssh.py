@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.backends.hosts.errands import clean
+from splitbrain.backends.hosts.admin import clean
 from splitbrain.backends.hosts.inventory import NamedHost
 from splitbrain.backends.hosts.ssh import reach
 from splitbrain.errors import UndecidedError, UsageError
@@ -91,22 +91,22 @@ def wrong(servers):
 
 @pytest.mark.parametrize("via", CLIENTS)
 def test_hosts_that_cannot_be_used_are_told_with_the_step_and_the_remedy(wrong, via):
-    troubles = {}
+    failures = {}
     for names, patience in ((("locked-out", "stranger", "changed", "refusing"), 30.0), (("hung",), 0.5)):
         hosts = reach([NamedHost(name, via=via, config=str(wrong)) for name in names])
-        troubles |= {name: report.trouble for name, report in clean(hosts, patience).items()}
-    assert {name: trouble.step for name, trouble in troubles.items()} == {
+        failures |= {name: report.failure for name, report in clean(hosts, patience).items()}
+    assert {name: failure.step for name, failure in failures.items()} == {
         "locked-out": "login",
         "stranger": "host key",
         "changed": "host key",
         "refusing": "connection",
         "hung": "login",
     }
-    assert {name for name, trouble in troubles.items() if trouble.passing} == {"refusing", "hung"}
-    assert "SHA256:" in troubles["stranger"].why
-    assert f"ssh -F {wrong} stranger" in troubles["stranger"].remedy
-    assert "ssh-keygen" in troubles["changed"].remedy
-    assert "ssh-copy-id" in troubles["locked-out"].remedy
+    assert {name for name, failure in failures.items() if failure.passing} == {"refusing", "hung"}
+    assert "SHA256:" in failures["stranger"].why
+    assert f"ssh -F {wrong} stranger" in failures["stranger"].advice
+    assert "ssh-keygen" in failures["changed"].advice
+    assert "ssh-copy-id" in failures["locked-out"].advice
 
 
 def test_a_slow_server_is_waited_for(servers, tmp_path):

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.backends.hosts.errands import check, clean
+from splitbrain.backends.hosts.admin import check, clean
 from splitbrain.backends.hosts.remote import Host
 from splitbrain.backends.hosts.transport import CommandTransport
 
@@ -21,24 +21,24 @@ needs_root = pytest.mark.skipif(
 
 def trouble_of(command: list[str], folder, **options):
     host = Host("h1", CommandTransport(command), "127.0.0.1", folder=str(folder), **options)
-    return check([host], patience=20.0)["h1"].trouble
+    return check([host], patience=20.0)["h1"].failure
 
 
 def test_a_python_that_is_too_old_is_named(tmp_path):
     old = tmp_path / "python3"
     old.write_text('#!/bin/sh\ntest "$1" = -V && echo Python 3.9.2 && exit 0\nexit 1\n')
     old.chmod(0o755)
-    trouble = trouble_of(["env", f"PATH={tmp_path}"], tmp_path / "files")
-    assert (trouble.step, trouble.why, trouble.passing) == ("python", "Python 3.9.2", False)
+    failure = trouble_of(["env", f"PATH={tmp_path}"], tmp_path / "files")
+    assert (failure.step, failure.why, failure.passing) == ("python", "Python 3.9.2", False)
 
 
 @needs_root
 def test_a_full_disk_may_pass(tmp_path):
     mount = f'mount -t tmpfs -o size=1m none {tmp_path} && exec "$@"'
-    trouble = trouble_of(["unshare", "--mount", "sh", "-c", mount, "sh"], tmp_path / "files")
-    assert trouble.step == "folder"
-    assert "MB are free" in trouble.why
-    assert trouble.passing
+    failure = trouble_of(["unshare", "--mount", "sh", "-c", mount, "sh"], tmp_path / "files")
+    assert failure.step == "folder"
+    assert "MB are free" in failure.why
+    assert failure.passing
 
 
 @needs_root
@@ -65,8 +65,8 @@ def test_ports_that_are_taken_are_named(tmp_path):
 
 
 def test_a_host_without_a_shell_is_told_in_its_own_words(tmp_path):
-    trouble = trouble_of(["sh", "-c", "echo This account is not available. >&2"], tmp_path / "files")
-    assert "This account is not available" in str(trouble)
+    failure = trouble_of(["sh", "-c", "echo This account is not available. >&2"], tmp_path / "files")
+    assert "This account is not available" in str(failure)
 
 
 @needs_root

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.allowed_code import admit_program, guard
 from splitbrain.errors import UsageError
+from splitbrain.plugins.allowed_code import admit_program, guard
 
 pytestmark = pytest.mark.cluster
 

@@ -24,11 +24,11 @@ def test_a_system_that_is_stuck_is_stopped_and_said_to_be(tmp_path, monkeypatch)
     monkeypatch.setenv("SPLITBRAIN_STEP_SECONDS", "1000")  # or the simulator would stop it first
     found = searched("StuckSystem", tmp_path)
     assert found.kinds == ()
-    assert "did not end in time" in found.trouble
+    assert "did not end in time" in found.error
 
 
 def test_a_system_that_can_t_be_loaded_is_trouble_with_a_sentence(tmp_path):
-    assert "no class 'Missing'" in searched("Missing", tmp_path).trouble
+    assert "no class 'Missing'" in searched("Missing", tmp_path).error
 
 
 @pytest.mark.slow
@@ -36,5 +36,5 @@ def test_a_system_that_can_t_be_loaded_is_trouble_with_a_sentence(tmp_path):
 def test_a_run_that_finds_nothing_is_not_kept(tmp_path):
     search = Search(system="kv", on="local", seconds=1.0, faults=())
     found = carry_out(search, tmp_path, 1)
-    assert (found.runs, found.kinds, found.trouble) == (1, (), "")
+    assert (found.runs, found.kinds, found.error) == (1, (), "")
     assert not list(tmp_path.rglob("run.json"))

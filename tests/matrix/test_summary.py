@@ -3,7 +3,7 @@
 import pytest
 
 from splitbrain.matrix.matrix import Column, searches
-from splitbrain.matrix.searches import Found
+from splitbrain.matrix.searches import BugSearchResult
 from splitbrain.matrix.summary import summarise
 from splitbrain.matrix.targets import Target, targets
 from splitbrain.systems.system import Bug
@@ -14,7 +14,7 @@ SIM, LOCAL = Column("sim"), Column("local")
 def outcomes(listed, **by_bug):
     """Return what each search came to: what is given for its first bug, else nothing in 100 runs."""
     return [
-        Found(search=each, **{"runs": 100, "seconds": 60.0, **by_bug.get(name_of(each), {})})
+        BugSearchResult(search=each, **{"runs": 100, "seconds": 60.0, **by_bug.get(name_of(each), {})})
         for each in listed
     ]
 
@@ -62,7 +62,7 @@ def test_rates_are_failures_over_all_seeds_and_a_try_without_is_endless():
     tries = [each for each in listed if each.bugs]
     ends = [(10, 2.0, ("LIN",)), (100, 60.0, ()), (90, 9.0, ("LIN",))]
     found = [
-        Found(search=each, runs=runs, seconds=seconds, kinds=kinds)
+        BugSearchResult(search=each, runs=runs, seconds=seconds, kinds=kinds)
         for each, (runs, seconds, kinds) in zip(tries, ends, strict=True)
     ]
     (row,) = summarise(chosen, [SIM], found, cut_short=False)["bugs"]

@@ -4,8 +4,8 @@ from collections import Counter
 
 import pytest
 
-from splitbrain import registry
 from splitbrain.mutate.mutants import mutants_of
+from splitbrain.plugins import registry
 from splitbrain.systems import is_majority
 
 

@@ -80,9 +80,14 @@ def test_a_valid_register_is_checked_without_the_store_the_registry_or_other_rea
     ours = {name.removeprefix("splitbrain.") for name in modules if name.startswith("splitbrain.")}
     assert code == 0
     assert "multiprocessing" not in modules
-    assert not ours & {"registry", "store.directory", "histories.jepsen_store", "histories.readers.sessions"}
+    assert not ours & {
+        "plugins.registry",
+        "store.directory",
+        "histories.jepsen_store",
+        "histories.readers.sessions",
+    }
     assert not [name for name in ours if ".explain" in name or ".verifier" in name]
-    assert len(ours) <= 120, sorted(ours)
+    assert len(ours) <= 122, sorted(ours)
 
 
 def test_the_public_names_check_verify_and_draw_a_history_from_a_program():

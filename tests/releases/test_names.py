@@ -5,13 +5,13 @@ import pytest
 from records import RELEASES, recorded
 
 import splitbrain
-from splitbrain import registry
 from splitbrain.compat.flags import current_words
-from splitbrain.compat.moved import MODULES, NAMES
+from splitbrain.compat.moved import MEMBERS, MODULES, NAMES
+from splitbrain.plugins import registry
 
 pytestmark = pytest.mark.filterwarnings("ignore::splitbrain.compat.forwarding.OldFormWarning")
 
-KINDS = {"checkers": "promises"}
+KINDS = {"checkers": "promises", "servers": "systems"}
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -52,9 +52,43 @@ def test_each_python_name_is_there_and_takes_the_arguments_that_it_took(release)
         for member, then in members.items():
             if (release, member) == ("d326804", "") and hasattr(value, "_old_form"):
                 today[""] = interface.parameters(value._old_form)
+            if member == "" and then:
+                for old, new in MEMBERS.get(value.__module__, {}).get(value.__name__, {}).items():
+                    then = then.replace(old, new)  # noqa: PLW2901 - the old argument is tested below
             if member not in today or not interface.accepts(today[member], then):
                 lost.append(f"{name} {member}({then}), now {today.get(member, 'gone')}")
     assert lost == []
+
+
+def test_a_renamed_field_is_taken_and_read_by_its_old_name():
+    from splitbrain.backends.base import NodeExited
+    from splitbrain.servers import Node
+
+    node = Node("n1", "node", 1, "127.0.0.1", 1, "data", "home", first_life=False)
+    assert (node.first_life, node.first_incarnation) == (False, False)
+    assert NodeExited("n1", "exit status 1", "", trouble="no space").error == "no space"
+
+
+def test_a_method_overridden_by_its_old_name_is_called_by_its_new_one():
+    from splitbrain.faults.kinds.process import PowerCut
+
+    class Old(PowerCut):
+        def abilities(self):
+            return {*super().abilities(), "more"}
+
+    assert Old().capabilities() == {*PowerCut().capabilities(), "more"}
+
+
+def test_the_modules_of_a_moved_package_are_found_at_their_old_place():
+    from splitbrain.checking.pipeline import check
+    from splitbrain.explore.explore import Campaign
+    from splitbrain.explore.replay.file import read_replay
+
+    assert check is splitbrain.check
+    assert Campaign is interface.find("splitbrain.search.explore:SearchResult")
+    assert read_replay is interface.find("splitbrain.replay.file:read_replay")
+    with pytest.raises(ImportError):
+        __import__("splitbrain.checking.never_existed")
 
 
 def test_each_row_of_the_table_of_moves_leads_somewhere():

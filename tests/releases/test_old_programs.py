@@ -9,13 +9,14 @@ from random import Random
 import pytest
 from records import RELEASES, unpacked
 
-from splitbrain import History, check, load_history, registry
+from splitbrain import History, check, load_history
 from splitbrain.checkers import models
 from splitbrain.compat.forwarding import OldFormWarning
 from splitbrain.errors import UsageError
 from splitbrain.faults.base import Draw, Fault, Injection, Room, check_usable
 from splitbrain.faults.plan import Plan, PlannedFault, validate_plan
 from splitbrain.faults.targets import Cluster, ClusterView
+from splitbrain.plugins import registry
 from splitbrain.systems import contract
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode

@@ -8,18 +8,18 @@ from http import HTTPStatus
 import pytest
 from records import RELEASES, unpacked
 
-from splitbrain import registry
 from splitbrain.campaign.journal import read_runs
 from splitbrain.checkers.verifier import verify
 from splitbrain.errors import UsageError
-from splitbrain.explore.replay.file import read_replay
-from splitbrain.explore.replay.regression import retest
 from splitbrain.faults.plan import read_plan, validate_plan
 from splitbrain.faults.targets import Cluster
+from splitbrain.findings.marks import change_remark, read_remarks
 from splitbrain.histories import read_history
 from splitbrain.main import main
+from splitbrain.plugins import registry
+from splitbrain.replay.file import read_replay
+from splitbrain.replay.regression import retest
 from splitbrain.store.directory import RunDirectory
-from splitbrain.store.remarks import change_remark, read_remarks
 from splitbrain.web.site import Site
 
 FIRST, SECOND = "d326804", "7d8a0b4"
@@ -55,6 +55,12 @@ def test_each_run_is_listed_with_the_verdict_that_it_ended_with(release, tmp_pat
     words = {True: "valid", False: "invalid", "unknown": "unknown"}
     assert {each["path"]: each["verdict"] for each in listed} == {run: words[stored[run]] for run in stored}
     assert {True, False} <= set(stored.values())
+
+
+@pytest.mark.parametrize("seed", [1011, 1012])
+def test_a_run_of_servers_is_judged_again(seed, tmp_path, command):
+    [run] = unpacked("01f1afb", tmp_path).glob(f"store/*/*-{seed}")
+    assert command("check", run, "--allow")[0] == 0
 
 
 @pytest.mark.slow

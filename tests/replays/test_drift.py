@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.explore.replay.file import read_replay, write_replay
-from splitbrain.explore.replay.regression import retest
-from splitbrain.explore.replay.replay import repeat
 from splitbrain.main import main
+from splitbrain.replay.file import read_replay, write_replay
+from splitbrain.replay.regression import retest
+from splitbrain.replay.replay import repeat
 from splitbrain.systems import Node
 from splitbrain.testing import Inconclusive, ViolationFound, replay
 
@@ -62,7 +62,7 @@ def test_a_search_that_is_cut_short_is_no_pass(capsys):
 
 
 def test_a_crash_that_no_longer_strikes_is_no_pass(tmp_path, monkeypatch):
-    monkeypatch.setattr("splitbrain.explore.replay.regression.RUNS", 150)
+    monkeypatch.setattr("splitbrain.replay.regression.RUNS", 150)
     replayed = read_replay(HERE / "two-phase-commit-decision-not-logged.json")
     [point] = replayed.case.crash_points
     case = replace(replayed.case, crash_points=(replace(point, ordinal=1_000),))

@@ -14,9 +14,9 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain import registry
-from splitbrain.explore.replay.file import read_replay
-from splitbrain.explore.replay.replay import repeat
+from splitbrain.plugins import registry
+from splitbrain.replay.file import read_replay
+from splitbrain.replay.replay import repeat
 
 FILES = sorted(Path(__file__).parent.glob("*.json"))
 SYSTEMS = registry.names("systems")
@@ -67,4 +67,4 @@ def test_a_replay_is_short_enough_to_be_read(file):
     # Shares are judged by dozens of requests, which are all alike.
     assert len(case.operations) <= (100 if case.bugs == ("forgotten-weight",) else 10)
     assert len(case.plan.faults) + len(case.crash_points) <= 6
-    assert len(case.deviations) <= 10
+    assert len(case.overrides) <= 10

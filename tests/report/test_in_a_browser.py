@@ -35,13 +35,13 @@ def browser():
 @pytest.fixture
 def visit(browser, request):
     """Open a page without a network; nothing on it may fail, nor ask for anything beside it."""
-    troubles, pages = [], []
+    errors, pages = [], []
 
     def visit(address, *, scheme="light", **options):
         context = browser.new_context(color_scheme=scheme, viewport={"width": 1280, "height": 900}, **options)
         page = context.new_page()
-        page.on("pageerror", lambda error: troubles.append(str(error)))
-        page.on("console", lambda said: troubles.append(said.text) if said.type == "error" else None)
+        page.on("pageerror", lambda error: errors.append(str(error)))
+        page.on("console", lambda said: errors.append(said.text) if said.type == "error" else None)
         page.on("request", lambda asked: pages.append(asked.url))
         page.goto(address)
         page.asked = pages
@@ -54,11 +54,11 @@ def visit(browser, request):
             name = re.sub(r"\W+", "-", request.node.name)
             context.pages[0].screenshot(path=Path(kept) / f"{name}-{number}.png", full_page=True)
         context.close()
-    assert troubles == []
+    assert errors == []
 
 
 @pytest.fixture(scope="session")
-def convicted(tmp_path_factory, worker_id):
+def detected(tmp_path_factory, worker_id):
     """Return a simulated run that broke linearizability, with its report; workers share it."""
     base = tmp_path_factory.getbasetemp()
     store = (base if worker_id == "master" else base.parent) / "convicted"
@@ -73,8 +73,8 @@ def convicted(tmp_path_factory, worker_id):
 
 
 @pytest.fixture
-def report(visit, convicted):
-    page = visit((convicted / "report.html").as_uri())
+def report(visit, detected):
+    page = visit((detected / "report.html").as_uri())
     page.wait_for_selector("html[data-opened]", state="attached")
     return page
 
@@ -92,8 +92,8 @@ def test_a_report_opens_from_disk_at_the_violation_and_asks_for_nothing_else(rep
     assert re.match(r"\w+ .*key \"k\d\", process \d+\. position \d+", report.locator("#says").inner_text())
 
 
-def test_without_javascript_all_but_the_timeline_is_there(visit, convicted):
-    page = visit((convicted / "report.html").as_uri(), java_script_enabled=False)
+def test_without_javascript_all_but_the_timeline_is_there(visit, detected):
+    page = visit((detected / "report.html").as_uri(), java_script_enabled=False)
     assert page.get_by_text("That takes JavaScript").is_visible()
     assert not page.locator("#explorer").is_visible()
     assert page.get_by_role("heading", name="Faults, outages and recovery").is_visible()
@@ -168,8 +168,8 @@ def test_a_click_copies_the_command(report):
     assert copied == item.locator("code").inner_text()
 
 
-def test_the_dark_page_is_dark(visit, convicted):
-    page = visit((convicted / "report.html").as_uri(), scheme="dark")
+def test_the_dark_page_is_dark(visit, detected):
+    page = visit((detected / "report.html").as_uri(), scheme="dark")
     page.wait_for_selector("html[data-opened]", state="attached")
     red, green, blue = page.locator("body").evaluate(
         "body => getComputedStyle(body).backgroundColor.match(/\\d+/g).map(Number)"
@@ -177,9 +177,9 @@ def test_the_dark_page_is_dark(visit, convicted):
     assert red + green + blue < 120
 
 
-def test_two_runs_that_are_marked_are_compared(visit, convicted, tmp_path):
+def test_two_runs_that_are_marked_are_compared(visit, detected, tmp_path):
     for name in ("run-1", "run-2"):
-        shutil.copytree(convicted, tmp_path / "raft" / name)
+        shutil.copytree(detected, tmp_path / "raft" / name)
     with Server(Site(tmp_path), "127.0.0.1", 0) as server:
         thread = threading.Thread(target=server.serve_forever, daemon=True)
         thread.start()

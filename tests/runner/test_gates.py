@@ -4,9 +4,9 @@ import pytest
 
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.histories.builder import build_history
-from splitbrain.runner.gates import evaluate_gates
+from splitbrain.runner.sanity_checks import evaluate_gates
 from splitbrain.runner.timeline import Attempts, unseen
-from splitbrain.systems.contract import Node
+from splitbrain.systems.contract import BaseNode
 from splitbrain.systems.errors import ABORT, TEMPORARILY_UNAVAILABLE, refusal
 from splitbrain.systems.promise import NodeNote
 from splitbrain.systems.system import NotePattern, System
@@ -21,7 +21,7 @@ MAJORITY = System.serves
 
 class Available(System):
     name: ClassVar[str] = "available"
-    roles: ClassVar = {"server": Role(Node, 5)}
+    roles: ClassVar = {"server": Role(BaseNode, 5)}
     recovery: ClassVar[float] = 2.0
     progress: ClassVar[tuple[NotePattern, ...]] = (
         NotePattern("elected"),

@@ -6,10 +6,10 @@ from random import Random
 import pytest
 
 from splitbrain import generators as gen
-from splitbrain import registry
 from splitbrain.backends.base import ClientMessage
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.histories import Journal, read_history
+from splitbrain.plugins import registry
 from splitbrain.runner.interpreter import Interpreter, SendRequest
 from splitbrain.runner.measurements import measure
 from splitbrain.systems.contract import MILLISECOND, SECOND, Now, Persist, Persisted, Received, Reply, Started

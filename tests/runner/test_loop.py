@@ -6,7 +6,7 @@ from splitbrain.faults.nemesis import Nemesis
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.faults.targets import Cluster
 from splitbrain.generators import delay
-from splitbrain.registry import find
+from splitbrain.plugins.registry import find
 from splitbrain.runner.interpreter import Interpreter
 from splitbrain.runner.loop import LONGEST_SLEEP, drive
 from splitbrain.systems.raft import RaftSystem

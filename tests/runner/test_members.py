@@ -5,11 +5,11 @@ from pathlib import Path
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.explore.crash_points import scenario
-from splitbrain.explore.generate.cases import draw, surveyed
-from splitbrain.explore.generate.space import Limits
 from splitbrain.main import main
 from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.search.crash_points import scenario
+from splitbrain.search.generate.cases import draw, surveyed
+from splitbrain.search.generate.space import Limits
 
 
 def settings_of(system, *words, **more):

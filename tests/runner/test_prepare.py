@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from splitbrain.backends.abilities import backends_with
+from splitbrain.backends.capabilities import backends_with
 from splitbrain.errors import UsageError
 from splitbrain.faults.base import check_usable
-from splitbrain.registry import find, names
+from splitbrain.plugins.registry import find, names
 from splitbrain.runner.members import read_sizes
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.systems.kv import KvSystem

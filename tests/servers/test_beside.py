@@ -6,9 +6,9 @@ from datetime import UTC, datetime
 
 import pytest
 
-from splitbrain import allowed_code
 from splitbrain.campaign.plan import read_plan
 from splitbrain.errors import UsageError
+from splitbrain.plugins import allowed_code
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.runner.record import read_record
 from splitbrain.runner.run import begin_record

@@ -10,8 +10,8 @@ from urllib.parse import parse_qs, unquote
 
 import pytest
 
-from splitbrain import allowed_code, registry
 from splitbrain.errors import UsageError
+from splitbrain.plugins import allowed_code, registry
 from splitbrain.servers import Failed
 from splitbrain.servers.described.calls import Reply, Session, UnclearAnswerError, interpret
 from splitbrain.servers.described.form import Answer, Call

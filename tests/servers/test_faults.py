@@ -153,7 +153,7 @@ def test_a_kill_keeps_unsynced_writes_and_a_power_cut_loses_them(pair):
 def test_an_exit_that_no_fault_explains_is_a_crash_with_the_log(pair):
     pair.call("n1", "ask", "crash")
     exited = pair.once(NodeExited, node="n1")
-    assert (exited.status, exited.trouble) == ("exit status 9", "")
+    assert (exited.status, exited.error) == ("exit status 9", "")
     assert "asked to crash" in exited.log
     pair.do(Restart("n1"))
 

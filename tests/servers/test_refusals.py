@@ -9,8 +9,8 @@ from splitbrain.backends.hosts.inventory import read_host
 from splitbrain.campaign.plan import read_plan
 from splitbrain.campaign.real import words
 from splitbrain.errors import UsageError
-from splitbrain.explore.generate.space import Limits, open_space
 from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.servers.launch import Deployment, describe
 
 TOY = Path(__file__).with_name("toy.py")
@@ -61,7 +61,7 @@ def test_a_mistake_in_an_adapter_is_named_with_its_place(tmp_path, line, said):
 
 
 def test_a_restarted_node_is_one_of_its_own_cluster(tmp_path):
-    line = "def start(self, node): return [node.first_life, *(n.name for n in node.cluster if n is not node)]"
+    line = "def start(self, node): return [node.first_incarnation, *(n.name for n in node.cluster if n is not node)]"  # noqa: E501
     (tmp_path / "mine.py").write_text(ADAPTER.format(line))
     system = prepare(RunOptions(f"{tmp_path}/mine.py:Mine")).resolved.system
     nodes = [(name, "server", "10.0.0.1", "/x") for name in ("n1", "n2")]

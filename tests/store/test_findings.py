@@ -6,14 +6,14 @@ import subprocess
 
 import pytest
 
-from splitbrain import registry
 from splitbrain.errors import UsageError
+from splitbrain.findings.catalog import find, findings, look_up, runs_of, split_off
 from splitbrain.findings.fingerprint import fingerprint
-from splitbrain.revisions import commit_of, revision_of
-from splitbrain.store.elsewhere import Runs, write_down
-from splitbrain.store.findings import find, findings, look_up, runs_of, split_off
+from splitbrain.findings.marks import REMARKS, change_remark
+from splitbrain.plugins import registry
+from splitbrain.plugins.revisions import commit_of, revision_of
 from splitbrain.store.index import Index
-from splitbrain.store.remarks import REMARKS, change_remark
+from splitbrain.store.run_journals import Runs, write_down
 
 LATER = 2**62
 TODAY = dt.date(2026, 12, 24)

@@ -128,7 +128,7 @@ class Expecting(Store):
         self.reply(request, self.machine.apply(operation), after=7)
 
 
-class Waiting(contract.Node):
+class Waiting(contract.BaseNode):
     """The same without handlers, where only its driver can tell."""
 
     def step(self, event, now):

@@ -9,7 +9,7 @@ from html import unescape
 import pytest
 
 from splitbrain.main import main
-from splitbrain.store.elsewhere import Runs, write_down
+from splitbrain.store.run_journals import Runs, write_down
 from splitbrain.web.export import export, file_of
 from splitbrain.web.server import Server
 from splitbrain.web.site import Site

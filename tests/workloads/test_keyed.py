@@ -3,11 +3,11 @@ from random import Random
 
 import pytest
 
-from splitbrain import registry
 from splitbrain.errors import UsageError
 from splitbrain.generators import Completion, Context, Invocation
 from splitbrain.generators import limit as first
 from splitbrain.generators.dry_run import LATENCY, crashing, imperfect, simulate
+from splitbrain.plugins import registry
 from splitbrain.workloads.base import Workload
 from splitbrain.workloads.kv import KvWorkload
 from splitbrain.workloads.register import RegisterWorkload

@@ -6,7 +6,7 @@ from random import Random
 from splitbrain.checkers.protocols.convergence import PATIENCE
 from splitbrain.generators import Completion, Invocation, limit
 from splitbrain.generators.dry_run import LATENCY, simulate
-from splitbrain.workloads.sessions import Sessions
+from splitbrain.workloads.sessions import SessionsWorkload
 
 
 def invoked(generator, *, concurrency=4, most=5000):
@@ -18,7 +18,7 @@ def invoked(generator, *, concurrency=4, most=5000):
 
 
 def stream(seed=1, **options):
-    return Sessions().generator(Sessions().settle(options), Random(seed))
+    return SessionsWorkload().generator(SessionsWorkload().settle(options), Random(seed))
 
 
 def test_no_two_puts_write_the_same_value():
@@ -32,7 +32,7 @@ def test_each_key_is_used_less_than_the_one_before():
 
 
 def test_in_the_end_each_thread_reads_all_keys_when_replicas_had_time_to_agree():
-    last = invoked(Sessions().final_generator(Sessions().settle({"keys": 3}), Random(1)))
+    last = invoked(SessionsWorkload().final_generator(SessionsWorkload().settle({"keys": 3}), Random(1)))
     assert Counter((each.f, each.key, each.process) for each in last) == Counter(
         ("get", f"k{key}", process) for key in range(3) for process in range(4)
     )

@@ -66,7 +66,7 @@ class Evidence:
         """Return the witness as JSON-native data: operations, edges, explanation, cut.
 
         `start` is the position of the operation whose outcome the others begin with, if they don't begin
-        with the history. `circle` are those of the edges that run in a circle, if some do. `elements` are
+        with the history. `cycle` are those of the edges that run in a circle, if some do. `elements` are
         what the witness is about of a set: a read's result shows these alone, of as many as it `found`.
         """
         order = self._explanation.order
@@ -77,7 +77,7 @@ class Evidence:
             "stuck": None if stuck is None else self._operations[stuck].invoke,
             "operations": [self._operation(number) for number in self._shown],
             "edges": [self._edge(edge) for edge in order.edges],
-            "circle": [self._edge(edge) for edge in order.circle],
+            "circle": [self._edge(edge) for edge in order.cycle],
             "explanation": self._explanation.sentences(),
         }
         if self._witness.elements is not None:

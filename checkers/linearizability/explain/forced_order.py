@@ -62,7 +62,7 @@ class Order(NamedTuple):
     """What is forced: the edges to show, those of them that run in a circle, and a stale call."""
 
     edges: Sequence[Edge]
-    circle: Sequence[Edge]
+    cycle: Sequence[Edge]
     stale: Stale | None
 
 
@@ -76,7 +76,7 @@ def forced_order(
     """
     plain = [*_real_time(calls, shown, name), *_reads_from(calls, kinds, shown, name)]
     if len(shown) > MOST or not all(kinds.flat[kind] for kind in calls.kinds):
-        return Order(plain, _circle(plain) if len(shown) <= MOST else (), None)
+        return Order(plain, _cycle(plain) if len(shown) <= MOST else (), None)
     return _Saturation(calls, kinds, shown, name, start).saturate(plain)
 
 
@@ -152,22 +152,22 @@ class _Saturation:
 
     def saturate(self, plain: Sequence[Edge]) -> Order:
         """Return the forced order with the edges by values that its circle needs."""
-        circle = _circle(plain)
-        if circle:
-            return Order(plain, circle, None)
+        cycle = _cycle(plain)
+        if cycle:
+            return Order(plain, cycle, None)
         known = {(edge.earlier, edge.later): edge for edge in reversed(plain)}
         while True:
             reach = _reachable(self._shown, known)
             stale = self._stale(reach)
             if stale is not None:
-                circle = self._around(stale, known.values())
+                cycle = self._around(stale, known.values())
                 before = [] if stale.writer is None else _path(known.values(), stale.writer, stale.overwriter)
-                return _with_circle(plain, circle, stale._replace(steps=[*before, *circle[1:]]))
+                return _with_cycle(plain, cycle, stale._replace(steps=[*before, *cycle[1:]]))
             new = [edge for edge in self._derived(reach) if (edge.earlier, edge.later) not in known]
-            if circle or not new:
-                return _with_circle(plain, circle, None)
+            if cycle or not new:
+                return _with_cycle(plain, cycle, None)
             known.update({(edge.earlier, edge.later): edge for edge in new})
-            circle = _circle(known.values())
+            cycle = _cycle(known.values())
 
     def _around(self, stale: Stale, known: Iterable[Edge]) -> list[Edge]:
         """Return the circle of a stale call: it came before its overwriter, which came before it."""
@@ -240,9 +240,9 @@ class _Saturation:
         return None
 
 
-def _with_circle(plain: Sequence[Edge], circle: Sequence[Edge], stale: Stale | None) -> Order:
+def _with_cycle(plain: Sequence[Edge], cycle: Sequence[Edge], stale: Stale | None) -> Order:
     """Show the plain edges, and of the others those on the circle."""
-    return Order([*plain, *(edge for edge in circle if edge not in plain)], circle, stale)
+    return Order([*plain, *(edge for edge in cycle if edge not in plain)], cycle, stale)
 
 
 def _reachable(nodes: Sequence[int], known: Iterable[tuple[int, int]]) -> dict[int, set[int]]:
@@ -283,7 +283,7 @@ def _path(edges: Iterable[Edge], source: int, target: int) -> list[Edge]:
     return path[::-1]
 
 
-def _circle(edges: Iterable[Edge]) -> list[Edge]:
+def _cycle(edges: Iterable[Edge]) -> list[Edge]:
     """Return a shortest circle, or nothing."""
     every = list(edges)
     best: list[Edge] = []

@@ -58,7 +58,7 @@ LATE_WORK = 10_000
 """The same when the time is spent: a fraction of a second."""
 FEW = 6
 """A witness of so many calls needs no window: with the writers of what was read it says more."""
-MANY = 200
+WINDOW_SEARCH_MIN_CALLS = 200
 """Of more calls than this, such as a long chain of cas, windows are tried before single ones are dropped."""
 FINALISTS = 3
 """So many windows of about one width are minimised; the smallest result counts."""
@@ -139,11 +139,11 @@ class Reduction:
         if best is not None:
             return best
         best = self._of_values(refutation)
-        if best is not None and len(best.members) <= MANY:
+        if best is not None and len(best.members) <= WINDOW_SEARCH_MIN_CALLS:
             best = self.minimize(best)
         if best is None or len(best.members) > FEW:
             best = self._of_the_end(refutation, best)
-        if best is not None and len(best.members) > MANY:
+        if best is not None and len(best.members) > WINDOW_SEARCH_MIN_CALLS:
             best = self.minimize(best)
         return best or self.cut_short(refutation, algorithm)
 

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 _RETURNS_SHOWN = 10
 _CALLS_NAMED = 10
 _FEW_STATES = 3
-_LONG = 90
+_MAX_REPEATED_NAME_CHARACTERS = 90
 """A name of more characters isn't repeated."""
 
 
@@ -41,7 +41,7 @@ class SearchExplanation:
         self._start = start
         self._stuck = names.name(cut.stuck)
         operation = names.operations[cut.stuck]
-        long = len(self._stuck) > _LONG
+        long = len(self._stuck) > _MAX_REPEATED_NAME_CHARACTERS
         self._again = f"that {operation.f} ({operation.place})" if long else self._stuck
         """The name from its second use on."""
         crashed = any(names.calls.returns[call] == FOREVER for call in names.members)

@@ -13,7 +13,7 @@ from splitbrain.histories.columns import (
     sort_by,
     zeros,
 )
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.runtime import kernel, part
 
 from ...values import ANYTHING
 from ..calls import APPLIED, FOREVER, KNOWN, SHAPES, numbered

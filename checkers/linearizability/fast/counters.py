@@ -42,12 +42,12 @@ from splitbrain.histories.columns import (
     sort_by,
     zeros,
 )
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.heap import pop, push
+from splitbrain.kernels.runtime import kernel, part
 
 from ...values import ANYTHING
 from ..calls import FOREVER
 from ..outcome import Linearization, Refutation, Undecided
-from .heaps import pop, push
 from .observers import insert_observers
 
 if TYPE_CHECKING:

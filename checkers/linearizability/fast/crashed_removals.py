@@ -22,7 +22,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import at_places, column, filled, shorter, sort_by, zeros
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.runtime import kernel, part
 
 from ..calls import FOREVER
 from ..outcome import Linearization, Refutation, Undecided

@@ -9,11 +9,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import at_places, counting, first_from, shorter, sort_by, zeros
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.heap import pop, push
+from splitbrain.kernels.runtime import kernel, part
 
 from .containers import NEVER, NOBODY, is_made_up
 from .crashed_removals import Steps
-from .heaps import pop, push
 
 if TYPE_CHECKING:
     from splitbrain.histories.columns import Column

@@ -33,12 +33,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import column, counting, filled, plain, sort_by, zeros
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.heap import pop, push
+from splitbrain.kernels.runtime import kernel, part
 
 from ...values import freeze
 from ..calls import FOREVER
 from ..outcome import Linearization, Refutation, Undecided
-from .heaps import pop, push
 
 if TYPE_CHECKING:
     from splitbrain.histories.columns import Column

@@ -14,7 +14,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import column, filled, number_rows
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.runtime import kernel, part
 
 from ..calls import FOREVER, NONE
 from .registers import order_of

@@ -15,7 +15,7 @@ from splitbrain.histories.columns import (
     sort_by,
     zeros,
 )
-from splitbrain.histories.kernels import part
+from splitbrain.kernels.runtime import part
 
 from ..calls import FOREVER
 from .containers import COMES, LEAVES, LOOKS, NEVER, NOBODY, certain, covering

@@ -46,7 +46,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import counting, filled, first_from, largest, shorter, sort_by, zeros
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.runtime import kernel, part
 
 from ..outcome import Refutation, Undecided
 from .by_value import gather

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ..calls import Kinds
 
 ALGORITHM = "single-key"
-MANY = 100
+SPLIT_MIN_CALLS = 100
 """Fewer calls are walked over as they are."""
 EACH, PER_CALL = 5_000, 50
 """Configurations that a view may take, and more for each of its calls."""
@@ -52,21 +52,21 @@ class View(NamedTuple):
     kinds: Kinds
 
 
-class Seen(NamedTuple):
+class RefutedView(NamedTuple):
     """What is refuted, and how it is seen."""
 
     view: View
     outcome: Refutation
 
 
-def refuted(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Seen | None:
+def refuted(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> RefutedView | None:
     """Return the narrowest view by which the calls are refuted, or None.
 
     Raises:
         BudgetExceeded: the time or the memory is spent, or all configurations.
         ModelError: the model contradicts itself.
     """
-    if len(calls.kinds) < MANY or type(model).places is Model.places:
+    if len(calls.kinds) < SPLIT_MIN_CALLS or type(model).places is Model.places:
         return None
     keys = _Keys(calls, kinds, model, initial, budget)
     if len(keys.members) < 2:  # by a single key everything is seen
@@ -101,7 +101,7 @@ class _Keys:
         """Return the keys, those with the fewest calls first."""
         return sorted(self.members, key=lambda name: len(self.members[name]))
 
-    def refuted(self, name: Hashable) -> Seen | None:
+    def refuted(self, name: Hashable) -> RefutedView | None:
         """Look at the whole of a key; if that is refuted, or too much, at few of its elements."""
         key, members = self._names[name], self.members[name]
         parts = {call: self._model.seen_by(self._call(call), key) for call in members}
@@ -112,9 +112,9 @@ class _Keys:
         few = self._by_elements(key, parts)
         if few is not None or outcome is None:
             return few
-        return Seen(whole, outcome)
+        return RefutedView(whole, outcome)
 
-    def _by_elements(self, key: Any, parts: Mapping[int, Call]) -> Seen | None:
+    def _by_elements(self, key: Any, parts: Mapping[int, Call]) -> RefutedView | None:
         named = {freeze(each): each for part in parts.values() for each in self._model.elements(part)}
         pairs = combinations(named, 2) if len(named) <= PAIRED else ()
         for chosen in chain(((each,) for each in named), pairs):
@@ -125,7 +125,7 @@ class _Keys:
             view = self._view(key, kept, [named[each] for each in chosen])
             outcome = self._walked(view)
             if outcome:
-                return Seen(view, outcome)
+                return RefutedView(view, outcome)
         return None
 
     def _walked(self, view: View) -> Refutation | Literal[False] | None:

@@ -24,7 +24,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from splitbrain.histories.columns import zeros
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.runtime import kernel, part
 
 from ..outcome import Refutation
 from .by_value import gather

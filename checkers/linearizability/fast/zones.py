@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import filled, zeros
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.runtime import kernel, part
 
 from ..calls import FOREVER, NONE
 

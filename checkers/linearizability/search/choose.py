@@ -46,7 +46,7 @@ if TYPE_CHECKING:
 
 WALK, DEPTH_FIRST, PRICED, GREEDY = "configurations", "depth-first", "priced", "greedy"
 """The names of the algorithms: the compiled search is a walk, too."""
-LONG = 20_000
+COMPILED_SEARCH_MIN_CALLS = 20_000
 """So many calls go to the compiled search at once."""
 SHORT = 50
 """Fewer calls than this are walked plainly in no time."""
@@ -63,7 +63,7 @@ PER_CALL = 50
 Measured on 10 clients and 5 values: 18 to 41 a call where nothing crashed, 77 to 372 with 5 crashed calls
 (as slow as pricing), 600 to 1,000 with 10, thousands with 20 (pricing: 40 to 100 a call, always).
 """
-MANY = 2_000
+DEPTH_FIRST_MIN_CONFIGURATIONS = 2_000
 """So many configurations alive are reason to look for a linearization depth first."""
 
 
@@ -103,7 +103,7 @@ class _Key:
     def decide(self) -> Decided:
         """Let one program after the other try."""
         calls, budget = self.calls, self.budget
-        if len(calls.kinds) < LONG:
+        if len(calls.kinds) < COMPILED_SEARCH_MIN_CALLS:
             decided = self.at_once()
             if decided is not None:
                 return decided
@@ -128,7 +128,7 @@ class _Key:
         if isinstance(kernel, Undecided):
             return None
         share = self.budget.part(configurations=steps)
-        outcome = kernel.decide(share, alive=MANY)
+        outcome = kernel.decide(share, alive=DEPTH_FIRST_MIN_CONFIGURATIONS)
         if isinstance(outcome, Linearization):
             return Decided(outcome, WALK)
         if isinstance(outcome, Refutation):
@@ -180,7 +180,9 @@ class _Key:
         kernel = run.prepare(self.calls, self.kinds, self.model, self.initial, self.budget)
         if isinstance(kernel, Undecided):
             return self._unless_undecided(kernel, WALK, spent_up=self.budget.ended)
-        outcome = kernel.decide(self.budget, alive=MANY, steps=STEPS_PER_CALL * self.size)
+        outcome = kernel.decide(
+            self.budget, alive=DEPTH_FIRST_MIN_CONFIGURATIONS, steps=STEPS_PER_CALL * self.size
+        )
         self.greedy = kernel.greedy() if outcome is None or kernel.wide else None
         if outcome is None:
             found = self.greedily(self.size) or self.attempt(DEPTH_FIRST, self.size)

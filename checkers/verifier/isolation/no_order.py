@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import History
 
     from ...budget import Budget
-    from ..models.steps import Step
+    from ..models.steps import Transition
     from .records import Level, Record
 
 Writers: TypeAlias = "Mapping[tuple[Hashable, Hashable], Sequence[Record]]"
@@ -59,7 +59,7 @@ class Read(NamedTuple):
 class UnexplainedError(Exception):
     """A transaction read what it can't have read in any order."""
 
-    def __init__(self, record: Record, step: Step, why: str) -> None:
+    def __init__(self, record: Record, step: Transition, why: str) -> None:
         super().__init__(f"transaction {record.position} read {show(reveal(step.found))}, {why}")
 
 
@@ -255,7 +255,9 @@ def _writes_only_later(record: Record, place: int, writers: Writers) -> bool:
     return step.found in written and len(committed) == 1
 
 
-def _writer(record: Record, step: Step, writers: Writers, initial: Hashable, rank: int) -> Record | None:
+def _writer(
+    record: Record, step: Transition, writers: Writers, initial: Hashable, rank: int
+) -> Record | None:
     """Return who wrote what a step read, or None if it was there in the beginning.
 
     Where that can't be known, it is the reader itself, which is never the answer otherwise.

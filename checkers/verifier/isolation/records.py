@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..answer import RejectedError
 from ..claim import read_claim
 from ..models import MODELS
-from ..models.steps import Step, identity, show
+from ..models.steps import Transition, identity, show
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
@@ -64,7 +64,7 @@ class Record(NamedTuple):
     process: int
     complete: int | None
     failed: bool
-    steps: tuple[Step, ...]
+    steps: tuple[Transition, ...]
     versions: Sequence[float | None]
     """What the database told of each step, if anything."""
 
@@ -139,16 +139,16 @@ def _added(claim: Claim, history: History) -> dict[Hashable, list[Hashable]]:
     return added
 
 
-def _counts(operation: Operation, added: Sequence[Hashable]) -> tuple[Step, ...]:
+def _counts(operation: Operation, added: Sequence[Hashable]) -> tuple[Transition, ...]:
     """Return an operation on a set as steps on its elements; one that isn't in holds null."""
     if operation.f == "add":
-        return (Step("write", left=1, register=identity(operation.value)),)
+        return (Transition("write", left=1, register=identity(operation.value)),)
     found = Counter(map(identity, operation.result or ()))
     elements = dict.fromkeys([*added, *found]) if operation.status == "ok" else ()
-    return tuple(Step("read", found=found.get(each), register=each) for each in elements)
+    return tuple(Transition("read", found=found.get(each), register=each) for each in elements)
 
 
-def _reads_and_writes(step: Step, position: int) -> tuple[Step, ...]:
+def _reads_and_writes(step: Transition, position: int) -> tuple[Transition, ...]:
     """Return a step of a register as reads and writes.
 
     Raises:

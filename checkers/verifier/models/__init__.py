@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
 
     from ...budget import Budget
-    from .steps import DataType, Rule, Step
+    from .steps import DataType, Rule, Transition
 
 State: TypeAlias = "tuple[Hashable, ...]"
 
@@ -45,7 +45,7 @@ for _module in sorted(module.name for module in iter_modules(__path__)):
 
 
 def advance(
-    steps: Sequence[Step], registers: list[Hashable], numbers: Mapping[Hashable, int], budget: Budget
+    steps: Sequence[Transition], registers: list[Hashable], numbers: Mapping[Hashable, int], budget: Budget
 ) -> bool:
     """Take the steps on these registers, in place; return whether all of them were legal.
 
@@ -66,7 +66,7 @@ def advance(
 
 
 def take(
-    steps: Sequence[Step], state: State, numbers: Mapping[Hashable, int], budget: Budget
+    steps: Sequence[Transition], state: State, numbers: Mapping[Hashable, int], budget: Budget
 ) -> State | None:
     """Return the state after the steps, or None where they are illegal.
 
@@ -77,6 +77,6 @@ def take(
     return tuple(registers) if advance(steps, registers, numbers, budget) else None
 
 
-def observes_only(step: Step) -> bool:
+def observes_only(step: Transition) -> bool:
     """Whether the step changes no state in which it is legal."""
     return RULES[step.kind].observes(step)

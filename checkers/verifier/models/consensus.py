@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .steps import ILLEGAL, DataType, Rule, Step, identity, malformed, no_such
+from .steps import ILLEGAL, DataType, Rule, Transition, identity, malformed, no_such
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Mapping
@@ -18,16 +18,16 @@ if TYPE_CHECKING:
     from .steps import Request
 
 
-def _consensus(request: Request) -> tuple[Step, ...]:
+def _consensus(request: Request) -> tuple[Transition, ...]:
     if request.f != "propose":
         raise no_such(request, "consensus")
     if request.value is None or (request.known and request.result is None):
         raise malformed(request, "must propose a value and return one")
     decided = identity(request.result) if request.known else None
-    return (Step("propose", found=decided, left=identity(request.value)),)
+    return (Transition("propose", found=decided, left=identity(request.value)),)
 
 
-def _proposed(step: Step, held: Hashable) -> Hashable:
+def _proposed(step: Transition, held: Hashable) -> Hashable:
     decided = step.left if held is None else held
     return decided if step.found in (None, decided) else ILLEGAL
 

@@ -31,7 +31,7 @@ from .steps import (
     ILLEGAL,
     DataType,
     Rule,
-    Step,
+    Transition,
     always,
     cannot_begin,
     identity,
@@ -54,40 +54,42 @@ WORDS: Mapping[str, tuple[str, str, str]] = {
 """How each model calls putting in and taking out, and which one is taken."""
 
 
-def _set(request: Request) -> tuple[Step, ...]:
+def _set(request: Request) -> tuple[Transition, ...]:
     if request.f not in ("add", "remove", "contains"):
         raise no_such(request, "set")
     element = identity(request.value)
     left = PRESENT if request.f == "add" else None
     if not request.known:
-        return () if request.f == "contains" else (Step("write", left=left, register=element),)
+        return () if request.f == "contains" else (Transition("write", left=left, register=element),)
     told = request.result
     if not isinstance(told, (list, tuple)) or len(told) != 2 or not isinstance(told[1], bool):
         raise malformed(request, "must return its element and true or false")
     if identity(told[0]) != element or not request.applied:
         raise malformed(request, "must return its own element")
     if request.f == "contains":
-        return (Step("read", found=PRESENT if told[1] else None, register=element),)
+        return (Transition("read", found=PRESENT if told[1] else None, register=element),)
     if not told[1]:
-        return (Step("read", found=left, register=element),)
-    return (Step("equal", found=None if left == PRESENT else PRESENT, left=left, register=element),)
+        return (Transition("read", found=left, register=element),)
+    return (Transition("equal", found=None if left == PRESENT else PRESENT, left=left, register=element),)
 
 
 def _buffer(model: str) -> Translation:
     put, take, which = WORDS[model]
 
-    def translate(request: Request) -> tuple[Step, ...]:
+    def translate(request: Request) -> tuple[Transition, ...]:
         if request.f == put:
             if request.value is None or (which == "largest" and not _is_number(request.value)):
                 raise malformed(request, "must name a value that can be put there")
-            return (Step("put", left=identity(request.value)),)
+            return (Transition("put", left=identity(request.value)),)
         if request.f not in (take, "peek"):
             raise no_such(request, model)
         if not request.known:
-            return (Step(f"lose-{which}"),) if request.f == take else ()
+            return (Transition(f"lose-{which}"),) if request.f == take else ()
         if request.result is None:
-            return (Step("empty"),)
-        return (Step(f"{'take' if request.f == take else 'look'}-{which}", found=identity(request.result)),)
+            return (Transition("empty"),)
+        return (
+            Transition(f"{'take' if request.f == take else 'look'}-{which}", found=identity(request.result)),
+        )
 
     return translate
 
@@ -131,7 +133,7 @@ def _is_number(value: Any) -> bool:
 
 
 def _taken(pick: Callable[[tuple[Hashable, ...], Hashable | None], int | None]) -> After:
-    def after(step: Step, held: Any) -> Hashable:
+    def after(step: Transition, held: Any) -> Hashable:
         items = _items(held)
         place = pick(items, step.found) if items else None
         return ILLEGAL if place is None else _list(items[:place] + items[place + 1 :])

@@ -25,7 +25,7 @@ from .steps import (
     ILLEGAL,
     DataType,
     Rule,
-    Step,
+    Transition,
     always,
     cannot_begin,
     malformed,
@@ -42,42 +42,42 @@ if TYPE_CHECKING:
 UNOPENED = "unopened"
 
 
-def _counter(request: Request) -> tuple[Step, ...]:
+def _counter(request: Request) -> tuple[Transition, ...]:
     if request.f == "read":
         return read_steps(request)
     if request.f != "add":
         raise no_such(request, "counter")
     if type(request.value) is not int:
         raise malformed(request, "must name a whole number")
-    return (Step("plus", left=request.value),)
+    return (Transition("plus", left=request.value),)
 
 
 def _bank(model: str) -> Translation:
     overdraft = model == "overdraft-bank"
 
-    def translate(request: Request) -> tuple[Step, ...]:
+    def translate(request: Request) -> tuple[Transition, ...]:
         if request.f == "transfer":
             kind = "overdraw" if overdraft else "transfer" if request.known else "transfer?"
-            return (Step(kind, left=_movement(request)),)
+            return (Transition(kind, left=_movement(request)),)
         if request.f != "read":
             raise no_such(request, model)
         if says_nothing(request):
             return ()
         if not _are_balances(request.result):
             raise malformed(request, "must return balances")
-        return (Step("balances", found=_held(request.result), left=overdraft),)
+        return (Transition("balances", found=_held(request.result), left=overdraft),)
 
     return translate
 
 
-def _bank_total(request: Request) -> tuple[Step, ...]:
+def _bank_total(request: Request) -> tuple[Transition, ...]:
     if request.f == "transfer" or (request.f == "read" and says_nothing(request)):
         return ()
     if request.f != "read":
         raise no_such(request, "bank-total")
     if not _are_balances(request.result):
         raise malformed(request, "must return balances")
-    return (Step("total", found=sum(request.result.values())),)
+    return (Transition("total", found=sum(request.result.values())),)
 
 
 def _movement(request: Request) -> Hashable:
@@ -99,7 +99,7 @@ def _held(balances: Mapping[Any, int]) -> Hashable:
     return ("object", frozenset((str(name), balance) for name, balance in balances.items() if balance))
 
 
-def _transfer(step: Step, held: Any) -> Hashable:
+def _transfer(step: Transition, held: Any) -> Hashable:
     source, target, amount = _parts(step)
     if held[0] == UNOPENED:
         return _unopened(held, source, target, amount)
@@ -107,25 +107,25 @@ def _transfer(step: Step, held: Any) -> Hashable:
     return ILLEGAL if balances.get(source, 0) < amount else _moved(balances, source, target, amount)
 
 
-def _perhaps(step: Step, held: Any) -> Hashable:
+def _perhaps(step: Transition, held: Any) -> Hashable:
     after = _transfer(step, held)
     return held if after is ILLEGAL else after
 
 
-def _overdraw(step: Step, held: Any) -> Hashable:
+def _overdraw(step: Transition, held: Any) -> Hashable:
     source, target, amount = _parts(step)
     if held[0] == UNOPENED:
         return _unopened(held, source, target, amount)
     return _moved(dict(held[1]), source, target, amount)
 
 
-def _parts(step: Step) -> tuple[str, str, int]:
+def _parts(step: Transition) -> tuple[str, str, int]:
     movement: Any = step.left
     source, target, amount = movement
     return source, target, amount
 
 
-def _moves_nothing(step: Step) -> bool:
+def _moves_nothing(step: Transition) -> bool:
     """Whether a movement leaves all balances as they are."""
     source, target, amount = _parts(step)
     return amount == 0 or source == target
@@ -145,7 +145,7 @@ def _unopened(held: Any, source: str, target: str, amount: int) -> Hashable:
     return (UNOPENED, after[1], frozenset(deep.items()))
 
 
-def _balances(step: Step, held: Any) -> Hashable:
+def _balances(step: Transition, held: Any) -> Hashable:
     if held[0] != UNOPENED:
         return held if held == step.found else ILLEGAL
     if step.left is True:

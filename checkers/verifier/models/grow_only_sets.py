@@ -18,7 +18,7 @@ from .steps import (
     Members,
     Restriction,
     Rule,
-    Step,
+    Transition,
     always,
     cannot_begin,
     identity,
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from .steps import Request, Start, Translation
 
 
-def _looked_at(step: Step, elements: frozenset[Hashable]) -> Step | None:
+def _looked_at(step: Transition, elements: frozenset[Hashable]) -> Transition | None:
     """Return what a step says of some elements, or None if that is nothing."""
     if step.kind == "gather":
         return step if step.left in elements else None
@@ -48,9 +48,9 @@ def _held_of(held: Hashable, elements: frozenset[Hashable]) -> Hashable:
 
 
 def _translation(model: str) -> Translation:
-    def translate(request: Request) -> tuple[Step, ...]:
+    def translate(request: Request) -> tuple[Transition, ...]:
         if request.f == "add":
-            return (Step("gather", left=identity(request.value)),)
+            return (Transition("gather", left=identity(request.value)),)
         if request.f != "read":
             raise no_such(request, model)
         if says_nothing(request):
@@ -59,7 +59,7 @@ def _translation(model: str) -> Translation:
             raise malformed(request, "must return a list")
         named = Counter(map(identity, request.result))
         twice = frozenset(element for element, times in named.items() if times > 1)
-        return (Step("gathered", found=frozenset(named), left=twice),)
+        return (Transition("gathered", found=frozenset(named), left=twice),)
 
     return translate
 
@@ -74,7 +74,7 @@ def _start(model: str) -> Start:
     return start
 
 
-def _gathered(step: Step, held: Any) -> Hashable:
+def _gathered(step: Transition, held: Any) -> Hashable:
     found: Any = step.found
     same = step.left == frozenset() and len(found) == len(held) and all(element in held for element in found)
     return held if same else ILLEGAL

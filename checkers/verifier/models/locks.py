@@ -22,7 +22,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from .steps import ILLEGAL, DataType, Rule, Step, cannot_begin, malformed, no_such
+from .steps import ILLEGAL, DataType, Rule, Transition, cannot_begin, malformed, no_such
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Mapping
@@ -40,49 +40,49 @@ def _known(request: Request, model: str) -> Request:
     return request
 
 
-def _mutex(request: Request) -> tuple[Step, ...]:
+def _mutex(request: Request) -> tuple[Transition, ...]:
     return _exchange(_known(request, "mutex"), HELD)
 
 
-def _owned_mutex(request: Request) -> tuple[Step, ...]:
+def _owned_mutex(request: Request) -> tuple[Transition, ...]:
     return _exchange(_known(request, "owned-mutex"), request.process)
 
 
-def _exchange(request: Request, held: Hashable) -> tuple[Step, ...]:
+def _exchange(request: Request, held: Hashable) -> tuple[Transition, ...]:
     found, left = (FREE, held) if request.f == "acquire" else (held, FREE)
-    return (Step("equal" if request.known else "attempt", found=found, left=left),)
+    return (Transition("equal" if request.known else "attempt", found=found, left=left),)
 
 
-def _reentrant_lock(request: Request) -> tuple[Step, ...]:
+def _reentrant_lock(request: Request) -> tuple[Transition, ...]:
     verb = "enter" if _known(request, "reentrant-lock").f == "acquire" else "leave"
-    return (Step(verb + _doubt(request), left=request.process),)
+    return (Transition(verb + _doubt(request), left=request.process),)
 
 
-def _fenced_lock(request: Request) -> tuple[Step, ...]:
+def _fenced_lock(request: Request) -> tuple[Transition, ...]:
     if _known(request, "fenced-lock").f == "release":
-        return (Step("return" + _doubt(request), left=request.process),)
+        return (Transition("return" + _doubt(request), left=request.process),)
     token = request.result if request.known else None
     if token is not None and type(token) is not int:
         raise malformed(request, "must return a whole number or null as its token")
-    return (Step("grant" + _doubt(request), found=token, left=request.process),)
+    return (Transition("grant" + _doubt(request), found=token, left=request.process),)
 
 
 def _doubt(request: Request) -> str:
     return "" if request.known else "?"
 
 
-def _enter(step: Step, held: Any) -> Hashable:
+def _enter(step: Transition, held: Any) -> Hashable:
     count, holder = (0, step.left) if held == FREE else held
     return (count + 1, holder) if holder == step.left else ILLEGAL
 
 
-def _leave(step: Step, held: Any) -> Hashable:
+def _leave(step: Transition, held: Any) -> Hashable:
     if held == FREE or held[1] != step.left:
         return ILLEGAL
     return (held[0] - 1, step.left) if held[0] > 1 else FREE
 
 
-def _grant(step: Step, held: Any) -> Hashable:
+def _grant(step: Transition, held: Any) -> Hashable:
     holder, last = held
     if holder is not None:
         return ILLEGAL
@@ -92,12 +92,12 @@ def _grant(step: Step, held: Any) -> Hashable:
     return (step.left, token) if last is None or token > last else ILLEGAL
 
 
-def _return(step: Step, held: Any) -> Hashable:
+def _return(step: Transition, held: Any) -> Hashable:
     return (None, held[1]) if held[0] == step.left else ILLEGAL
 
 
-def _or_nothing(sure: Callable[[Step, Any], Hashable]) -> After:
-    def after(step: Step, held: Any) -> Hashable:
+def _or_nothing(sure: Callable[[Transition, Any], Hashable]) -> After:
+    def after(step: Transition, held: Any) -> Hashable:
         left = sure(step, held)
         return held if left is ILLEGAL else left
 

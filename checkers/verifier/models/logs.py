@@ -18,7 +18,7 @@ from .steps import (
     ILLEGAL,
     DataType,
     Rule,
-    Step,
+    Transition,
     always,
     cannot_begin,
     identity,
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 Entries = tuple[tuple[int | None, Any], ...]
 
 
-def _translate(request: Request) -> tuple[Step, ...]:
+def _translate(request: Request) -> tuple[Transition, ...]:
     if request.f not in ("send", "poll"):
         raise no_such(request, "log")
     if request.known and not request.applied:
@@ -44,13 +44,13 @@ def _translate(request: Request) -> tuple[Step, ...]:
     if request.f == "send":
         if told is not None and not _is_offset(told):
             raise malformed(request, "must return an offset")
-        return (Step("sent", found=told, left=identity(request.value)),)
+        return (Transition("sent", found=told, left=identity(request.value)),)
     if says_nothing(request) or told is None:
         return ()
     entries = _entries(told)
     if entries is None:
         raise malformed(request, "must return a list of offsets and values")
-    return (Step("polled", found=entries),)
+    return (Transition("polled", found=entries),)
 
 
 def _is_offset(value: Any) -> bool:
@@ -70,13 +70,13 @@ def _rises(log: Entries) -> bool:
     return all(two[1] - one[1] >= two[0] - one[0] for one, two in pairwise(known))
 
 
-def _sent(step: Step, held: Any) -> Hashable:
+def _sent(step: Transition, held: Any) -> Hashable:
     offset: Any = step.found
     after = ((*log, (offset, step.left)) for log in held)
     return frozenset(log for log in after if _rises(log)) or ILLEGAL
 
 
-def _polled(step: Step, held: Any) -> Hashable:
+def _polled(step: Transition, held: Any) -> Hashable:
     stretch: Any = step.found
     after = set()
     for log in held:

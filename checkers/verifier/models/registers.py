@@ -20,7 +20,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..answer import RejectedError
-from .steps import ILLEGAL, DataType, Rule, Step, always, identity, no_such, read_steps, show
+from .steps import ILLEGAL, DataType, Rule, Transition, always, identity, no_such, read_steps, show
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Mapping
@@ -31,23 +31,23 @@ OVERWRITES = ("write", "equal", "attempt")
 """The steps after which a register may hold something that does not depend on what it held."""
 
 
-def _appended(step: Step, held: Hashable) -> Hashable:
+def _appended(step: Transition, held: Hashable) -> Hashable:
     return (held or "") + str(step.left) if held is None or isinstance(held, str) else ILLEGAL
 
 
-def _changes_nothing(step: Step) -> bool:
+def _changes_nothing(step: Transition) -> bool:
     return step.found == step.left
 
 
-def _register(request: Request) -> tuple[Step, ...]:
+def _register(request: Request) -> tuple[Transition, ...]:
     if request.f == "read":
         return read_steps(request)
     if request.f == "write":
-        return (Step("write", left=identity(request.value)),)
+        return (Transition("write", left=identity(request.value)),)
     raise no_such(request, "register")
 
 
-def _cas_register(request: Request) -> tuple[Step, ...]:
+def _cas_register(request: Request) -> tuple[Transition, ...]:
     if request.f == "cas":
         return (_cas(request),)
     if request.f in ("read", "write"):
@@ -55,18 +55,18 @@ def _cas_register(request: Request) -> tuple[Step, ...]:
     raise no_such(request, "cas-register")
 
 
-def _kv(request: Request) -> tuple[Step, ...]:
+def _kv(request: Request) -> tuple[Transition, ...]:
     """Translate an operation on the register of its key: the only one, or one of a whole store's."""
     return tuple(step._replace(register=request.key) for step in _of_one_key(request))
 
 
-def _of_one_key(request: Request) -> tuple[Step, ...]:
+def _of_one_key(request: Request) -> tuple[Transition, ...]:
     if request.f in ("get", "read"):
         return read_steps(request)
     if request.f in ("put", "write"):
-        return (Step("write", left=identity(request.value)),)
+        return (Transition("write", left=identity(request.value)),)
     if request.f == "delete":
-        return (Step("write", left=None),)
+        return (Transition("write", left=None),)
     if request.f == "cas":
         return (_cas(request),)
     if request.f == "append":
@@ -74,7 +74,7 @@ def _of_one_key(request: Request) -> tuple[Step, ...]:
             raise RejectedError(
                 f"Operation {request.position} appends {show(request.value)}, which is not a string."
             )
-        return (Step("append", left=request.value),)
+        return (Transition("append", left=request.value),)
     raise no_such(request, "kv")
 
 
@@ -83,15 +83,15 @@ def _anything(initial: Any) -> Callable[[Hashable], Hashable]:
     return lambda _: held
 
 
-def _cas(request: Request) -> Step:
+def _cas(request: Request) -> Transition:
     if not isinstance(request.value, (list, tuple)) or len(request.value) != 2:
         raise RejectedError(f"Operation {request.position} is a cas, but its value is not a pair [old, new].")
     old, new = map(identity, request.value)
     if not request.known:
-        return Step("attempt", found=old, left=new)
+        return Transition("attempt", found=old, left=new)
     if request.applied:
-        return Step("equal", found=old, left=new)
-    return Step("unequal", found=old)
+        return Transition("equal", found=old, left=new)
+    return Transition("unequal", found=old)
 
 
 RULES: Mapping[str, Rule] = {

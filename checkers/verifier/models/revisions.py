@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from .steps import ILLEGAL, DataType, Rule, Step, cannot_begin, identity, malformed, no_such
+from .steps import ILLEGAL, DataType, Rule, Transition, cannot_begin, identity, malformed, no_such
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Mapping
@@ -41,7 +41,7 @@ class _Told(NamedTuple):
     actions: tuple[Any, ...] | None
 
 
-def _translate(request: Request) -> tuple[Step, ...]:
+def _translate(request: Request) -> tuple[Transition, ...]:
     if request.f not in (*ACTIONS, "txn"):
         raise no_such(request, "etcd")
     try:
@@ -51,7 +51,7 @@ def _translate(request: Request) -> tuple[Step, ...]:
         raise malformed(request, "must be a request of etcd with its answer") from error
     if request.known and not request.applied:
         raise malformed(request, "must not be marked as not applied")
-    return (Step("serve", found=told, left=asked),)
+    return (Transition("serve", found=told, left=asked),)
 
 
 def _asked(request: Request) -> _Asked:
@@ -118,7 +118,7 @@ _UNTOLD = ["untold"]
 """No value of a key is a list."""
 
 
-def _serve(step: Step, held: Any) -> Hashable:
+def _serve(step: Transition, held: Any) -> Hashable:
     asked: Any = step.left
     told: Any = step.found
     revision, cells = held[0], {key: tuple(rest) for key, *rest in held[1]}
@@ -196,7 +196,7 @@ def _says(told: tuple[Any, ...] | None, true: tuple[Any, ...]) -> bool:
     )
 
 
-def _observes(step: Step) -> bool:
+def _observes(step: Transition) -> bool:
     """Whether a request changes no store in which its recorded answer is right."""
     asked: Any = step.left
     told: Any = step.found

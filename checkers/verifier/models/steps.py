@@ -23,7 +23,7 @@ LONGEST = 40
 """Characters of a value that a sentence shows."""
 
 
-class Step(NamedTuple):
+class Transition(NamedTuple):
     """One step; `found` and `left` are identities of values. A model of one register has no name for it."""
 
     kind: str
@@ -51,8 +51,8 @@ class Request(NamedTuple):
     key: Hashable = None
 
 
-Translation: TypeAlias = "Callable[[Request], tuple[Step, ...]]"
-After: TypeAlias = "Callable[[Step, Any], Hashable]"
+Translation: TypeAlias = "Callable[[Request], tuple[Transition, ...]]"
+After: TypeAlias = "Callable[[Transition, Any], Hashable]"
 """What a register holds after a step (or `ILLEGAL`), from what it held."""
 Start: TypeAlias = "Callable[[Any], Callable[[Hashable], Hashable]]"
 """From the claimed initial state: what each register, by its name, holds at first."""
@@ -61,12 +61,12 @@ ILLEGAL: Final = object()
 """What a register cannot come to hold."""
 
 
-def never(_: Step) -> bool:
+def never(_: Transition) -> bool:
     """Say of a kind of step that it may change the state."""
     return False
 
 
-def always(_: Step) -> bool:
+def always(_: Transition) -> bool:
     """Say of a kind of step that it changes no state in which it is legal."""
     return True
 
@@ -78,13 +78,13 @@ class Rule(NamedTuple):
     """
 
     after: After
-    observes: Callable[[Step], bool] = never
+    observes: Callable[[Transition], bool] = never
 
 
 class Restriction(NamedTuple):
     """What a step says, and a register holds, of some elements alone; None: the step says nothing."""
 
-    step: Callable[[Step, frozenset[Hashable]], Step | None]
+    step: Callable[[Transition, frozenset[Hashable]], Transition | None]
     held: Callable[[Hashable, frozenset[Hashable]], Hashable]
 
 
@@ -100,11 +100,11 @@ class DataType(NamedTuple):
     by_key: bool = False
 
 
-def read_steps(request: Request, *, register: Hashable = None) -> tuple[Step, ...]:
+def read_steps(request: Request, *, register: Hashable = None) -> tuple[Transition, ...]:
     """Return what a read of a whole register says."""
     if says_nothing(request):
         return ()
-    return (Step("read", found=identity(request.result), register=register),)
+    return (Transition("read", found=identity(request.result), register=register),)
 
 
 def says_nothing(request: Request) -> bool:

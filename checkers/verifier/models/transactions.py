@@ -18,7 +18,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..answer import RejectedError
-from .steps import DataType, Restriction, Rule, Step, cannot_begin, identity, malformed, no_such
+from .steps import DataType, Restriction, Rule, Transition, cannot_begin, identity, malformed, no_such
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Mapping
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 READS = ("read", "r")
 
 
-def _looked_at(step: Step, elements: frozenset[Hashable]) -> Step | None:
+def _looked_at(step: Transition, elements: frozenset[Hashable]) -> Transition | None:
     """Return what a step on a list says of some elements, or None if that is nothing."""
     if step.kind == "push":
         return step if step.left in elements else None
@@ -44,27 +44,27 @@ def _held_of(held: Hashable, elements: frozenset[Hashable]) -> Hashable:
 
 
 def _registers(model: str) -> Translation:
-    def translate(request: Request) -> tuple[Step, ...]:
-        steps: list[Step] = []
+    def translate(request: Request) -> tuple[Transition, ...]:
+        steps: list[Transition] = []
         for kind, register, value in _answered(request, model, ("write", "w")):
             if kind not in READS:
-                steps.append(Step("write", left=identity(value), register=register))
+                steps.append(Transition("write", left=identity(value), register=register))
             elif request.known and not (request.nil_reads_any and value is None):
-                steps.append(Step("read", found=identity(value), register=register))
+                steps.append(Transition("read", found=identity(value), register=register))
         return tuple(steps)
 
     return translate
 
 
-def _list_append(request: Request) -> tuple[Step, ...]:
-    steps: list[Step] = []
+def _list_append(request: Request) -> tuple[Transition, ...]:
+    steps: list[Transition] = []
     for kind, register, value in _answered(request, "list-append", ("append",)):
         if kind not in READS:
-            steps.append(Step("push", left=identity(value), register=register))
+            steps.append(Transition("push", left=identity(value), register=register))
         elif request.known:
             if not (value is None or isinstance(value, (list, tuple))):
                 raise malformed(request, "must return lists")
-            steps.append(Step("read", found=identity(value) if value else None, register=register))
+            steps.append(Transition("read", found=identity(value) if value else None, register=register))
     return tuple(steps)
 
 
@@ -100,7 +100,7 @@ def _parts(
     return parts
 
 
-def _pushed(step: Step, held: Any) -> Hashable:
+def _pushed(step: Transition, held: Any) -> Hashable:
     return (*(held or ("list",)), step.left)
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from .steps import ILLEGAL, DataType, Rule, Step, cannot_begin, identity, malformed, no_such
+from .steps import ILLEGAL, DataType, Rule, Transition, cannot_begin, identity, malformed, no_such
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Mapping
@@ -26,7 +26,7 @@ def _pair(request: Request, value: Any) -> tuple[Any, Any]:
     return value[0], value[1]
 
 
-def _translate(request: Request) -> tuple[Step, ...]:
+def _translate(request: Request) -> tuple[Transition, ...]:
     if request.f not in ("read", "write", "cas"):
         raise no_such(request, "versioned-register")
     if request.f == "read" and request.nil_reads_any and request.result in (None, [None, None]):
@@ -35,18 +35,23 @@ def _translate(request: Request) -> tuple[Step, ...]:
     if version is not None and type(version) is not int:
         raise malformed(request, "must return a whole number as its version")
     if request.f == "read":
-        of_version = () if version is None else (Step("read", found=version, register=VERSION),)
-        return (Step("read", found=identity(found), register=VALUE), *of_version) if request.known else ()
-    updated, (_, value) = Step("updated", found=version, register=VERSION), _pair(request, request.value)
+        of_version = () if version is None else (Transition("read", found=version, register=VERSION),)
+        return (
+            (Transition("read", found=identity(found), register=VALUE), *of_version) if request.known else ()
+        )
+    updated, (_, value) = (
+        Transition("updated", found=version, register=VERSION),
+        _pair(request, request.value),
+    )
     if request.f == "write":
-        return (Step("write", left=identity(value), register=VALUE), updated)
+        return (Transition("write", left=identity(value), register=VALUE), updated)
     old, new = map(identity, _pair(request, value))
     if request.known and not request.applied:
-        return (Step("unequal", found=old, register=VALUE),)
-    return (Step("equal", found=old, left=new, register=VALUE), updated)
+        return (Transition("unequal", found=old, register=VALUE),)
+    return (Transition("equal", found=old, left=new, register=VALUE), updated)
 
 
-def _updated(step: Step, held: Any) -> Hashable:
+def _updated(step: Transition, held: Any) -> Hashable:
     return held + 1 if step.found in (None, held + 1) else ILLEGAL
 
 

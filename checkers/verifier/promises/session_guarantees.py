@@ -109,12 +109,12 @@ def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
 
 def events(operations: Sequence[Operation], budget: Budget) -> list[tuple[int, Operation, Any]]:
     """Return writes as they begin and reads as they end, with their sessions, but for keys used otherwise."""
-    found, lives = [], defaultdict[int, int](int)
+    found, incarnations = [], defaultdict[int, int](int)
     odd = {identity(each.key) for each in operations if each.f not in (*READS, *CHANGES)}
     for operation in operations:
         budget.charge(1)
-        session = operation.process, lives[operation.process]
-        lives[operation.process] += operation.status == "info"
+        session = operation.process, incarnations[operation.process]
+        incarnations[operation.process] += operation.status == "info"
         if identity(operation.key) in odd:
             continue
         if operation.f in CHANGES and operation.status != "fail":

@@ -54,12 +54,12 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
     from ..claim import Claim
-    from ..models.steps import Step
+    from ..models.steps import Transition
 
 LOCKS = ("mutex", "owned-mutex")
 
 
-def moves_values(step: Step) -> bool:
+def moves_values(step: Transition) -> bool:
     """Whether the step puts a value into a queue or stack, or takes one out."""
     return step.kind == "put" or step.kind.startswith(("take-", "lose-"))
 
@@ -67,7 +67,7 @@ def moves_values(step: Step) -> bool:
 def check_values_dropped(
     claim: Claim,
     dropped: Iterable[Operation],
-    kept: Iterable[tuple[Operation, Step]],
+    kept: Iterable[tuple[Operation, Transition]],
     everything: Sequence[Operation],
     lasting: Iterable[Operation],
     *,
@@ -100,7 +100,7 @@ def check_values_dropped(
     }
 
 
-def _about(step: Step) -> Hashable:
+def _about(step: Transition) -> Hashable:
     """Return the value that a step puts in, takes out or sees, or None."""
     return step.left if step.kind == "put" else step.found
 

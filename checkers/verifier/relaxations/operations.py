@@ -86,7 +86,7 @@ if TYPE_CHECKING:
 
     from ...budget import Budget
     from ..claim import Claim
-    from ..models.steps import Step
+    from ..models.steps import Transition
 
 MUTATES = (*OVERWRITES, "append")
 OBSERVES = ("read", "equal", "attempt")
@@ -97,7 +97,7 @@ class Remaining(NamedTuple):
 
     operation: Operation
     crashed: bool
-    steps: tuple[Step, ...]
+    steps: tuple[Transition, ...]
 
 
 class Register(NamedTuple):
@@ -106,7 +106,7 @@ class Register(NamedTuple):
     `bases` are the strings that it may hold before something is appended, the shortest first.
     """
 
-    steps: Sequence[tuple[Operation, Step]]
+    steps: Sequence[tuple[Operation, Transition]]
     grows: bool
     bases: Sequence[str]
 
@@ -142,16 +142,18 @@ def check_dropped(
 
 
 def _by_register(
-    steps: Iterable[tuple[Operation, Step]],
-) -> dict[Hashable, list[tuple[Operation, Step]]]:
-    registers: dict[Hashable, list[tuple[Operation, Step]]] = {}
+    steps: Iterable[tuple[Operation, Transition]],
+) -> dict[Hashable, list[tuple[Operation, Transition]]]:
+    registers: dict[Hashable, list[tuple[Operation, Transition]]] = {}
     for operation, step in steps:
         registers.setdefault(step.register, []).append((operation, step))
     return registers
 
 
 def _register(
-    kept: Sequence[tuple[Operation, Step]], dropped: Iterable[tuple[Operation, Step]], held: Hashable
+    kept: Sequence[tuple[Operation, Transition]],
+    dropped: Iterable[tuple[Operation, Transition]],
+    held: Hashable,
 ) -> Register:
     """Gather what matters of a register, from the steps on it and what it holds at first.
 
@@ -170,7 +172,7 @@ def _register(
     return Register(kept, grower is not None, sorted(bases, key=len))
 
 
-def _check_mutator(operation: Operation, mutator: Step, register: Register, budget: Budget) -> None:
+def _check_mutator(operation: Operation, mutator: Transition, register: Register, budget: Budget) -> None:
     if mutator.kind not in MUTATES:
         raise RejectedError(
             f"The certificate drops {describe(operation)}, which is neither an observer nor a write."
@@ -189,7 +191,7 @@ def _check_mutator(operation: Operation, mutator: Step, register: Register, budg
             )
 
 
-def _has_part_in(dropped: Step, value: Hashable, register: Register) -> bool:
+def _has_part_in(dropped: Transition, value: Hashable, register: Register) -> bool:
     """Whether the register may hold the value after the dropped step, before it is overwritten."""
     own = dropped.left
     if dropped.kind == "append":
@@ -211,14 +213,14 @@ def _is_text(value: Hashable) -> bool:
     return value is None or isinstance(value, str)
 
 
-def gathers(step: Step) -> bool:
+def gathers(step: Transition) -> bool:
     """Whether the step adds an element to a growing set."""
     return step.kind == "gather"
 
 
 def check_adds_dropped(
-    dropped: Iterable[tuple[Operation, Step]],
-    kept: Iterable[tuple[Operation, Step]],
+    dropped: Iterable[tuple[Operation, Transition]],
+    kept: Iterable[tuple[Operation, Transition]],
     held: Mapping[Hashable, Any],
 ) -> None:
     """Check that adds to growing sets may be dropped together.
@@ -248,5 +250,5 @@ def check_adds_dropped(
             )
 
 
-def _names(step: Step) -> Any:
+def _names(step: Transition) -> Any:
     return step.found

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
     from ..claim import Claim, Task
-    from ..models.steps import Step
+    from ..models.steps import Transition
 
 
 class Span(NamedTuple):
@@ -79,7 +79,7 @@ class Window(NamedTuple):
             return True
         return self.past is not None and one.invoke < self.past.complete
 
-    def require(self, steps: Sequence[Step], name: str) -> None:
+    def require(self, steps: Sequence[Transition], name: str) -> None:
         """Check that the window knows the state that an operation of this name begins with.
 
         Raises:

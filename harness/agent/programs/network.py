@@ -14,9 +14,10 @@ from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any, Protocol
 
+from splitbrain.systems.contract import SECOND
 from splitbrain.systems.program import Message, is_client
 
-from ..link_policy import SECOND, Counts, Link, LinkPolicy, total
+from ..link_policy import Counts, Link, LinkPolicy, total
 from ..links import Links
 from .services import new_services
 

@@ -23,7 +23,7 @@ from splitbrain.systems.runtime.triggers import Triggers
 from splitbrain.systems.runtime.wire import LONGEST_PEER_LINE
 
 from ..link_policy import CAPACITY
-from ..node_process import Life, NodeProcess
+from ..node_process import Incarnation, NodeProcess
 from ..streams import JsonPipe
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import Body
 
-    from ..equipment import NodeEquipment
+    from ..devices import NodeDevices
     from ..event_loop import Loop
     from .clients import Clients
     from .network import Network
@@ -88,9 +88,9 @@ class ProgramProcess(NodeProcess):
         directory: Path,
         command: Sequence[str],
         around: Surroundings,
-        equipment: NodeEquipment,
+        devices: NodeDevices,
     ) -> None:
-        super().__init__(name, directory, command, {}, seed=0, equipment=equipment)
+        super().__init__(name, directory, command, {}, seed=0, devices=devices)
         self.complaint = ""
         """How the present or last life broke the protocol, as a sentence."""
         self.starting: deque[Body] = deque()
@@ -108,9 +108,11 @@ class ProgramProcess(NodeProcess):
 
     # Its process
 
-    def start(self, selector: selectors.BaseSelector, on_message: Callable[[dict[str, Any]], None]) -> Life:
+    def start(
+        self, selector: selectors.BaseSelector, on_message: Callable[[dict[str, Any]], None]
+    ) -> Incarnation:
         """Start the next life and send it `init`. Raises OSError if the process can't be made."""
-        self.equipment.begin_life()
+        self.devices.begin_incarnation()
         (self.directory / DISK).mkdir(parents=True, exist_ok=True)
         with self.log.open("ab") as log:
             log_start = log.tell()
@@ -122,7 +124,7 @@ class ProgramProcess(NodeProcess):
             ends = os.dup(process.stdout.fileno()), os.dup(process.stdin.fileno())
         self._pipe = _Pipe(selector, *ends, on_message, lambda: None)
         self._pipe.take = self._take
-        life = self.life = Life(process.pid, self._pipe, log_start)
+        incarnation = self.incarnation = Incarnation(process.pid, self._pipe, log_start)
         self.last_pid, self._report = process.pid, on_message
         self.complaint, self._printed, self._triggered, self._held = "", 0, False, []
         self._triggers = Triggers()
@@ -131,9 +133,11 @@ class ProgramProcess(NodeProcess):
         self._note("started", {"pid": process.pid})
         self.starting = deque([init_request(self.name, self._around.names), *self._around.setup])
         self._ask()
-        self._around.loop.after(PEERS_WAIT, lambda: self._admit_peers() if self.life is life else None)
-        self._around.loop.after(self._around.patience, lambda: self._overdue(life))
-        return life
+        self._around.loop.after(
+            PEERS_WAIT, lambda: self._admit_peers() if self.incarnation is incarnation else None
+        )
+        self._around.loop.after(self._around.patience, lambda: self._overdue(incarnation))
+        return incarnation
 
     def _spawn(self, log: BinaryIO) -> subprocess.Popen[bytes]:
         try:
@@ -143,26 +147,26 @@ class ProgramProcess(NodeProcess):
                 stdout=subprocess.PIPE,
                 stderr=log,
                 cwd=self.directory / DISK,
-                env={**os.environ, **self.equipment.environment},
+                env={**os.environ, **self.devices.environment},
                 process_group=0,
             )
         except OSError as error:
             self.complaint = f"{self.name} can't be started as {self._command[0]}: {error.strerror}."
             raise
 
-    def reaped(self) -> Life:
+    def reaped(self) -> Incarnation:
         """Route what the life still printed, note its messages, and close its port."""
-        life = super().reaped()
+        incarnation = super().reaped()
         self.unserved = self._around.clients.never_served(self.name)
         self._around.clients.close(self.name)
         self._input.clear()
         self._output.clear()
         self._note("routed", {"messages": self._around.network.messages.pop(self.name, 0)})
-        return life
+        return incarnation
 
     def tell(self, message: dict[str, Any]) -> bool:
         """Carry out a control message for the program; tell whether that was possible."""
-        if self.life is None:
+        if self.incarnation is None:
             return False
         match message:
             case {"arm": trigger}:
@@ -188,7 +192,7 @@ class ProgramProcess(NodeProcess):
 
     def receive(self, lines: bytes) -> None:
         """Take messages of other nodes or of services. They are lost if it is down or does not read."""
-        if self.life is not None and self._pipe.unread < CAPACITY:
+        if self.incarnation is not None and self._pipe.unread < CAPACITY:
             (self._input if self._held is None else self._held).append(lines)
 
     def flush(self) -> None:
@@ -222,11 +226,11 @@ class ProgramProcess(NodeProcess):
             self._admit_peers()
             self._report({"ready": {"client": self._around.clients.listen(self.name), "peer": 0}})
 
-    def _overdue(self, life: Life) -> None:
-        if self.life is not life or not self.starting or life.ending is not None:
+    def _overdue(self, incarnation: Incarnation) -> None:
+        if self.incarnation is not incarnation or not self.starting or incarnation.ending is not None:
             return
-        if life.stopped:  # paused while it started: its time does not run
-            self._around.loop.after(self._around.patience, lambda: self._overdue(life))
+        if incarnation.stopped:  # paused while it started: its time does not run
+            self._around.loop.after(self._around.patience, lambda: self._overdue(incarnation))
             return
         kind = self.starting[0]["type"]
         advice = "End each message with a newline." if self._pipe.unfinished else ""

@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.program import Message
 
-    from ..equipment import NodeEquipment
+    from ..devices import NodeDevices
     from ..links import Links
-    from ..node_process import Life, NodeProcess
+    from ..node_process import Incarnation, NodeProcess
 
 UNSUPPORTED = "The program does not seem to support this workload."
 
@@ -47,15 +47,13 @@ class ProgramSupervisor(supervisor.Supervisor):
         )
         return network
 
-    def _node(
-        self, name: str, directory: Path, what: Mapping[str, Any], equipment: NodeEquipment
-    ) -> NodeProcess:
+    def _node(self, name: str, directory: Path, what: Mapping[str, Any], devices: NodeDevices) -> NodeProcess:
         del what
-        program = ProgramProcess(name, directory, self._options["commands"][name], self._around, equipment)
+        program = ProgramProcess(name, directory, self._options["commands"][name], self._around, devices)
         self._programs[name] = self._around.network.nodes[name] = program
         return program
 
-    def _overdue(self, node: NodeProcess, life: Life) -> None:
+    def _overdue(self, node: NodeProcess, incarnation: Incarnation) -> None:
         """Do nothing: a program has its own deadline, which knows what it has not answered."""
 
     def _request(self, message: Message) -> None:
@@ -69,32 +67,32 @@ class ProgramSupervisor(supervisor.Supervisor):
             sentence = f"{node} answered `{kind}` with error 10 (not supported). {UNSUPPORTED}"
             self.pipe.write({"aborted": {"sentence": sentence, "log": ""}})
 
-    def _lost(self, node: NodeProcess, status: str, log: str, trouble: str) -> None:
+    def _lost(self, node: NodeProcess, status: str, log: str, error: str) -> None:
         program = self._programs[node.name]
         if self._opened:
-            super()._lost(node, status, log, trouble)
+            super()._lost(node, status, log, error)
         elif not self._closing:
             waiting = program.starting[0]["type"] if program.starting else None
             before = f" before it answered `{waiting}`" if waiting else ""
-            sentence = program.complaint or trouble or f"{node.name} ended with {status}{before}."
+            sentence = program.complaint or error or f"{node.name} ended with {status}{before}."
             if waiting in (None, "init"):
                 self.pipe.write({"refused": {"sentence": sentence, "log": log}})
             else:
                 self.pipe.write({"aborted": {"sentence": f"{sentence} {UNSUPPORTED}", "log": log}})
             self._abandoned()
 
-    def _exited(self, node: NodeProcess, status: str, log: str, trouble: str) -> None:
+    def _exited(self, node: NodeProcess, status: str, log: str, error: str) -> None:
         program = self._programs[node.name]
         sentence = program.complaint
-        if not sentence and not trouble and program.unserved:
+        if not sentence and not error and program.unserved:
             sentence = (
                 f"{node.name} ended with {status} when it got `{program.unserved}`, which no node has "
                 f"answered yet. {UNSUPPORTED}"
             )
         if sentence:
             self.pipe.write({"aborted": {"sentence": sentence, "log": log}})
-        elif not node.equipment.was_full:  # a program may end when it can't write
-            super()._exited(node, status, log, trouble)
+        elif not node.devices.was_full:  # a program may end when it can't write
+            super()._exited(node, status, log, error)
 
 
 def main() -> None:

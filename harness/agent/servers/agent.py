@@ -17,11 +17,11 @@ from typing import TYPE_CHECKING, Any
 
 from .. import host
 from ..bootstrap import MARK
-from ..equipment import Equipment
+from ..devices import HostDevices
 from ..leftovers import OUTSIDE
 from ..process_tree import adopt_orphans
 from .account import Account
-from .equipment import ServerEquipment
+from .devices import ServerDevices
 from .links import ServerLinks
 from .process import ServerProcess
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ..links import Links
-    from ..node_process import Life, NodeProcess
+    from ..node_process import Incarnation, NodeProcess
 
 SBIN = ("/usr/local/sbin", "/usr/sbin", "/sbin")
 
@@ -53,11 +53,11 @@ class ServerAgent(host.HostAgent):
             self._refuse(f"{error}")
             return {}
         adopt_orphans()  # to reap them: PostgreSQL won't start while a zombie has its old pid
-        self._equipment = Equipment(
-            what["needs"], folder.parent, what["command"], sudo=self.links.need_root(), kind=ServerEquipment
+        self._devices = HostDevices(
+            what["needs"], folder.parent, what["command"], sudo=self.links.need_root(), kind=ServerDevices
         )
-        equipment = self._equipment.equip({name: folder})[name]
-        assert isinstance(equipment, ServerEquipment)
+        devices = self._devices.prepare_devices({name: folder})[name]
+        assert isinstance(devices, ServerDevices)
         account = Account(server["user"])
         for path in folder.parent.glob("clock*"):
             account.give(path)
@@ -68,7 +68,7 @@ class ServerAgent(host.HostAgent):
             [*what["command"], "launch"],
             {**config, "token": what["config"]["token"]},
             seed=what["seed"],
-            equipment=equipment,
+            devices=devices,
         )
         return {name: self._server}
 
@@ -85,18 +85,18 @@ class ServerAgent(host.HostAgent):
         self.pipe.write({"refused": {"sentence": sentence, "final": True, **more}})
         self._abandoned()
 
-    def _ready(self, node: NodeProcess, life: Life, ports: dict[str, Any]) -> None:
-        clock = node.equipment.clock
+    def _ready(self, node: NodeProcess, incarnation: Incarnation, ports: dict[str, Any]) -> None:
+        clock = node.devices.clock
         if not self._opened and clock is not None and not clock.was_read:
             self._refuse(
                 "Clock faults can't reach this server: it doesn't read the time through the C library (Go "
                 "programs and static binaries don't). Leave out clock-skew and clock-jump."
             )
             return
-        self._server.equipment.came_up(time.time_ns())
-        super()._ready(node, life, ports)
+        self._server.devices.came_up(time.time_ns())
+        super()._ready(node, incarnation, ports)
 
-    def _lost(self, node: NodeProcess, status: str, log: str, trouble: str) -> None:
+    def _lost(self, node: NodeProcess, status: str, log: str, error: str) -> None:
         if self._closing:
             return
         if not self._opened:
@@ -105,18 +105,18 @@ class ServerAgent(host.HostAgent):
                 command += "The command has to stay in the foreground. "
             told = f"The end of its log:\n{log}" if log.strip() not in ("", status) else "Its log is empty."
             self._refuse(f"{node.name} did not come up: {status}.{command}{told}")
-        elif self._server.equipment.damaged or node.equipment.was_full:
-            self._exited(node, status, log, trouble)
+        elif self._server.devices.damaged or node.devices.was_full:
+            self._exited(node, status, log, error)
             self._actions.gave_up(node.name, status)
         else:
-            super()._lost(node, status, log, trouble)
+            super()._lost(node, status, log, error)
 
-    def _exited(self, node: NodeProcess, status: str, log: str, trouble: str) -> None:
+    def _exited(self, node: NodeProcess, status: str, log: str, error: str) -> None:
         """Report a crash, unless the server had a reason to stop: a disk that is damaged or full."""
-        if self._server.equipment.damaged:
+        if self._server.devices.damaged:
             self.pipe.write({"gave_up": {"node": node.name, "status": status, "log": log}})
-        elif not node.equipment.was_full:
-            super()._exited(node, status, log, trouble)
+        elif not node.devices.was_full:
+            super()._exited(node, status, log, error)
 
 
 def _environment(server: Mapping[str, Any], run: Path) -> dict[str, str]:

@@ -16,8 +16,10 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from splitbrain.systems.contract import SECOND
+
 from ..commands import run
-from ..link_policy import NO_POLICY, SECOND, LinkPolicy
+from ..link_policy import NO_POLICY, LinkPolicy
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping

@@ -15,14 +15,14 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from pathlib import Path
 
-    from ..node_process import Life
-    from .equipment import ServerEquipment
+    from ..node_process import Incarnation
+    from .devices import ServerDevices
 
 
 class ServerProcess(NodeProcess):
     """The incarnations of one server. Each is a launcher (`launcher.py`) and its descendants."""
 
-    equipment: ServerEquipment
+    devices: ServerDevices
 
     def __init__(
         self,
@@ -32,37 +32,39 @@ class ServerProcess(NodeProcess):
         config: Mapping[str, Any],
         *,
         seed: int,
-        equipment: ServerEquipment,
+        devices: ServerDevices,
     ) -> None:
-        super().__init__(name, directory, command, config, seed=seed, equipment=equipment)
+        super().__init__(name, directory, command, config, seed=seed, devices=devices)
         self.start_seconds = config["startup"]
         self.running = ""
         """The command that the launcher started last: one of the set-up, or the server."""
         self._was_up = False
         self._evidence: dict[str, Any] = {}
 
-    def start(self, selector: selectors.BaseSelector, on_message: Callable[[dict[str, Any]], None]) -> Life:
+    def start(
+        self, selector: selectors.BaseSelector, on_message: Callable[[dict[str, Any]], None]
+    ) -> Incarnation:
         """Start the next incarnation; the node is set up first if its disk is new."""
 
         def heard(message: dict[str, Any]) -> None:
             self.running = message.get("running", self.running)
-            self.equipment.blank &= "set_up" not in message
+            self.devices.blank &= "set_up" not in message
             self._was_up |= "ready" in message
             on_message(message)
 
         self._config |= {
-            "set_up": self.equipment.blank,
+            "set_up": self.devices.blank,
             "command": self._config["restart" if self._was_up else "start"],
-            "clock": self.equipment.clock_environment,
+            "clock": self.devices.clock_environment,
         }
         self.running = shlex.join(self._config["command"])
         return super().start(selector, heard)
 
     def signal(self, number: signal.Signals) -> None:
         """Stop, resume or kill every process of the server, and then its launcher."""
-        if self.life is None:
+        if self.incarnation is None:
             return
-        launcher = self.life.pid
+        launcher = self.incarnation.pid
         if number == signal.SIGSTOP:
             tree, running = process_tree.stop(launcher)
             self._evidence = {"processes": len(tree)} | ({"stopped": False} if running else {})

@@ -11,15 +11,17 @@ import time
 import zlib
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import SECOND
+
 from ...agent.host import KEPT
 from ...agent.streams import connect
 from ...errors import UsageError
 from ..base import ActionDone, HostClock, HostLost, Probe
-from ..process_cluster import SECOND, ProcessCluster
+from ..process_cluster import ProcessCluster
 from .clocks import read_answer, whole_run
+from .failures import refuse
 from .logins import Logins
 from .remote import HostsMet
-from .trouble import refuse
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -27,7 +29,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import Member
 
-    from ...registry import Shipment
+    from ...plugins.registry import Shipment
     from .clocks import Answer
     from .remote import Host, Remote
 
@@ -95,8 +97,8 @@ class HostsCluster(ProcessCluster):
         )
         while self._logins.advance():
             self._turn(0.1)
-        if self._logins.troubles:
-            raise refuse(self._logins.troubles)
+        if self._logins.failures:
+            raise refuse(self._logins.failures)
         addresses = {
             node: [self._address(self._homes[node]), *ports] for node, ports in sorted(self._ports.items())
         }
@@ -223,9 +225,9 @@ class HostsCluster(ProcessCluster):
     def _arrived(self, host: str, identity: tuple[str, str]) -> None:
         """An agent runs: give it its ports, unless its host has one already."""
         remote = self._remotes[host]
-        trouble = self._met.meet(remote.host, identity)
-        if trouble is not None:
-            remote.trouble = trouble
+        failure = self._met.meet(remote.host, identity)
+        if failure is not None:
+            remote.failure = failure
             return
         self._agents[host] = remote.pipe
         # Silence is counted from the last answer, so there has to be one before the host counts as there.
@@ -265,7 +267,7 @@ class HostsCluster(ProcessCluster):
             lost = {name: each for name, each in self._remotes.items() if name not in self._agents}
             if lost:
                 raise refuse(
-                    {name: each.host.transport.trouble(each.last_words()) for name, each in lost.items()}
+                    {name: each.host.transport.failure(each.last_words()) for name, each in lost.items()}
                 )
 
     @property

@@ -13,10 +13,9 @@ from typing import TYPE_CHECKING, Literal
 
 from msgspec import Struct
 
-from splitbrain.histories.limits import NODES
-
 from ...errors import UsageError, check_limit
-from ...typed_json import load_text
+from ...limits import NODES
+from ...support.typed_json import load_text
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from pathlib import Path
 
+    from .failures import HostFailure
     from .remote import Host
-    from .trouble import Trouble
 
 AT_A_TIME = 5
 """Logins at a time through one jump host: its sshd drops what is more (MaxStartups)."""
@@ -68,7 +68,7 @@ class Logins:
 
     def advance(self) -> bool:
         """Begin the logins that there is room for, give up what takes too long; tell whether any is open."""
-        under_way = [each for each in self.remotes.values() if each.step and each.trouble is None]
+        under_way = [each for each in self.remotes.values() if each.step and each.failure is None]
         busy = Counter(each.host.jump for each in under_way if each.step == "login")
         for host in tuple(self._waiting):
             if not host.jump or busy[host.jump] < AT_A_TIME:
@@ -86,13 +86,13 @@ class Logins:
         for remote in under_way:
             remote.look()
         return bool(self._waiting) or any(
-            each.step and each.trouble is None for each in self.remotes.values()
+            each.step and each.failure is None for each in self.remotes.values()
         )
 
     @property
-    def troubles(self) -> Mapping[str, Trouble]:
+    def failures(self) -> Mapping[str, HostFailure]:
         """Why hosts can't be used."""
-        return {name: each.trouble for name, each in self.remotes.items() if each.trouble is not None}
+        return {name: each.failure for name, each in self.remotes.items() if each.failure is not None}
 
     def close(self) -> None:
         """Break every connection. Idempotent."""

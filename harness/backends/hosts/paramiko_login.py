@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING
 import paramiko
 from paramiko.agent import AgentSSH
 
+from .failures import HostError, HostFailure, changed_key, no_login, unknown_key
 from .ssh_config import describe_key
-from .trouble import Trouble, TroubleError, changed_key, no_login, unknown_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -101,18 +101,18 @@ def log_in(transport: paramiko.Transport, way: Way, seconds: float) -> None:
                     transport.auth_publickey(way.one("user"), key)
                 if transport.is_authenticated():
                     return
-    raise TroubleError(no_login(way.one("user"), shlex.join([*way.command, "true"])))
+    raise HostError(no_login(way.one("user"), shlex.join([*way.command, "true"])))
 
 
 def _check_host_key(key: paramiko.PKey, known: Sequence[KnownKey], way: Way) -> None:
     name, fingerprint = way.named.name, f"{key.get_name()} {key.fingerprint}"
     if not _is_long(key, way):
         why = f"{name} has an RSA key of {key.get_bits()} bits, fewer than RequiredRSASize"
-        raise TroubleError(Trouble("host key", why, "Give the host a longer key."))
+        raise HostError(HostFailure("host key", why, "Give the host a longer key."))
     if not known:
-        raise TroubleError(unknown_key(name, fingerprint, shlex.join([*way.command, "true"])))
+        raise HostError(unknown_key(name, fingerprint, shlex.join([*way.command, "true"])))
     if any(each.marker for each in known) or key.get_base64() not in (each.base64 for each in known):
-        raise TroubleError(changed_key(name, fingerprint, known[0].forget))
+        raise HostError(changed_key(name, fingerprint, known[0].forget))
 
 
 def _allowed(way: Way, option: str, algorithms: Sequence[str]) -> list[str]:

@@ -16,9 +16,9 @@ from typing import IO, TYPE_CHECKING
 
 import paramiko
 
+from .failures import HostError, HostFailure, no_answer
 from .paramiko_login import log_in
 from .transport import Ends
-from .trouble import Trouble, TroubleError, no_answer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -39,7 +39,7 @@ class ParamikoTransport:
         self._way = way
         self._transport: paramiko.Transport | None = None
         self._socket: socket.socket | None = None
-        self._trouble: Trouble | None = None
+        self._failure: HostFailure | None = None
         self._closed = False
 
     def run(self, command: Sequence[str], log: IO[bytes]) -> Ends:
@@ -63,7 +63,7 @@ class ParamikoTransport:
             _pour(channel.recv, tell)
             threads[0].join()
         except Exception as error:  # noqa: BLE001  whatever it raises, this is why the host can't be used
-            self._trouble = self._why(error)
+            self._failure = self._why(error)
         finally:
             os.close(tell)  # last: who sees this end asks for the trouble
             os.close(errors)
@@ -85,24 +85,26 @@ class ParamikoTransport:
         channel.exec_command(command)
         return channel
 
-    def _why(self, error: Exception) -> Trouble:
+    def _why(self, error: Exception) -> HostFailure:
         way = self._way
         where = f"{way.one('hostname')} port {way.one('port', '22')}"
         command = shlex.join([*way.command, "true"])
         match error:
-            case TroubleError():
-                return error.trouble
+            case HostError():
+                return error.failure
             case paramiko.ssh_exception.IncompatiblePeer():
-                return Trouble("connection", "paramiko and the host share no algorithm", "Say via=openssh.")
+                return HostFailure(
+                    "connection", "paramiko and the host share no algorithm", "Say via=openssh."
+                )
             case OSError() | EOFError() | paramiko.SSHException():
                 return no_answer(
                     where, getattr(error, "strerror", None) or str(error) or "it closed the connection"
                 )
-        return Trouble("login", f"{type(error).__name__}: {error}", f"`{command}` must work by itself.")
+        return HostFailure("login", f"{type(error).__name__}: {error}", f"`{command}` must work by itself.")
 
-    def trouble(self, said: str) -> Trouble:
+    def failure(self, said: str) -> HostFailure:
         """Say why the login failed, or the command ended."""
-        return self._trouble or Trouble("agent", said.strip() or "it ended", "Try again.", passing=True)
+        return self._failure or HostFailure("agent", said.strip() or "it ended", "Try again.", passing=True)
 
     def close(self) -> None:
         """Break the connection, whatever it is doing. Idempotent."""

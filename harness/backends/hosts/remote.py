@@ -7,10 +7,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import SECOND
+
 from ...agent import bootstrap
 from ...agent.streams import JsonPipe
+from .failures import HostFailure, same_host
 from .inventory import PORTS
-from .trouble import Trouble, same_host
 
 if TYPE_CHECKING:
     import selectors
@@ -18,7 +20,6 @@ if TYPE_CHECKING:
 
     from .transport import Transport
 
-SECOND = 1_000_000_000
 
 FIND_PYTHON = (
     "for python in python3 python3.14 python3.13 python3.12 python3.11; do "
@@ -61,7 +62,7 @@ class HostsMet:
     def __init__(self) -> None:
         self._names: dict[tuple[str, str], str] = {}
 
-    def meet(self, host: Host, identity: tuple[str, str]) -> Trouble | None:
+    def meet(self, host: Host, identity: tuple[str, str]) -> HostFailure | None:
         """Take note of a host, which says what it is (`splitbrain.agent.host`); say if it was met before.
 
         One machine may well stand for several hosts, if each has an address and a folder of its own.
@@ -91,7 +92,7 @@ class Archive:
 LAST = frozenset({"reserved", "cleaned", "examined"})
 """What an agent says when nothing more is awaited of it at the start."""
 
-REMEDIES = {
+ADVICE = {
     "python": "Install Python 3.11 or later there; beside the host's own it is enough.",
     "folder": "See to that, or name another with folder=PATH.",
     "ports": "Name others with ports=FIRST-LAST.",
@@ -120,7 +121,7 @@ class Remote:
         """Log in and start the agent. Raises OSError if that can't even be tried."""
         self.host = host
         self.ended = False
-        self.trouble: Trouble | None = None
+        self.failure: HostFailure | None = None
         self.step = "login"
         """What is awaited: a login, its `upload`, the `ports`, or nothing more."""
         self._log = log
@@ -148,8 +149,8 @@ class Remote:
                 self.pipe.write(self._first)
         elif "unfit" in message:
             unfit = message["unfit"]
-            self.trouble = Trouble(
-                unfit["step"], unfit["why"], REMEDIES[unfit["step"]], unfit.get("full", False)
+            self.failure = HostFailure(
+                unfit["step"], unfit["why"], ADVICE[unfit["step"]], unfit.get("full", False)
             )
         elif "garbage" not in message:  # a login script that greets
             if "host" in message:
@@ -164,16 +165,16 @@ class Remote:
 
     def look(self) -> None:
         """See whether the host takes too long, and give it up then."""
-        if self.step and self.trouble is None and self._clock() - self._since > self._patience * SECOND:
+        if self.step and self.failure is None and self._clock() - self._since > self._patience * SECOND:
             why = f"nothing came for {self._patience:.0f} s"
-            self.trouble = Trouble(
+            self.failure = HostFailure(
                 self.step, why, "See whether the host is overloaded, and try again.", passing=True
             )
 
     def _end(self) -> None:
         self.ended = True
-        if self.step and self.trouble is None:
-            self.trouble = self.host.transport.trouble(
+        if self.step and self.failure is None:
+            self.failure = self.host.transport.failure(
                 self._log.read_text(encoding="utf-8", errors="replace")
             )
         self._on_end(self.host.name)

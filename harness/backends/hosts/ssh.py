@@ -11,10 +11,10 @@ import socket
 from typing import TYPE_CHECKING
 
 from ...errors import UsageError
+from .failures import HostError, HostFailure, no_name, read_ssh, refuse
 from .remote import Host
 from .ssh_config import Way, ask, read_way
 from .transport import CommandTransport
-from .trouble import Trouble, TroubleError, no_name, read_ssh, refuse
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -29,13 +29,13 @@ def reach(hosts: Sequence[NamedHost]) -> list[Host]:
     Raises:
         UsageError: some can't be; the sentence names each, and what to do. Or it is an UndecidedError.
     """
-    found, troubles = find(hosts)
-    if troubles:
-        raise refuse(troubles)
+    found, failures = find(hosts)
+    if failures:
+        raise refuse(failures)
     return found
 
 
-def find(hosts: Sequence[NamedHost]) -> tuple[list[Host], dict[str, Trouble]]:
+def find(hosts: Sequence[NamedHost]) -> tuple[list[Host], dict[str, HostFailure]]:
     """Return the hosts that can be tried, and why the others can't.
 
     Raises:
@@ -45,13 +45,13 @@ def find(hosts: Sequence[NamedHost]) -> tuple[list[Host], dict[str, Trouble]]:
     twice = next((name for name in names if names.count(name) > 1), None)
     if twice is not None:
         raise UsageError(f"The host {twice} is named twice.")
-    found, troubles = [], {}
+    found, failures = [], {}
     for named, asked in [(named, ask(named)) for named in hosts]:  # all at once
         try:
             found.append(_host(read_way(named, asked)))
-        except TroubleError as error:
-            troubles[named.name] = error.trouble
-    return found, troubles
+        except HostError as error:
+            failures[named.name] = error.failure
+    return found, failures
 
 
 def _host(way: Way) -> Host:
@@ -80,8 +80,8 @@ def _transport(way: Way) -> Transport:
     if via is None and (lacking or logs_in_otherwise(way)):
         return OpenSsh(way)
     if lacking:
-        remedy = "Leave out via=paramiko; then the system's ssh is used."
-        raise TroubleError(Trouble("configuration", f"paramiko can't honour {lacking}", remedy))
+        advice = "Leave out via=paramiko; then the system's ssh is used."
+        raise HostError(HostFailure("configuration", f"paramiko can't honour {lacking}", advice))
     return ParamikoTransport(way)
 
 
@@ -91,14 +91,14 @@ def _address(way: Way) -> str:
     try:
         return str(socket.getaddrinfo(name, None, socket.AF_INET, socket.SOCK_STREAM)[0][4][0])
     except (socket.gaierror, UnicodeError) as error:
-        trouble = no_name(name)
+        failure = no_name(name)
         if way.jump:
-            trouble = Trouble(
+            failure = HostFailure(
                 "address", f"{name} means nothing here", "Say where nodes are reached: address=IP."
             )
         elif getattr(error, "errno", None) == socket.EAI_AGAIN:
-            trouble = trouble._replace(why=f"{name} can't be looked up at the moment", passing=True)
-        raise TroubleError(trouble) from error
+            failure = failure._replace(why=f"{name} can't be looked up at the moment", passing=True)
+        raise HostError(failure) from error
 
 
 class OpenSsh(CommandTransport):
@@ -121,7 +121,7 @@ class OpenSsh(CommandTransport):
         super().__init__(prefix, one_line=True)
         self._way = way
 
-    def trouble(self, said: str) -> Trouble:
+    def failure(self, said: str) -> HostFailure:
         """Say why it gave up."""
         way = self._way
         return read_ssh(said, way.named.name, way.one("user"), shlex.join([*way.command, "true"]))

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import UsageError
-from .trouble import Trouble, TroubleError
+from .failures import HostError, HostFailure
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -116,7 +116,7 @@ def read_way(named: NamedHost, asked: subprocess.Popen[str]) -> Way:
     """Return ssh's answer. Raises TroubleError if it rejects its configuration."""
     printed, complaint = asked.communicate()
     if asked.returncode:
-        raise TroubleError(Trouble("configuration", " ".join(complaint.split()), "Correct it."))
+        raise HostError(HostFailure("configuration", " ".join(complaint.split()), "Correct it."))
     values = defaultdict(list)
     for line in printed.splitlines():
         keyword, _, value = line.partition(" ")

@@ -1,7 +1,7 @@
 """The way to a host: whatever starts a command there and carries its input and output.
 
 Nothing here waits. A command's input and output are file descriptors at once, and what goes wrong on the way
-shows as their end; `trouble` then says what it was. Whoever has waited long enough closes the transport.
+shows as their end; `failure` then says what it was. Whoever has waited long enough closes the transport.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import subprocess
 from contextlib import suppress
 from typing import IO, TYPE_CHECKING, NamedTuple, Protocol
 
-from .trouble import Trouble
+from .failures import HostFailure
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -34,7 +34,7 @@ class Transport(Protocol):
         """Start a command there, with its standard error in `log`. Raises OSError if that can't be tried."""
         ...
 
-    def trouble(self, said: str) -> Trouble:
+    def failure(self, said: str) -> HostFailure:
         """Say why the command ended before it did anything. `said` is what came on its standard error."""
         ...
 
@@ -70,9 +70,9 @@ class CommandTransport:
         with process.stdin, process.stdout:
             return Ends(os.dup(process.stdout.fileno()), os.dup(process.stdin.fileno()))
 
-    def trouble(self, said: str) -> Trouble:
+    def failure(self, said: str) -> HostFailure:
         """Say why the command ended before it did anything."""
-        return Trouble("command", said.strip() or "it ended", "It must run a shell.")
+        return HostFailure("command", said.strip() or "it ended", "It must run a shell.")
 
     def close(self) -> None:
         """Give the command a moment to end by itself, then kill it."""

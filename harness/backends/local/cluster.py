@@ -12,10 +12,12 @@ import sys
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import SECOND
+
 from ...agent.archive import build_archive
 from ...agent.streams import LOOPBACK, JsonPipe
 from ...errors import HarnessError
-from ..process_cluster import SECOND, ProcessCluster, with_log
+from ..process_cluster import ProcessCluster, with_log
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -23,7 +25,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import Member
 
-    from ...registry import Shipment
+    from ...plugins.registry import Shipment
 
 CLOSE_SECONDS = 5.0
 HERE = "localhost"

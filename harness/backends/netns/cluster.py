@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import Member
 
-    from ...registry import Shipment
+    from ...plugins.registry import Shipment
 
 
 class InsideTransport(CommandTransport):

@@ -5,9 +5,11 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import SECOND
+
 from ...errors import HarnessError
 from ..base import ActionDone
-from .trace import PROBE, SECOND
+from .trace import PROBE
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -118,12 +120,12 @@ class Actions:
             return {"pid": host.pid}
         self._starts.setdefault(host.name, []).append(ticket)
         host.returning = True
-        up = self._queue.time + self._schedule.boot(host.name, host.life)
-        self._queue.at(up, self._booted, host, host.life)
+        up = self._queue.time + self._schedule.boot(host.name, host.incarnation)
+        self._queue.at(up, self._booted, host, host.incarnation)
         return None
 
-    def _booted(self, host: Host, life: int) -> None:
-        self._processes.return_from(host, life)
+    def _booted(self, host: Host, incarnation: int) -> None:
+        self._processes.return_from(host, incarnation)
         error = None if host.node is not None else f"{host.name} did not come up, or its log is corrupt."
         for ticket in self._starts.pop(host.name, []):
             self._done(ticket, {"pid": host.pid if error is None else None}, error)

@@ -29,9 +29,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec.structs import replace
 
-from ...random_streams import below, fraction, stream
-from .circles import Circles
+from ...support.random_streams import below, fraction, stream
 from .json_copy import json_copy
+from .partition_groups import PartitionGroups
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Sequence
@@ -126,7 +126,7 @@ class Interceptor:
         """The last message of each link: its type, and how many of that type the link had carried."""
         self._spells: dict[tuple[str, str, str], tuple[int, int]] = {}
         """By link and type: how many messages were sent since the last pause, and when the last one was."""
-        self._circles = Circles(members)
+        self._groups = PartitionGroups(members)
         self._times: Counter[tuple[str, str]] = Counter()
         """Turning points by node and what it did, over all its lives."""
         self._misled = ("", -1)
@@ -244,20 +244,20 @@ class Interceptor:
         now = self._queue.time
         for _, rule in self._rules.get(kind, ()):
             number = self._rounds[source, kind][0]
-            if rule.action in ("majority", "minority") and self._circles.is_due(source, rule, number, now):
+            if rule.action in ("majority", "minority") and self._groups.is_due(source, rule, number, now):
                 seed = stream(
                     self._seed, "circle", source, kind, number, self._sent[source][destination, kind]
                 )
                 misled = self._misled == (source, now)
                 harsher = replace(rule, share=max(rule.share, MISLED)) if misled else rule
-                self._circles.draw((source, destination), harsher, number, now, seed)
-        return self._circles.separate(source, destination, now)
+                self._groups.draw((source, destination), harsher, number, now, seed)
+        return self._groups.separate(source, destination, now)
 
-    def _cue(self, name: str, source: str, destination: str, luck: float) -> Hashable:
+    def _cue(self, name: str, source: str, destination: str, draw: float) -> Hashable:
         """Return what a message waits for, as `_release` will be told it."""
         asked = self._asked.get((destination, source))
         if name == "restarts":
-            return (destination, source, asked) if asked and luck < 1 / 2 else (destination, STARTED)
+            return (destination, source, asked) if asked and draw < 1 / 2 else (destination, STARTED)
         if name == "later":
             return None
         if name == "speaks":
@@ -270,7 +270,7 @@ class Interceptor:
             together = fraction(stream(self._seed, "asks", destination, asked[0]), times)
             return (destination, asked[0], times + int((MOST_ROUNDS + 1) ** together**2))
         whose = None if name == "anyone" else destination
-        return (whose, self._turns[whose] + int((MOST_TURNS + 1) ** luck))
+        return (whose, self._turns[whose] + int((MOST_TURNS + 1) ** draw))
 
     def _answer(self, cue: Hashable) -> None:
         """Release the messages that wait for a question. Their links may fall silent."""
@@ -286,13 +286,13 @@ class Interceptor:
     def _mute(self, rule: Interference, source: str, misled: str) -> None:
         """Maybe cut the link of a stale answer. Then the misled node may have time to act, and disappear."""
         now = self._queue.time
-        luck = fraction(stream(self._seed, "mute", misled), now)
-        if luck >= rule.share:
+        draw = fraction(stream(self._seed, "mute", misled), now)
+        if draw >= rule.share:
             return
-        luck /= rule.share
+        draw /= rule.share
         self._muted[source, misled] = self._muted[misled, source] = now + rule.longest
-        if luck < VANISHING and self._absent.get(misled, NEVER).stop + rule.longest <= now:
-            leaves = now + int(luck / VANISHING * rule.longest / 2)
+        if draw < VANISHING and self._absent.get(misled, NEVER).stop + rule.longest <= now:
+            leaves = now + int(draw / VANISHING * rule.longest / 2)
             self._absent[misled] = range(leaves, leaves + rule.longest)
 
     def _is_muted(self, source: str, destination: str) -> bool:
@@ -322,10 +322,10 @@ class Interceptor:
             recorded[position] = replace(recorded[position], **fate)
 
 
-def _lag(cue: Cue, luck: float) -> int:
+def _lag(cue: Cue, draw: float) -> int:
     """Return how long after its cue a message arrives. Each order of magnitude is as likely."""
     if cue == "later":
-        return int(10 * SOON * (LATE / SOON / 10) ** luck)
-    if cue in ("turns", "anyone") and luck < LAGGING:
-        return int(SOON * (LATE / SOON / 10) ** (luck / LAGGING))
+        return int(10 * SOON * (LATE / SOON / 10) ** draw)
+    if cue in ("turns", "anyone") and draw < LAGGING:
+        return int(SOON * (LATE / SOON / 10) ** (draw / LAGGING))
     return 0

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from splitbrain.systems.external import External
 
 from ...errors import HarnessError
-from ...random_streams import below, stream
+from ...support.random_streams import below, stream
 from ..base import LinkPolicy, NodeExited
 from .actions import Actions
 from .adversary import Interceptor
@@ -24,11 +24,11 @@ from .processes import SPIN, Processes
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from splitbrain.systems.contract import Member, Node
+    from splitbrain.systems.contract import BaseNode, Member
 
     from ..base import BackendEvent
     from .environment import Environment
-    from .overrides import CrashPoint, Deviation
+    from .overrides import CrashPoint, Override
     from .trace import Trace
 
 LARGEST_ORIGIN = 1_000_000_000_000
@@ -61,11 +61,11 @@ class SimulatedCluster:
     def __init__(
         self,
         members: Sequence[Member],
-        classes: Mapping[str, type[Node]],
+        classes: Mapping[str, type[BaseNode]],
         *,
         seed: int,
         environment: Environment,
-        deviations: Sequence[Deviation] = (),
+        overrides: Sequence[Override] = (),
         crash_points: Sequence[CrashPoint] = (),
         watch: Sequence[str] = (),
         trace: Trace | None = None,
@@ -76,7 +76,7 @@ class SimulatedCluster:
         self.trace = trace
         self.census: dict[tuple[str, str], int] | None = {} if census or crash_points else None
         use = chooser()
-        self.schedule = use(Schedule)(seed, environment, deviations, peers=self.nodes, record=record)
+        self.schedule = use(Schedule)(seed, environment, overrides, peers=self.nodes, record=record)
         hosts = {}
         for each in members:
             name, origin = each.name, below(stream(seed, "clock", each.name), 0, LARGEST_ORIGIN)

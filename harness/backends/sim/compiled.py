@@ -19,7 +19,8 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from zlib import crc32
 
 from splitbrain.histories import columns
-from splitbrain.histories.kernels import is_compiled
+
+from ...kernels.runtime import is_compiled
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -36,8 +37,8 @@ COMPILED = {
     "splitbrain.backends.sim.network": ["Network"],
     "splitbrain.backends.sim.processes": ["Processes", "_as_it_is"],
     "splitbrain.backends.sim.trace": ["Trace", "_line_of"],
-    "splitbrain.random_streams": ["number", "below"],
-    "splitbrain.runner.client_threads": ["Sessions"],
+    "splitbrain.support.random_streams": ["number", "below"],
+    "splitbrain.runner.client_threads": ["ClientThreads"],
     "splitbrain.runner.interpreter": ["Interpreter", "_line"],
     "splitbrain.runner.loop": ["drive", "_Run"],
     "splitbrain.systems.outbox": ["Outbox", "label"],

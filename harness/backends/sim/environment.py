@@ -12,7 +12,7 @@ from typing import Annotated, Literal, TypeAlias
 from msgspec import UNSET, Meta, Struct, UnsetType
 from msgspec.structs import replace
 
-from ...typed_json import Count, Share
+from ...support.typed_json import Count, Share
 
 MILLISECOND = 1_000_000
 EPOCH = 1_700_000_000_000_000_000

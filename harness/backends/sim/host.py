@@ -20,14 +20,14 @@ from splitbrain.systems.external import External
 from splitbrain.systems.outbox import Outbox
 from splitbrain.systems.runtime.triggers import Triggers
 
-from ...random_streams import below, stream
+from ...support.random_streams import below, stream
 from .environment import EPOCH
 from .json_copy import json_copy, read_record
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from splitbrain.systems.contract import Effect, Node
+    from splitbrain.systems.contract import BaseNode, Effect
     from splitbrain.systems.promise import NodeNote
 
 _new_reading = tuple.__new__
@@ -168,19 +168,19 @@ class SimulatedDisk:
 class Host:
     """Where a node lives.
 
-    `node` is None while it is down. `life` counts its lives. `held` are the effects behind a trigger that
+    `node` is None while it is down. `incarnation` counts starts. `held` are the effects behind a trigger that
     stopped the node in mid-step, `inbox` is what arrived while it was stopped. `timers` maps names to true
     times, `connections` are the client sessions that have one, in the order of their opening.
     """
 
-    def __init__(self, name: str, clock: SimulatedClock, build: Callable[[], Node], seeds: int) -> None:
+    def __init__(self, name: str, clock: SimulatedClock, build: Callable[[], BaseNode], seeds: int) -> None:
         self.name, self.clock, self.build = name, clock, build
         self.seeds = seeds
         """The key of the seeds that the node's lives get."""
         self.notes: list[NodeNote] = []
         self.disk = SimulatedDisk()
-        self.node: Node | None = None
-        self.life = self.pid = self.syncs = 0
+        self.node: BaseNode | None = None
+        self.incarnation = self.pid = self.syncs = 0
         self.timers: dict[str, int] = {}
         self.connections: dict[str, None] = {}
         self.outbox = Outbox(json_copy)

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...random_streams import WORD, below, fraction, number, stream
-from .overrides import DISK, Address, Deviation
+from ...support.random_streams import WORD, below, fraction, number, stream
+from .overrides import DISK, Address, Override
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -38,19 +38,19 @@ class Order:
 class Lane:
     """The messages of one type on one link: the keys of their numbers, and how many there were.
 
-    A `wild` link may double and reorder. `deviations` are those of the lane by ordinal, if it has any.
+    A `wild` link may double and reorder. `overrides` are those of the lane by ordinal, if it has any.
     """
 
-    __slots__ = ("count", "deviations", "fates", "key", "order", "wild")
+    __slots__ = ("count", "fates", "key", "order", "overrides", "wild")
 
     def __init__(
-        self, key: int, order: Order, deviations: Mapping[int, Deviation] | None, *, wild: bool
+        self, key: int, order: Order, overrides: Mapping[int, Override] | None, *, wild: bool
     ) -> None:
         self.key = key
         self.fates = key ^ WORD
         self.count = 0
         self.order = order
-        self.deviations = deviations
+        self.overrides = overrides
         self.wild = wild
 
     def chance(self, slot: int) -> float:
@@ -65,7 +65,7 @@ class Schedule:
         self,
         seed: int,
         environment: Environment,
-        deviations: Sequence[Deviation],
+        overrides: Sequence[Override],
         *,
         peers: Sequence[str] = (),
         record: bool = False,
@@ -75,11 +75,11 @@ class Schedule:
         self._settled = False
         self._lanes: dict[tuple[str, str, str], Lane] = {}
         self._orders: dict[tuple[str, str], Order] = {}
-        self.recorded: list[Deviation] | None = [] if record else None
-        self._draw_from(seed, environment, deviations)
+        self.recorded: list[Override] | None = [] if record else None
+        self._draw_from(seed, environment, overrides)
 
-    def _draw_from(self, seed: int, environment: Environment, deviations: Sequence[Deviation]) -> None:
-        self._drawn_from = (seed, environment, deviations)
+    def _draw_from(self, seed: int, environment: Environment, overrides: Sequence[Override]) -> None:
+        self._drawn_from = (seed, environment, overrides)
         if self._settled:
             environment = environment.settled()
         network = environment.network
@@ -94,9 +94,9 @@ class Schedule:
             round(network.duplicate * SHARE),
         )
         self._disk = environment.disk
-        self._deviations: dict[tuple[str, str, str], dict[int, Deviation]] = {}
-        for each in deviations:
-            self._deviations.setdefault(each.message[:3], {})[each.message.ordinal] = each
+        self._overrides: dict[tuple[str, str, str], dict[int, Override]] = {}
+        for each in overrides:
+            self._overrides.setdefault(each.message[:3], {})[each.message.ordinal] = each
 
     def settle(self) -> None:
         """Make network and disks quick from now on. Deviations still apply."""
@@ -108,7 +108,7 @@ class Schedule:
         self._draw_from(seed, environment, ())
         for (source, destination, kind), lane in self._lanes.items():
             lane.key = stream(seed, "network", source, destination, kind)
-            lane.fates, lane.deviations = lane.key ^ WORD, None
+            lane.fates, lane.overrides = lane.key ^ WORD, None
 
     @property
     def messages(self) -> int:
@@ -122,7 +122,7 @@ class Schedule:
             lane = Lane(
                 stream(self._seed, "network", source, destination, kind),
                 self._orders.setdefault((source, destination), Order()),
-                self._deviations.get((source, destination, kind)),
+                self._overrides.get((source, destination, kind)),
                 # A client has a connection, which keeps the order and doubles nothing: it may count answers.
                 wild=source in self._peers and destination in self._peers,
             )
@@ -134,8 +134,8 @@ class Schedule:
         lane: Lane = self._lanes.get((source, destination, kind)) or self.lane(source, destination, kind)
         ordinal = lane.count
         lane.count = ordinal + 1
-        if lane.deviations is not None and ordinal in lane.deviations:
-            return self._deviate(lane.deviations[ordinal], now)
+        if lane.overrides is not None and ordinal in lane.overrides:
+            return self._apply_override(lane.overrides[ordinal], now)
         at = now + self._latency
         if self._spread:
             at += below(lane.key, ordinal * SLOTS, self._spread)
@@ -160,10 +160,10 @@ class Schedule:
 
     def sync(self, node: str, ordinal: int) -> int:
         """Return how long the sync of that ordinal takes on a node's disk."""
-        if self._deviations:
-            deviation = self._deviations.get((node, DISK, "sync"), {}).get(ordinal)
-            if deviation is not None and deviation.delay is not None:
-                return deviation.delay
+        if self._overrides:
+            override = self._overrides.get((node, DISK, "sync"), {}).get(ordinal)
+            if override is not None and override.delay is not None:
+                return override.delay
         disk = self._disk
         delay = disk.sync
         if disk.spread:
@@ -172,22 +172,22 @@ class Schedule:
             self._keep(Address(node, DISK, "sync", ordinal), delay)
         return delay
 
-    def boot(self, node: str, life: int) -> int:
-        """Return how long a node takes to start for the `life`-th time."""
+    def boot(self, node: str, incarnation: int) -> int:
+        """Return how long a node takes to start for the `incarnation`-th time."""
         if not self._disk.spread:
             return self._boot
         # A spread of half the usual time: nodes that were killed together don't come back as one.
-        return self._boot + below(stream(self._seed, "boot", node), life, self._boot // 2 + 1)
+        return self._boot + below(stream(self._seed, "boot", node), incarnation, self._boot // 2 + 1)
 
-    def _deviate(self, deviation: Deviation, now: int) -> tuple[int, ...]:
+    def _apply_override(self, override: Override, now: int) -> tuple[int, ...]:
         if self.recorded is not None:
-            self.recorded.append(deviation)
-        if deviation.delay is None:
+            self.recorded.append(override)
+        if override.delay is None:
             return ()
-        if deviation.copy is None:
-            return (now + deviation.delay,)
-        return (now + deviation.delay, now + deviation.copy)
+        if override.copy is None:
+            return (now + override.delay,)
+        return (now + override.delay, now + override.copy)
 
     def _keep(self, address: Address, delay: int | None, copy: int | None = None) -> None:
         assert self.recorded is not None
-        self.recorded.append(Deviation(address, delay, copy))
+        self.recorded.append(Override(address, delay, copy))

@@ -10,7 +10,9 @@ import json
 from itertools import permutations
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from ...random_streams import below
+from splitbrain.systems.contract import SECOND
+
+from ...support.random_streams import below
 from .adversary import Message
 from .json_copy import json_copy
 from .latency import POLICY_DUPLICATE, POLICY_JITTER, POLICY_LOSS, POLICY_REORDER, SLOTS
@@ -28,8 +30,6 @@ if TYPE_CHECKING:
     from .link_policies import Link
 
     Receive: TypeAlias = Callable[[str, str, Any, int], None]
-
-SECOND = 1_000_000_000
 
 
 class Network:

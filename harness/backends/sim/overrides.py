@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from msgspec import Struct
 
-from ...typed_json import Count
+from ...support.typed_json import Count
 
 DISK = "disk"
 """The far end of the link on which a node's syncs are counted; their type is `sync`."""
@@ -27,7 +27,7 @@ class Address(NamedTuple):
     ordinal: Count
 
 
-class Deviation(Struct, frozen=True, array_like=True):
+class Override(Struct, frozen=True, array_like=True):
     """What the network or a disk did with one message instead of the usual.
 
     `delay` is how long it took in nanoseconds, None if it was lost; `copy` that of a second copy.

@@ -32,7 +32,7 @@ from splitbrain.systems.external import ExternalError
 from splitbrain.systems.outbox import is_named, label
 from splitbrain.systems.promise import NodeNote
 
-from ...random_streams import below
+from ...support.random_streams import below
 from ..base import ClientDisconnected, NodeExited, NodeNoted, NodeUp, Triggered
 from .json_copy import json_copy, read_record
 from .overrides import is_coarse
@@ -116,7 +116,7 @@ class Processes:
     def start(self, host: Host) -> bool:
         """Begin a life; tell whether recovery let it."""
         recovered = host.disk.recover()
-        host.life += 1
+        host.incarnation += 1
         host.pid = next(self._pids)
         if recovered is None:
             # The runtime refuses, not the node: nobody promised to live with a disk that rots.
@@ -129,15 +129,15 @@ class Processes:
             self._raised(host, "its construction", error)
             return False
         fields = {"pid": host.pid, "records": len(records), "torn": torn is not None}
-        self._queue.tell("start", host.name, fields={"life": host.life, **fields})
+        self._queue.tell("start", host.name, fields={"life": host.incarnation, **fields})
         self._note(host, Note("started", fields), fields)
-        self._step(host, Started(records, torn, below(host.seeds, host.life, 2**31)))
+        self._step(host, Started(records, torn, below(host.seeds, host.incarnation, 2**31)))
         self._network.update()
         return host.node is not None
 
-    def return_from(self, host: Host, life: int) -> None:
+    def return_from(self, host: Host, incarnation: int) -> None:
         """Start a node again that is down since that life, unless something else was done to it meanwhile."""
-        if host.returning and host.life == life:
+        if host.returning and host.incarnation == incarnation:
             host.returning = False
             if host.node is None and self.start(host):
                 self._queue.events.append(NodeUp(host.name, host.pid))
@@ -314,7 +314,7 @@ class Processes:
             host.disk.kill()
         self.end(host, "power-cut" if point.power else "kill")
         host.returning = True
-        self._queue.at(self._queue.time + max(1, point.lasts), self.return_from, host, host.life)
+        self._queue.at(self._queue.time + max(1, point.lasts), self.return_from, host, host.incarnation)
         return True
 
     # Disks.
@@ -326,10 +326,10 @@ class Processes:
         host.syncing = True
         delay = self._schedule.sync(host.name, host.syncs) + host.disk.delay
         host.syncs += 1
-        self._queue.at(self._queue.time + delay, self._synced, host, host.life, host.outbox.written)
+        self._queue.at(self._queue.time + delay, self._synced, host, host.incarnation, host.outbox.written)
 
-    def _synced(self, host: Host, life: int, identity: int) -> None:
-        if host.life != life or host.node is None:
+    def _synced(self, host: Host, incarnation: int, identity: int) -> None:
+        if host.incarnation != incarnation or host.node is None:
             return
         host.disk.sync(identity)
         if self._census is not None and self._count(host, "sync"):

@@ -31,7 +31,7 @@ from hashlib import blake2b
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias
 
-from splitbrain.systems.contract import Reply, Send
+from splitbrain.systems.contract import SECOND, Reply, Send
 from splitbrain.systems.outbox import label
 
 if TYPE_CHECKING:
@@ -46,7 +46,6 @@ BATCH = 256
 PROBE = "probe"
 """The type of the messages by which hosts find out whether a link works; no node sends them."""
 
-SECOND = 1_000_000_000
 
 _new = tuple.__new__
 """Half the cost of calling `TraceEntry`."""

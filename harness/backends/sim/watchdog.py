@@ -20,7 +20,7 @@ from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.systems.contract import Client, Node
+from splitbrain.systems.contract import BaseNode, Client
 from splitbrain.systems.crash import is_authors
 from splitbrain.systems.external import External
 
@@ -99,7 +99,7 @@ class _StepWatcher:
         for frame in self._common:
             self._lines.setdefault(frame, set()).add(_line(frame))
 
-    def _sentence(self, machine: Node | Client) -> str:
+    def _sentence(self, machine: BaseNode | Client) -> str:
         where = machine.waiting_for() if isinstance(machine, External) else ""
         if not where:
             frames = [each for each in self._common if is_authors(_module(each))] or self._common[-1:]
@@ -263,7 +263,7 @@ def _machine(stack: list[FrameType]) -> tuple[int, Any]:
         code = frame.f_code
         if code.co_name in ("step", "__init__") and code.co_argcount:
             owner = frame.f_locals.get(code.co_varnames[0])
-            if isinstance(owner, Node | Client):
+            if isinstance(owner, BaseNode | Client):
                 return at, owner
     return 0, None
 

@@ -15,7 +15,7 @@ from msgspec import Meta
 from ...backends.base import SetClock
 from ...errors import UsageError
 from ..base import Draw, Fault, Injection
-from ..seen import Evidence, settings_took
+from ..evidence import Evidence, settings_took
 from ..targets import TRIGGERED, Cluster, check_target, choose, draw_target, resolve
 
 if TYPE_CHECKING:

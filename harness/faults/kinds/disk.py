@@ -13,7 +13,7 @@ from msgspec import Meta
 
 from ...backends.base import Kill, PowerCut, Restart, SetDisk, SpoilDisk
 from ..base import Draw, Fault, Injection
-from ..seen import (
+from ..evidence import (
     Evidence,
     calls_hit,
     every,

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...backends.base import Harass
 from ..base import Draw, Fault, Injection
-from ..seen import Evidence, hostility_refused
+from ..evidence import Evidence, hostility_refused
 from ..targets import resolve
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     from ..base import Room
     from ..plan import PlannedFault
-    from ..targets import ClusterView, Speech
+    from ..targets import ClusterView, MessageSamples
 
 KEY = "hostile"
 GARBAGE: Sequence[Any] = (
@@ -69,7 +69,7 @@ class HostileClients(Fault):
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Let them loose; what they met with tells whether it took effect."""
         nodes = resolve(entry, view, random, default=len(view.nodes))
-        every = list(hostile_bodies(view.cluster.speech(), random))
+        every = list(hostile_bodies(view.cluster.message_samples(), random))
         chosen = random.sample(every, min(MOST, len(every)))
         bodies = tuple(
             {**body, "msg_id": number} if "msg_id" in body else body for number, body in enumerate(chosen, 1)
@@ -82,23 +82,23 @@ class HostileClients(Fault):
         )
 
 
-def hostile_bodies(speech: Speech, random: Random) -> Iterator[dict[str, Any]]:
+def hostile_bodies(message_samples: MessageSamples, random: Random) -> Iterator[dict[str, Any]]:
     """Yield what is to be refused; what has no `msg_id` poses as a message between members."""
-    for request in speech.requests:
+    for request in message_samples.requests:
         honest = {**request, **({"key": KEY} if "key" in request else {})}
         for name in sorted(honest.keys() - {"type", "msg_id"}):
             yield {each: value for each, value in honest.items() if each != name}
         for name in sorted(honest.keys() - {"type", "msg_id", "key"}):
             for _ in range(3):
                 yield {**honest, name: _spoilt(honest[name], random)}
-    for message in speech.messages:
+    for message in message_samples.messages:
         yield {**message}
         yield {**message, "msg_id": 0}
         names = sorted(message.keys() - {"type"})
         if names:
             name = random.choice(names)
             yield {**message, name: _spoilt(message[name], random)}
-    for request in speech.administration:
+    for request in message_samples.administration:
         yield {**request, "msg_id": 0}
     for kind in ("no-such-thing", "", "x" * 10_000):
         yield {"type": kind, "msg_id": 0}

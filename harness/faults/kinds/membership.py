@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ...errors import UsageError
 from ..actions import Ask
 from ..base import Draw, Fault, Injection
-from ..seen import Evidence, answered
+from ..evidence import Evidence, answered
 from ..targets import resolve
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ..plan import PlannedFault
     from ..targets import Cluster, ClusterView
 
-MANY = ("all", "majority", "minority", "others")
+GROUP_TARGETS = ("all", "majority", "minority", "others")
 """Targets that are more than one server."""
 
 
@@ -42,7 +42,7 @@ class Membership(Fault):
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
         """Check that there is one target, and whom to ask."""
         several = isinstance(entry.target, tuple) and len(entry.target) > 1
-        if several or str(entry.target).partition(" of ")[0] in MANY:
+        if several or str(entry.target).partition(" of ")[0] in GROUP_TARGETS:
             raise UsageError(f"{entry.id}: membership changes one server at a time; name one as the target.")
         if not cluster.leaders:
             raise UsageError(f"{entry.id}: membership asks the leader, and the system has none.")

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Annotated, ClassVar
 from msgspec import Meta
 
 from ...backends.base import ClearLinks, LinkCounters, LinkPolicy, SetLinks
-from ...typed_json import Seconds  # noqa: TC001  the type of a parameter, read when a plan is
+from ...support.typed_json import Seconds  # noqa: TC001  the type of a parameter, read when a plan is
 from ..base import Draw, Fault, Injection
-from ..seen import Evidence, counter_rose, every, fast_again, links_alive, packets_hit, slower_than
+from ..evidence import Evidence, counter_rose, every, fast_again, links_alive, packets_hit, slower_than
 from ..targets import draw_target, resolve
 from .partition import links_of
 
@@ -80,7 +80,7 @@ class Slow(_BadLinks):
     rate: Annotated[float, Meta(ge=1e-9)] | None = None
     """Bytes a second that each link carries at most."""
 
-    def abilities(self) -> tuple[str, ...]:
+    def capabilities(self) -> tuple[str, ...]:
         """Return how messages are delayed: by the network, or by somebody who keeps them."""
         return self.asks if self.delay + self.jitter <= LONGEST_DELAY else ("hold",)
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ...backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
 from ...errors import UsageError
 from ..base import Draw, Fault, Injection
-from ..seen import Evidence, actions_succeeded, every, links_alive, links_silent, packets_hit
+from ..evidence import Evidence, actions_succeeded, every, links_alive, links_silent, packets_hit
 from ..targets import choose, leader, minority, resolve
 
 if TYPE_CHECKING:
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from random import Random
 
     from ..base import Room
+    from ..evidence import Link
     from ..plan import PlannedFault
-    from ..seen import Link
     from ..targets import Cluster, ClusterView
 
 SHAPES = {
@@ -67,7 +67,7 @@ class Partition(Fault):
     clients: bool = False
     hold: bool = False
 
-    def abilities(self) -> tuple[str, ...]:
+    def capabilities(self) -> tuple[str, ...]:
         """Return how messages are kept away."""
         return ("hold",) if self.hold else self.asks
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from ...backends import base
 from ..base import Draw, Fault, Injection
-from ..seen import Evidence, processes_died, processes_run, processes_stopped
+from ..evidence import Evidence, processes_died, processes_run, processes_stopped
 from ..targets import minority, resolve
 
 if TYPE_CHECKING:
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 
     from ...backends.base import Action
     from ..base import Room
+    from ..evidence import Judge
     from ..plan import PlannedFault
-    from ..seen import Judge
     from ..targets import ClusterView
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ...errors import UsageError
 from ..actions import Ask
 from ..base import Draw, Fault, Injection
-from ..seen import Evidence, answered
+from ..evidence import Evidence, answered
 
 if TYPE_CHECKING:
     from random import Random

@@ -74,7 +74,9 @@ class Marks:
     """
 
     def __init__(self, events: RunEvents) -> None:
-        self._restarts = [each for each in events.lives if each.kind == "start" and each.fields["life"] > 1]
+        self._restarts = [
+            each for each in events.node_events if each.kind == "start" and each.fields["life"] > 1
+        ]
         self._rises: dict[tuple[str, str, str], list[tuple[int, Any]]] = {}
         """By node, field and key: each value that was higher than all before, with its place in the trace."""
         recorded = [(each.order, each.node, each.fields) for each in events.notes]

@@ -19,12 +19,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ...backends.sim.trace import TraceEntry
-    from ...explore.check_case import Assessment
-    from ...explore.simulate import Outcome
     from ...runner.spec import RunSpec
+    from ...simulation.check_case import Assessment
+    from ...simulation.simulate import Outcome
     from .phrases import Words
 
-LIVES = frozenset(
+NODE_EVENTS = frozenset(
     {"start", "kill", "power-cut", "pause", "resume", "stop", "release", "raised", "clock", "disk"}
 )
 """The entries that change how a node is."""
@@ -86,7 +86,7 @@ class Operation:
     cited: bool
 
 
-class Life(NamedTuple):
+class NodeEvent(NamedTuple):
     """Something that befell a node; `after` is what the node did last at the same instant, if anything."""
 
     time: int
@@ -127,13 +127,13 @@ class RunEvents:
     clients: tuple[str, ...]
     messages: Sequence[Message]
     operations: Sequence[Operation]
-    lives: Sequence[Life]
+    node_events: Sequence[NodeEvent]
     notes: Sequence[Noted]
     spans: Sequence[Span]
     end: int
     words: Words
     """What the system calls its messages and notes."""
-    writes: Sequence[Life] = ()
+    writes: Sequence[NodeEvent] = ()
     """Records that nodes appended ("persist"), and logs that they replaced ("replace")."""
 
     @property
@@ -143,7 +143,7 @@ class RunEvents:
         for each in self.operations:
             if each.cited:
                 times += [each.begin, *([] if each.end is None else [each.end])]
-        times += [each.time for each in self.lives if each.kind == "raised"]
+        times += [each.time for each in self.node_events if each.kind == "raised"]
         return sorted(times)
 
 
@@ -159,19 +159,19 @@ def read_events(case: RunSpec, outcome: Outcome, assessment: Assessment) -> RunE
     cited_operations, cited_notes = _cited(assessment)
     messages = _messages(entries)
     operations = _operations(outcome.lines, messages, cited_operations)
-    lives, notes = _lives_and_notes(entries, cited_notes)
+    node_events, notes = _node_events_and_notes(entries, cited_notes)
     asking = (each.source for each in messages if each.source not in case.names)
     return RunEvents(
         nodes=case.names,
         clients=tuple(dict.fromkeys([*(each.client for each in operations), *asking])),
         messages=messages,
         operations=operations,
-        lives=lives,
+        node_events=node_events,
         notes=notes,
         spans=_spans(outcome.faults),
         words=words_of(outcome.system),
         writes=[
-            Life(each.time, each.kind, each.node, each.fields, None, order)
+            NodeEvent(each.time, each.kind, each.node, each.fields, None, order)
             for order, each in enumerate(entries)
             if each.kind in ("persist", "replace")
         ],
@@ -290,19 +290,19 @@ def _attempts(
     return attempts
 
 
-def _lives_and_notes(
+def _node_events_and_notes(
     entries: Iterable[TraceEntry], cited: frozenset[tuple[str, int]]
-) -> tuple[list[Life], list[Noted]]:
-    lives: list[Life] = []
+) -> tuple[list[NodeEvent], list[Noted]]:
+    node_events: list[NodeEvent] = []
     notes: list[Noted] = []
     lines: dict[str, int] = {}
     latest: dict[str, TraceEntry] = {}
     for order, each in enumerate(entries):
         node = each.node
-        if each.kind in LIVES:
+        if each.kind in NODE_EVENTS:
             before = latest.get(node)
             after = before if before is not None and before.time == each.time else None
-            lives.append(Life(each.time, each.kind, node, each.fields, after, order))
+            node_events.append(NodeEvent(each.time, each.kind, node, each.fields, after, order))
         if each.kind == "note":
             line = lines.get(node, 0)
             lines[node] = line + 1
@@ -311,7 +311,7 @@ def _lives_and_notes(
             notes.append(Noted(each.time, node, each.fields["kind"], fields, is_cited, order))
         if each.kind in ("send", "persist", "replace", "note", "synced"):
             latest[node] = each
-    return lives, notes
+    return node_events, notes
 
 
 def _spans(journal: Iterable[Mapping[str, Any]]) -> list[Span]:

@@ -12,7 +12,7 @@ from .phrases import conjugate, say_note
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from .events import Life, Noted, RunEvents, Span
+    from .events import NodeEvent, Noted, RunEvents, Span
     from .phrases import Words
 
 RARE = 24
@@ -30,21 +30,21 @@ DID = {
 
 def incident_sentences(events: RunEvents) -> list[Sentence]:
     """Tell of the faults, and of what befell nodes."""
-    sentences = [_birth(events)] if events.lives else []
-    died = {(each.time, each.node) for each in events.lives if each.kind in ("kill", "power-cut")}
-    held = {(each.time, each.node) for each in events.lives if each.kind == "stop"}
-    together: dict[tuple[int, str], list[Life]] = {}
-    for life in events.lives:
+    sentences = [_birth(events)] if events.node_events else []
+    died = {(each.time, each.node) for each in events.node_events if each.kind in ("kill", "power-cut")}
+    held = {(each.time, each.node) for each in events.node_events if each.kind == "stop"}
+    together: dict[tuple[int, str], list[NodeEvent]] = {}
+    for node_event in events.node_events:
         # That a trigger held a node which then died at once says nothing more.
-        born = life.kind == "start" and life.fields["life"] == 1
-        if not born and not (life.kind == "stop" and (life.time, life.node) in died):
-            befell = _befell(life, events.spans, held=(life.time, life.node) in held)
-            together.setdefault((life.time, befell), []).append(life)
-    for (time, text), lives in together.items():
-        rank = CITED if lives[0].kind == "raised" else INCIDENT
-        names = ", ".join(life.node for life in lives)
-        told = f"{names} {conjugate(text, len(lives))}"
-        sentences.append(Sentence(time, rank, told, {"incident": len(lives)}, lives[0].order))
+        born = node_event.kind == "start" and node_event.fields["life"] == 1
+        if not born and not (node_event.kind == "stop" and (node_event.time, node_event.node) in died):
+            befell = _befell(node_event, events.spans, held=(node_event.time, node_event.node) in held)
+            together.setdefault((node_event.time, befell), []).append(node_event)
+    for (time, text), node_events in together.items():
+        rank = CITED if node_events[0].kind == "raised" else INCIDENT
+        names = ", ".join(node_event.node for node_event in node_events)
+        told = f"{names} {conjugate(text, len(node_events))}"
+        sentences.append(Sentence(time, rank, told, {"incident": len(node_events)}, node_events[0].order))
     for span in events.spans:
         does = fault_in_words(span, events.nodes)
         if does:
@@ -55,14 +55,16 @@ def incident_sentences(events: RunEvents) -> list[Sentence]:
 
 
 def _birth(events: RunEvents) -> Sentence:
-    first = [each.node for each in events.lives if each.kind == "start" and each.fields["life"] == 1]
+    first = [each.node for each in events.node_events if each.kind == "start" and each.fields["life"] == 1]
     verb = conjugate("starts", len(first))
-    return Sentence(events.lives[0].time, INCIDENT, f"{', '.join(first)} {verb} with nothing on disk", {}, -1)
+    return Sentence(
+        events.node_events[0].time, INCIDENT, f"{', '.join(first)} {verb} with nothing on disk", {}, -1
+    )
 
 
-def life_in_words(life: Life, *, between: bool = True) -> str:
+def describe_node_event(node_event: NodeEvent, *, between: bool = True) -> str:
     """Return what befell a node; it begins with a verb. With `between` it was between two effects, if any."""
-    kind, fields = life.kind, life.fields
+    kind, fields = node_event.kind, node_event.fields
     if kind == "start":
         torn = ", the last one torn and dropped" if fields["torn"] else ""
         return f"starts again, with {plural(fields['records'], 'record')} on disk{torn}"
@@ -81,25 +83,31 @@ def life_in_words(life: Life, *, between: bool = True) -> str:
         "stop": "is held",
         "release": "is let go on",
     }[kind]
-    return f"{words}{_after(life) if between else ''}"
+    return f"{words}{_after(node_event) if between else ''}"
 
 
-def _befell(life: Life, spans: Sequence[Span], *, held: bool) -> str:
+def _befell(node_event: NodeEvent, spans: Sequence[Span], *, held: bool) -> str:
     """Return what befell a node, with the fault that did it.
 
     A fault that a plan times hits between two steps: what the node did at that instant is a coincidence.
     """
     fault = next(
-        (span.id for span in spans if life.node in span.nodes and life.time in (span.begin, span.end)), None
+        (
+            span.id
+            for span in spans
+            if node_event.node in span.nodes and node_event.time in (span.begin, span.end)
+        ),
+        None,
     )
-    between = fault is None or held or life.kind == "stop"
-    return f"{life_in_words(life, between=between)}{f' ({fault})' if fault and life.kind != 'start' else ''}"
+    between = fault is None or held or node_event.kind == "stop"
+    cause = f" ({fault})" if fault and node_event.kind != "start" else ""
+    return f"{describe_node_event(node_event, between=between)}{cause}"
 
 
-def _after(life: Life) -> str:
+def _after(node_event: NodeEvent) -> str:
     """Say between which effects a node was hit, if it was hit in the middle of a step."""
-    did = life.after
-    if did is None or life.kind not in ("kill", "power-cut", "stop"):
+    did = node_event.after
+    if did is None or node_event.kind not in ("kill", "power-cut", "stop"):
         return ""
     if did.kind == "send":
         return f" right after it sent {did.peer} {did.fields.get('type')}"

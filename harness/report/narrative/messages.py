@@ -12,6 +12,8 @@ from itertools import pairwise
 from statistics import median
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from splitbrain.systems.contract import SECOND
+
 from ..text import plural
 from .phrases import conjugate, say_fields, say_message
 from .values import in_full
@@ -26,7 +28,6 @@ CITED, INCIDENT, NOTE, RELATED, MESSAGE, OPERATION = range(6)
 """The ranks of lines: what the violation rests on, faults and lives, notes, operations on the keys that the
 violation is about, messages, other operations."""
 MILLISECOND = 1_000_000
-SECOND = 1_000_000_000
 ROUTINE = 12
 """A family that its sender says more often than this in a run is routine."""
 

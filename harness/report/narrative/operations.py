@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from splitbrain.systems.contract import SECOND
+
 from ..text import shorten
-from .messages import CITED, OPERATION, RELATED, SECOND, Sentence
+from .messages import CITED, OPERATION, RELATED, Sentence
 from .phrases import say_fields
 from .values import say_value
 

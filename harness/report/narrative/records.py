@@ -10,7 +10,7 @@ from .phrases import say_fields
 from .values import say_value
 
 if TYPE_CHECKING:
-    from .events import Life, RunEvents
+    from .events import NodeEvent, RunEvents
 
 MOST_LOST = 2
 """Lost records that are spelled out."""
@@ -24,7 +24,7 @@ def record_sentences(events: RunEvents) -> list[Sentence]:
     disks: dict[str, list[Any]] = {}
     replaced: set[str] = set()
     doubtful: set[str] = set()
-    for each in sorted([*events.writes, *events.lives], key=lambda each: each.order):
+    for each in sorted([*events.writes, *events.node_events], key=lambda each: each.order):
         node = each.node
         if each.kind == "persist":
             disks.setdefault(node, []).append(each.fields)
@@ -43,7 +43,7 @@ def record_sentences(events: RunEvents) -> list[Sentence]:
     return sentences
 
 
-def _at_restart(start: Life, kept: list[Any], lost: list[Any]) -> list[Sentence]:
+def _at_restart(start: NodeEvent, kept: list[Any], lost: list[Any]) -> list[Sentence]:
     lines = []
     if lost:
         shown = [_in_words(each) for each in lost[:MOST_LOST] if each is not UNKNOWN]

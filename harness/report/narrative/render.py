@@ -12,6 +12,8 @@ from collections import Counter
 from functools import cache
 from typing import TYPE_CHECKING
 
+from splitbrain.systems.contract import SECOND
+
 from ...runner.members import as_typed
 from ...verdict import kind_in_words
 from ..text import DEFAULT_WIDTH, plural, printable, shorten, wrap
@@ -23,7 +25,6 @@ from .messages import (
     MESSAGE,
     OPERATION,
     RELATED,
-    SECOND,
     Sentence,
     fused,
     message_sentences,
@@ -38,9 +39,9 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import Violation
 
-    from ...explore.check_case import Assessment
-    from ...explore.simulate import Outcome
     from ...runner.spec import RunSpec
+    from ...simulation.check_case import Assessment
+    from ...simulation.simulate import Outcome
     from .events import RunEvents
 
 TIMELINE = 140
@@ -49,7 +50,7 @@ MOST_OTHERS = 50
 """Lines of a longer run's timeline about operations that the violation does not rest on."""
 MOST_VIOLATIONS = 4
 """Violations told in full; the rest are counted."""
-MANY = 8
+OMISSION_LINE_MIN_OPERATIONS = 8
 """So many operations left out in one place have a line there; fewer are counted at the line before."""
 EXPLANATION = 12
 """Sentences of a violation's own explanation."""
@@ -85,7 +86,9 @@ def _opening(case: RunSpec, events: RunEvents, assessment: Assessment, width: in
     bugs = f" with the seeded bug {', '.join(case.bugs)}" if case.bugs else ""
     settings = f" ({as_typed(case.settings)})" if case.settings else ""
     faults = Counter(each.fault for each in events.spans)
-    hurt = ", ".join(f"{fault} ({count} times)" if count > 1 else fault for fault, count in faults.items())
+    injected = ", ".join(
+        f"{fault} ({count} times)" if count > 1 else fault for fault, count in faults.items()
+    )
     points = plural(len(case.crash_points), "crash point") if case.crash_points else ""
     summary = " ".join(each.summary for each in assessment.violations)
     broken = ", ".join(kind_in_words(kind, summary) for kind in assessment.kinds)
@@ -94,7 +97,7 @@ def _opening(case: RunSpec, events: RunEvents, assessment: Assessment, width: in
         f"({', '.join(events.nodes)}), simulated with seed {case.seed}: "
         f"{plural(len(events.operations), 'operation')} of the workload {_short(case.workload)}, "
         f"{plural(len(events.messages), 'message')}, {events.end / SECOND:.1f} s of virtual time; "
-        f"faults: {', '.join(part for part in (hurt, points) if part) or 'none'}."
+        f"faults: {', '.join(part for part in (injected, points) if part) or 'none'}."
     )
     verdict = f"It broke a promise: {broken}." if broken else "No promise was broken."
     first = [violation.summary for violation in assessment.violations[:1]]
@@ -192,7 +195,7 @@ def _worth_a_line(left_out: Iterable[Sentence]) -> bool:
     """Tell whether more was left out than messages and a few operations."""
     ranks = Counter(each.rank for each in left_out)
     operations = ranks.pop(OPERATION, 0) + ranks.pop(RELATED, 0)
-    return operations >= MANY or any(rank != MESSAGE for rank in ranks)
+    return operations >= OMISSION_LINE_MIN_OPERATIONS or any(rank != MESSAGE for rank in ranks)
 
 
 def _counted(sentences: Iterable[Sentence]) -> str:

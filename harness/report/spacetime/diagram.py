@@ -9,15 +9,16 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from splitbrain.systems.contract import SECOND
+
 from ..narrative.events import read_events
-from ..narrative.messages import SECOND
 from ..svg import CHARACTER, element, group, line, text
 from ..text import plural, wrap
 from .marks import (
     Sheet,
     draw_arrows,
     draw_bands,
-    draw_lives,
+    draw_node_events,
     draw_notes,
     draw_operations,
 )
@@ -25,9 +26,9 @@ from .scale import Scale
 from .select import MOST_MESSAGES, choose
 
 if TYPE_CHECKING:
-    from ...explore.check_case import Assessment
-    from ...explore.simulate import Outcome
     from ...runner.spec import RunSpec
+    from ...simulation.check_case import Assessment
+    from ...simulation.simulate import Outcome
     from .select import Choice
 
 STYLE = """
@@ -89,7 +90,7 @@ def render_lamport(
         *heading,
         *draw_bands(sheet, choice.spans, choice.end),
         *_axis(sheet, width),
-        *draw_lives(sheet, choice.lives, choice.end),
+        *draw_node_events(sheet, choice.node_events, choice.end),
         *draw_arrows(sheet, choice.arrows),
         *draw_operations(sheet, choice.operations, choice.end),
         *draw_notes(sheet, choice.notes),

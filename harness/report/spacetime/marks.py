@@ -6,8 +6,9 @@ import json
 from math import hypot
 from typing import TYPE_CHECKING
 
-from ..narrative.faults_and_notes import fault_in_words, life_in_words
-from ..narrative.messages import SECOND
+from splitbrain.systems.contract import SECOND
+
+from ..narrative.faults_and_notes import describe_node_event, fault_in_words
 from ..narrative.operations import asked, by_whom, told
 from ..svg import CHARACTER, element, group, line, text
 from ..text import plural, shorten
@@ -16,7 +17,7 @@ from .scale import Places, Scale
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ..narrative.events import Life, Message, Noted, Operation, Span
+    from ..narrative.events import Message, NodeEvent, Noted, Operation, Span
     from .select import Arrow
 
 PLAIN = "#8793a1"
@@ -29,7 +30,7 @@ LONGEST_BODY = 600
 LOST_AT, REFUSED_AT = 0.5, 0.95
 """How far along its way a lost message is drawn; one that found nobody there gets farther."""
 DEATHS = ("kill", "power-cut", "raised")
-LIVES = {
+NODE_EVENTS = {
     "start": "restarts",
     "kill": "killed",
     "power-cut": "power cut",
@@ -88,7 +89,7 @@ def draw_bands(sheet: Sheet, spans: Iterable[Span], end: int) -> list[str]:
     return parts
 
 
-def draw_lives(sheet: Sheet, lives: Sequence[Life], end: int) -> list[str]:
+def draw_node_events(sheet: Sheet, node_events: Sequence[NodeEvent], end: int) -> list[str]:
     """Draw the lines of nodes, with gaps where they were down, and those of clients."""
     parts = []
     top, bottom = sheet.scale.y(0), sheet.scale.y(end) + 8
@@ -96,17 +97,17 @@ def draw_lives(sheet: Sheet, lives: Sequence[Life], end: int) -> list[str]:
         if name not in sheet.nodes:
             parts.append(line(x, top, x, bottom, class_="line", dashes="1 3"))
             continue
-        mine = [(each.kind, sheet.scale.y(each.time)) for each in lives if each.node == name]
+        mine = [(each.kind, sheet.scale.y(each.time)) for each in node_events if each.node == name]
         for start, stop in _between(mine, ("start",), DEATHS, bottom):
             parts.append(line(x, start, x, stop, class_="line", width=1.5))
         for start, stop in _between(mine, ("pause", "stop"), ("resume", "release", *DEATHS), bottom):
             tall = max(2.0, stop - start)
             parts.append(element("rect", class_="pause", x=x - 5, y=start, width=10, height=tall, rx=3))
-    died = {(each.time, each.node) for each in lives if each.kind in DEATHS}
-    for life in lives:
-        born = life.kind == "start" and life.fields["life"] == 1
-        if not born and not (life.kind == "stop" and (life.time, life.node) in died):
-            parts.append(_life(sheet, life))
+    died = {(each.time, each.node) for each in node_events if each.kind in DEATHS}
+    for node_event in node_events:
+        born = node_event.kind == "start" and node_event.fields["life"] == 1
+        if not born and not (node_event.kind == "stop" and (node_event.time, node_event.node) in died):
+            parts.append(_node_event(sheet, node_event))
     return parts
 
 
@@ -125,15 +126,19 @@ def _between(
     return spans if since is None else [*spans, (since, bottom)]
 
 
-def _life(sheet: Sheet, life: Life) -> str:
-    x, y = sheet.columns[life.node], sheet.scale.y(life.time)
+def _node_event(sheet: Sheet, node_event: NodeEvent) -> str:
+    x, y = sheet.columns[node_event.node], sheet.scale.y(node_event.time)
     parts = []
-    if life.kind in DEATHS:
+    if node_event.kind in DEATHS:
         parts.append(_cross(x, y, 6))
-    elif life.kind == "start":
+    elif node_event.kind == "start":
         parts.append(element("path", d=f"M {x - 6:.1f} {y:.1f} h 12 l -6 8 z", class_="ok"))
-    parts.append(sheet.label(LIVES.get(life.kind, life.kind), x + 9, y, "strong", must=True))
-    return group(parts, title=f"{life.time / SECOND:.6f} s: {life.node} {life_in_words(life)}")
+    parts.append(
+        sheet.label(NODE_EVENTS.get(node_event.kind, node_event.kind), x + 9, y, "strong", must=True)
+    )
+    return group(
+        parts, title=f"{node_event.time / SECOND:.6f} s: {node_event.node} {describe_node_event(node_event)}"
+    )
 
 
 def _cross(x: float, y: float, size: float) -> str:

@@ -9,13 +9,15 @@ from __future__ import annotations
 from bisect import bisect_left
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
+from splitbrain.systems.contract import SECOND
+
 from ..narrative.faults_and_notes import telling_notes
-from ..narrative.messages import SECOND, between_nodes, runs_of
+from ..narrative.messages import between_nodes, runs_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from ..narrative.events import Life, Message, Noted, Operation, RunEvents, Span
+    from ..narrative.events import Message, NodeEvent, Noted, Operation, RunEvents, Span
     from ..narrative.phrases import Words
 
 Thing = TypeVar("Thing")
@@ -41,7 +43,7 @@ class Choice(NamedTuple):
     arrows: Sequence[Arrow]
     operations: Sequence[Operation]
     notes: Sequence[tuple[Noted, str]]
-    lives: Sequence[Life]
+    node_events: Sequence[NodeEvent]
     spans: Sequence[Span]
     end: int
     left_out: dict[str, int]
@@ -52,7 +54,7 @@ class Choice(NamedTuple):
         times += [arrow.message.ended for arrow in self.arrows if arrow.message.lost]
         times += [each.begin for each in self.operations]
         times += [each.end for each in self.operations if each.end is not None]
-        times += [each.time for each in self.lives]
+        times += [each.time for each in self.node_events]
         times += [each.time for each, _ in self.notes]
         for span in self.spans:
             times += [span.begin, *([] if span.end is None else [span.end])]
@@ -70,7 +72,7 @@ def choose(events: RunEvents, words: Words, most: int = MOST_MESSAGES) -> Choice
 
     operations = [each for each in events.operations if each.begin <= end]
     shown = _nearest(operations, MOST_OPERATIONS, lambda each: -1.0 if each.cited else distance(each.begin))
-    lives = [each for each in events.lives if each.time <= end]
+    node_events = [each for each in events.node_events if each.time <= end]
     spans = [each for each in events.spans if each.begin <= end]
     notes = [each for each in telling_notes(events, words) if each[0].time <= end]
     told = _nearest(notes, MOST_NOTES, lambda each: -1.0 if each[0].cited else distance(each[0].time))
@@ -81,7 +83,7 @@ def choose(events: RunEvents, words: Words, most: int = MOST_MESSAGES) -> Choice
         "operation": len(operations) - len(shown),
         "note": len(notes) - len(told),
     }
-    return Choice(arrows, shown, told, lives, spans, end, left_out)
+    return Choice(arrows, shown, told, node_events, spans, end, left_out)
 
 
 def _arrows(
@@ -94,7 +96,7 @@ def _arrows(
     most: int,
 ) -> tuple[list[Arrow], int]:
     """Return the messages to draw, and how many those stand for."""
-    incidents = sorted({each.time for each in (*events.lives,)} | {each.begin for each in events.spans})
+    incidents = sorted({each.time for each in (*events.node_events,)} | {each.begin for each in events.spans})
     between = [each for each in between_nodes(events) if each.sent <= end]
     requests: list[Arrow] = []
     cited: set[int] = set()

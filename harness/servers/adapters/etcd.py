@@ -6,7 +6,7 @@ from typing import Any
 
 import etcd3gw
 
-from splitbrain.servers import Node, Servers
+from splitbrain.servers import ServerNode, Servers
 
 
 class Etcd(Servers):
@@ -17,7 +17,7 @@ class Etcd(Servers):
     settings = {"serializable": False}
     tolerates = ("partition", "kill", "pause", "power-cut", "slow", "lossy")
 
-    def start(self, node: Node) -> list[object]:
+    def start(self, node: ServerNode) -> list[object]:
         """Return the command of a member."""
         peers = {each.name: f"http://{each.address}:2380" for each in node.cluster}
         url = f"http://{node.address}:{node.port}"
@@ -29,7 +29,7 @@ class Etcd(Servers):
             *("--heartbeat-interval", 50, "--election-timeout", 500, "--pre-vote"),
         ]
 
-    def connect(self, node: Node, timeout: float) -> Any:
+    def connect(self, node: ServerNode, timeout: float) -> Any:
         """Return a client of one member."""
         return etcd3gw.client(node.address, node.port, timeout=timeout, api_path="/v3/")
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pymysql
 
-from splitbrain.servers import Aborted, Node, Servers
+from splitbrain.servers import Aborted, ServerNode, Servers
 
 STATEMENTS = {
     "r": "SELECT value FROM test.cells WHERE name = %(name)s",
@@ -38,10 +38,10 @@ class MariaDB(Servers):
     def promised(cls, workload: str, settings: Mapping[str, Any]) -> tuple[str, ...]:
         return (settings["expect"],)
 
-    def prepare(self, node: Node) -> list[list[Any]]:
+    def prepare(self, node: ServerNode) -> list[list[Any]]:
         return [["mariadb-install-db", *self._storage(node), "--skip-test-db", "--skip-name-resolve"]]
 
-    def start(self, node: Node) -> list[Any]:
+    def start(self, node: ServerNode) -> list[Any]:
         return [
             "mariadbd", *self._storage(node), f"--bind-address={node.address}", f"--port={node.port}",
             "--socket=socket", "--skip-grant-tables", "--skip-name-resolve",
@@ -51,10 +51,10 @@ class MariaDB(Servers):
             else "--loose-innodb-snapshot-isolation=OFF",
         ]  # fmt: skip
 
-    def _storage(self, node: Node) -> list[str]:
+    def _storage(self, node: ServerNode) -> list[str]:
         return ["--no-defaults", f"--datadir={node.folder / 'data'}", "--innodb-log-file-size=8M"]
 
-    def connect(self, node: Node, timeout: float) -> Any:
+    def connect(self, node: ServerNode, timeout: float) -> Any:
         return pymysql.connect(
             host=node.address, port=node.port, user="test", ssl_disabled=True,
             connect_timeout=timeout, read_timeout=timeout,

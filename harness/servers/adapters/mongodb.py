@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 from pymongo import MongoClient
 from pymongo.errors import ServerSelectionTimeoutError
 
-from splitbrain.servers import Aborted, Failed, Node, Servers
+from splitbrain.servers import Aborted, Failed, ServerNode, Servers
 
 
 class Db(NamedTuple):
@@ -29,7 +29,7 @@ class MongoDB(Servers):
     startup = 60.0
     defaults = {"faults": ("partition",), "rate": 100}
 
-    def start(self, node: Node) -> list[Any]:
+    def start(self, node: ServerNode) -> list[Any]:
         return [
             "mongod", "--replSet", "test", "--bind_ip", node.address, "--port", node.port,
             "--dbpath", node.folder, "--nounixsocket", "--oplogSize", 64, "--wiredTigerCacheSizeGB", 0.25,
@@ -39,7 +39,7 @@ class MongoDB(Servers):
             "--setParameter", "oplogFetcherSteadyStateMaxFetcherRestarts=0",
         ]  # fmt: skip
 
-    def connect(self, node: Node, timeout: float) -> Db:
+    def connect(self, node: ServerNode, timeout: float) -> Db:
         hosts = [f"{each.address}:{each.port}" for each in node.cluster]
         w = str(self.settings["w"])
         routed: MongoClient[Any] = MongoClient(

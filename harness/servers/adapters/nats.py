@@ -8,7 +8,7 @@ from nats.aio.client import Client
 from nats.js.api import AckPolicy, ConsumerConfig
 from nats.js.errors import NotFoundError
 
-from splitbrain.servers import Failed, Node, Servers
+from splitbrain.servers import Failed, ServerNode, Servers
 
 
 class Nats(Servers):
@@ -21,7 +21,7 @@ class Nats(Servers):
     recovery = 10.0
     defaults = {"faults": ("blackout",), "rate": 100, "operation_timeout": 3}
 
-    def start(self, node: Node) -> list[Any]:
+    def start(self, node: ServerNode) -> list[Any]:
         return [
             "nats-server", "--name", node.name, "--addr", node.address, "--port", node.port,
             "--jetstream", "--store_dir", node.folder,
@@ -29,7 +29,7 @@ class Nats(Servers):
             "--routes", ",".join(f"nats://{each.address}:6222" for each in node.cluster),
         ]  # fmt: skip
 
-    async def connect(self, node: Node, timeout: float) -> Client:
+    async def connect(self, node: ServerNode, timeout: float) -> Client:
         db = Client()
         await db.connect(
             f"nats://{node.address}:{node.port}",

@@ -5,7 +5,7 @@ from typing import Any, TypeAlias
 
 import psycopg
 
-from splitbrain.servers import Aborted, Node, Servers
+from splitbrain.servers import Aborted, ServerNode, Servers
 
 Db: TypeAlias = psycopg.Connection[Any]
 STATEMENTS = {
@@ -36,13 +36,13 @@ class PostgreSQL(Servers):
     def promised(cls, workload: str, settings: Mapping[str, Any]) -> tuple[str, ...]:
         return (settings["expect"],)
 
-    def files(self, node: Node) -> dict[str, str]:
+    def files(self, node: ServerNode) -> dict[str, str]:
         return {"hba.conf": "host all test all trust\n"}
 
-    def prepare(self, node: Node) -> list[list[Any]]:
+    def prepare(self, node: ServerNode) -> list[list[Any]]:
         return [["initdb", "--no-sync", "--auth=trust", "--username=test", node.folder / "data"]]
 
-    def start(self, node: Node) -> list[Any]:
+    def start(self, node: ServerNode) -> list[Any]:
         options = {
             "listen_addresses": node.address,
             "unix_socket_directories": "",
@@ -53,7 +53,7 @@ class PostgreSQL(Servers):
         }
         return ["postgres", "-D", node.folder / "data", *(f"--{k}={v}" for k, v in options.items())]
 
-    def connect(self, node: Node, timeout: float) -> Db:
+    def connect(self, node: ServerNode, timeout: float) -> Db:
         return psycopg.connect(
             host=node.address, port=node.port, user="test", dbname="postgres", autocommit=True
         )

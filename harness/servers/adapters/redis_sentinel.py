@@ -7,7 +7,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 from redis.sentinel import MasterNotFoundError, Sentinel
 
-from splitbrain.servers import Failed, Node, Servers
+from splitbrain.servers import Failed, ServerNode, Servers
 
 
 class Db(NamedTuple):
@@ -29,7 +29,7 @@ class RedisSentinel(Servers):
     tolerates = ("partition", "kill", "pause")
     defaults = {"faults": ("partition",), "concurrency": 6}
 
-    def files(self, node: Node) -> dict[str, str]:
+    def files(self, node: ServerNode) -> dict[str, str]:
         first, *others = (f"{each.address} {each.port}" for each in node.cluster if each.role == "redis")
         lines = [
             f"bind {node.address}",
@@ -47,14 +47,14 @@ class RedisSentinel(Servers):
             lines += [f"sentinel known-replica test {each}" for each in others]
         return {"redis.conf": "\n".join(lines) + "\n"}
 
-    def start(self, node: Node) -> list[Any]:
+    def start(self, node: ServerNode) -> list[Any]:
         return [
             "redis-server",
             node.home / "redis.conf",
             *(["--sentinel"] if node.role == "sentinel" else []),
         ]
 
-    def connect(self, node: Node, timeout: float) -> Db:
+    def connect(self, node: ServerNode, timeout: float) -> Db:
         options: dict[str, Any] = {"socket_timeout": timeout, "retry": Retry(NoBackoff(), 0)}
         addresses = [(each.address, each.port) for each in node.cluster if each.role == "sentinel"]
         addresses.insert(0, addresses.pop((node.number - 1) % len(addresses)))

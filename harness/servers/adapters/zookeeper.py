@@ -6,7 +6,7 @@ from typing import Any
 from kazoo.client import KazooClient
 from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError
 
-from splitbrain.servers import Aborted, Node, Servers
+from splitbrain.servers import Aborted, ServerNode, Servers
 
 JAR = "/usr/share/java/zookeeper.jar"
 
@@ -20,7 +20,7 @@ class ZooKeeper(Servers):
     tolerates = ("partition", "kill", "pause", "slow")
     defaults = {"faults": ("partition", "slow"), "concurrency": 12}
 
-    def files(self, node: Node) -> dict[Any, str]:
+    def files(self, node: ServerNode) -> dict[Any, str]:
         lines = [
             f"dataDir={node.folder}", f"clientPortAddress={node.address}", f"clientPort={node.port}",
             "tickTime=200", "initLimit=10", "syncLimit=5", "admin.enableServer=false", "preAllocSize=1024",
@@ -28,14 +28,14 @@ class ZooKeeper(Servers):
         ]  # fmt: skip
         return {"zoo.cfg": "\n".join(lines) + "\n", node.folder / "myid": f"{node.number}\n"}
 
-    def start(self, node: Node) -> list[Any]:
+    def start(self, node: ServerNode) -> list[Any]:
         return [
             "java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
             "-cp", f"{JAR}:/usr/share/java/slf4j-simple.jar",
             "org.apache.zookeeper.server.quorum.QuorumPeerMain", node.home / "zoo.cfg",
         ]  # fmt: skip
 
-    def connect(self, node: Node, timeout: float) -> KazooClient:
+    def connect(self, node: ServerNode, timeout: float) -> KazooClient:
         db = KazooClient(f"{node.address}:{node.port}", timeout=4)
         db.start(timeout)
         return db

@@ -9,7 +9,7 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ...errors import UsageError
-from .. import Node, Servers
+from .. import ServerNode, Servers
 from .calls import Session, UnclearAnswerError
 from .form import OPERATIONS, Call, Server, read_description
 from .templates import DATA, arguments, fill
@@ -39,44 +39,44 @@ class Described(Servers):
     calls: ClassVar[dict[str, Call]]
     here: ClassVar[Path]
 
-    def start(self, node: Node) -> list[str]:
+    def start(self, node: ServerNode) -> list[str]:
         """Return the command."""
         return self._command(self.server.start, node)
 
-    def prepare(self, node: Node) -> list[list[str]]:
+    def prepare(self, node: ServerNode) -> list[list[str]]:
         """Return the commands that set a node up."""
         return [self._command(each, node) for each in self.server.prepare]
 
-    def files(self, node: Node) -> dict[str, str]:
+    def files(self, node: ServerNode) -> dict[str, str]:
         """Return the configuration files."""
         return self._table(self.server.files, node)
 
-    def environment(self, node: Node) -> dict[str, str]:
+    def environment(self, node: ServerNode) -> dict[str, str]:
         """Return the environment variables."""
         return self._table(self.server.environment, node)
 
-    def connect(self, node: Node, timeout: float) -> Session:
+    def connect(self, node: ServerNode, timeout: float) -> Session:
         """Return a session; it connects with its first request."""
         return Session(self._variables(node), timeout)
 
-    def client_words(self, node: Node) -> list[str]:
+    def client_words(self, node: ServerNode) -> list[str]:
         """Return the arguments and input of the operations that are commands, without keys and values."""
         variables = {**self._variables(node), **dict.fromkeys(DATA, "")}
         commands = [[*arguments(each.run), each.stdin] for each in self.calls.values() if each.run]
         return [fill(word, variables) for words in commands for word in words]
 
-    def _command(self, command: str | list[str], node: Node) -> list[str]:
+    def _command(self, command: str | list[str], node: ServerNode) -> list[str]:
         return [fill(word, self._with_members(node)) for word in arguments(command)]
 
-    def _table(self, table: dict[str, str], node: Node) -> dict[str, str]:
+    def _table(self, table: dict[str, str], node: ServerNode) -> dict[str, str]:
         variables = self._with_members(node)
         return {fill(name, variables): fill(template, variables) for name, template in table.items()}
 
-    def _with_members(self, node: Node) -> dict[str, Any]:
+    def _with_members(self, node: ServerNode) -> dict[str, Any]:
         members = ",".join(fill(self.server.member, self._variables(each, node)) for each in node.cluster)
         return {**self._variables(node), "members": members}
 
-    def _variables(self, node: Node, seen_from: Node | None = None) -> dict[str, Any]:
+    def _variables(self, node: ServerNode, seen_from: ServerNode | None = None) -> dict[str, Any]:
         return {
             **{
                 name: str(getattr(node, name))

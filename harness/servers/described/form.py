@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 from msgspec import Meta, Struct
 
 from ...errors import UsageError, meant
-from ...typed_json import MisfitError, Positive, check_values, from_json, load_text, parse_toml
+from ...support.typed_json import MisfitError, Positive, check_values, from_json, load_text, parse_toml
 from .templates import arguments, check, check_no_shell_reads_data
 
 if TYPE_CHECKING:

@@ -23,7 +23,7 @@ from splitbrain.backends.base import (
     SetLinks,
 )
 from splitbrain.backends.local.cluster import LocalCluster
-from splitbrain.registry import Shipment
+from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
 
 SECOND = 1_000_000_000

@@ -15,9 +15,9 @@ import signal
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import (
+    BaseNode,
     Effect,
     Event,
-    Node,
     Note,
     Now,
     Persist,
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import Body
 
 
-class RelayNode(Node):
+class RelayNode(BaseNode):
     """See the module."""
 
     values: list

@@ -22,7 +22,7 @@ from splitbrain.backends.base import (
 )
 from splitbrain.backends.local.cluster import LocalCluster
 from splitbrain.errors import UsageError
-from splitbrain.registry import Shipment
+from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
 
 pytestmark = pytest.mark.cluster

@@ -17,7 +17,7 @@ import pytest
 from splitbrain.backends.base import NodeUp, Pause
 from splitbrain.backends.local.cluster import LocalCluster
 from splitbrain.errors import HarnessError
-from splitbrain.registry import Shipment
+from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
 
 pytestmark = pytest.mark.cluster
@@ -29,7 +29,7 @@ import json, sys
 from pathlib import Path
 from splitbrain.backends.base import ActionDone, NodeUp, Pause
 from splitbrain.backends.local.cluster import LocalCluster
-from splitbrain.registry import Shipment
+from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
 
 system = Shipment("extensions.relay_system:RelayNode", Path(sys.argv[1]))

@@ -158,7 +158,7 @@ def test_a_node_that_exits_by_itself_is_reported_with_the_end_of_its_log(one):
     exited = one.until(lambda event: isinstance(event, NodeExited))
     assert exited.node == "n1"
     assert exited.status.startswith(DIED)
-    assert exited.trouble == ""
+    assert exited.error == ""
     assert exited.log.splitlines()[-1] == "RuntimeError: this node was told to die"
     assert len(exited.log.splitlines()) <= 20
 
@@ -187,7 +187,7 @@ def test_a_kill_between_an_exception_and_the_end_of_the_process_does_not_hide_th
     one.settle(lambda: "dying" in log.read_text())
     one.do(Kill("n1"))
     (exited,) = exits(one.events)
-    assert (exited.status.startswith(DIED), exited.trouble) == (True, "")
+    assert (exited.status.startswith(DIED), exited.error) == (True, "")
 
 
 def test_a_kill_of_a_running_node_is_no_crash(one):
@@ -235,7 +235,7 @@ def test_a_damaged_disk_that_prevents_a_restart_is_trouble_of_the_machine(deploy
     assert done.error.startswith("n1 did not come up: Record 1 of the log")
     (exited,) = exits(harness.events)
     assert exited.log
-    assert exited.trouble.startswith("Trouble on this machine ended n1: Record 1 of the log")
+    assert exited.error.startswith("Trouble on this machine ended n1: Record 1 of the log")
     assert harness.request("n2", type="read")["values"] == []
 
 

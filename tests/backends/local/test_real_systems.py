@@ -16,7 +16,7 @@ from splitbrain.backends.base import (
     Restart,
     SetLinks,
 )
-from splitbrain.registry import Shipment
+from splitbrain.plugins.registry import Shipment
 
 pytestmark = pytest.mark.cluster
 

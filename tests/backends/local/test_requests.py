@@ -19,7 +19,7 @@ from splitbrain.backends.base import (
     SetDisk,
     SetLinks,
 )
-from splitbrain.registry import Shipment
+from splitbrain.plugins.registry import Shipment
 
 pytestmark = pytest.mark.cluster
 KV = Shipment("splitbrain.systems.kv:KvSystem", None)

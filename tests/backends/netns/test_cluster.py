@@ -8,7 +8,7 @@ import pytest
 from splitbrain.backends.base import ActionDone, ClearLinks, LinkCounters, LinkPolicy, Probe, SetLinks
 from splitbrain.backends.netns.cluster import NetnsCluster
 from splitbrain.errors import UsageError
-from splitbrain.registry import Shipment
+from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
 
 pytestmark = pytest.mark.cluster

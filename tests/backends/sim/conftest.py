@@ -10,7 +10,7 @@ from splitbrain.backends.base import ActionDone
 from splitbrain.backends.sim.cluster import SimulatedCluster
 from splitbrain.backends.sim.environment import EVEN
 from splitbrain.systems.contract import (
-    Node,
+    BaseNode,
     Note,
     Persist,
     Persisted,
@@ -25,7 +25,7 @@ from splitbrain.systems.json_text import encode
 from splitbrain.systems.topology import Role, members_of
 
 
-class Puppet(Node):
+class Puppet(BaseNode):
     """Does what it is told: a message {"type": "do", "effects": [...]} holds its effects, as lists."""
 
     def __init__(self, me, members):

@@ -7,13 +7,14 @@ from enum import IntEnum
 import pytest
 from msgspec.structs import replace
 
-from splitbrain import random_streams
 from splitbrain.backends.sim import compiled, json_copy, processes, trace
 from splitbrain.backends.sim.network import Network
-from splitbrain.explore.generate.cases import draw
-from splitbrain.explore.generate.space import Limits, open_space
-from splitbrain.explore.simulate import simulate
-from splitbrain.histories import columns, kernels
+from splitbrain.histories import columns
+from splitbrain.kernels import runtime as kernels
+from splitbrain.search.generate.cases import draw
+from splitbrain.search.generate.space import Limits, open_space
+from splitbrain.simulation.simulate import simulate
+from splitbrain.support import random_streams
 from splitbrain.systems.json_text import frozen, parse
 from splitbrain.systems.outbox import ContractError
 
@@ -113,10 +114,10 @@ def test_compiled_draws_equal_the_written_ones():
 
 @needs_compiler
 def test_the_compiled_line_of_an_entry_is_the_written_one():
-    line_of, circle = compiled.chooser()(trace._line_of), []
-    circle.append(circle)
+    line_of, group = compiled.chooser()(trace._line_of), []
+    group.append(group)
     around_the_buffers_end = [{"a": ["x" * size, -(2**63), None]} for size in range(16_280, 16_390)]
-    entries = [trace.TraceEntry(7, "send", "n1", "", 3, each) for each in (*VALUES, circle)]
+    entries = [trace.TraceEntry(7, "send", "n1", "", 3, each) for each in (*VALUES, group)]
     entries += [trace.TraceEntry(7, "send", "n1", "", 3, each) for each in around_the_buffers_end]
     entries += [trace.TraceEntry(each, "send", "n1", each) for each in (*ATOMS, "x" * 20_000)]
     for entry in entries:
@@ -139,9 +140,9 @@ def test_a_copy_is_what_json_gives_back_and_shares_nothing(copy):
 
 
 def test_what_is_no_json_is_refused_at_any_depth(copy):
-    circle = []
-    circle += [circle, circle]
-    for value in ({1}, b"", float("nan"), float("inf"), {(1,): 2}, circle):
+    group = []
+    group += [group, group]
+    for value in ({1}, b"", float("nan"), float("inf"), {(1,): 2}, group):
         for body in ({"value": value}, {"value": [{"inner": value}]}):
             with pytest.raises(ContractError, match="the field 'value' is no JSON"):
                 copy(body)

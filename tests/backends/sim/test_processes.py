@@ -24,7 +24,7 @@ from splitbrain.backends.sim.environment import Disk, Environment
 from splitbrain.backends.sim.host import EPOCH
 from splitbrain.backends.sim.overrides import CrashPoint
 from splitbrain.errors import HarnessError
-from splitbrain.systems.contract import Node, Received, Reply, Send, SetTimer, TimerFired
+from splitbrain.systems.contract import BaseNode, Received, Reply, Send, SetTimer, TimerFired
 
 SECOND = 1_000_000_000
 SLOW_DISK = Environment(disk=Disk(sync=SECOND // 10))
@@ -239,7 +239,7 @@ def test_a_node_that_raises_has_crashed_and_the_event_is_named(stage):
 
 
 def test_a_node_that_forgot_its_return_is_named_with_its_line(stage):
-    class Forgetful(Node):
+    class Forgetful(BaseNode):
         def step(self, event, now):
             if not isinstance(event, Received):
                 return []
@@ -254,7 +254,7 @@ def test_a_node_that_forgot_its_return_is_named_with_its_line(stage):
 
 
 def test_a_node_that_waits_for_a_record_that_it_never_wrote_has_crashed(stage):
-    class Waiting(Node):
+    class Waiting(BaseNode):
         def step(self, event, now):
             return [Reply(event.src, 1, {"type": "do_ok"}, 0)] if isinstance(event, Received) else []
 
@@ -267,7 +267,7 @@ def test_a_node_that_waits_for_a_record_that_it_never_wrote_has_crashed(stage):
 
 @pytest.mark.parametrize(("value", "word"), [({1, 2}, "set"), (float("nan"), "nan"), (object(), "object")])
 def test_a_node_that_sends_what_is_no_json_has_crashed(stage, value, word):
-    class Unencodable(Node):
+    class Unencodable(BaseNode):
         def step(self, event, now):
             return [Send("n1", {"type": "odd", "value": value})] if isinstance(event, Received) else []
 
@@ -280,7 +280,7 @@ def test_a_node_that_sends_what_is_no_json_has_crashed(stage, value, word):
 
 
 def test_a_node_that_spins_without_letting_time_pass_has_crashed(stage):
-    class Spinner(Node):
+    class Spinner(BaseNode):
         def step(self, event, now):
             return [SetTimer("again", 0 if isinstance(event, Received | TimerFired) else SECOND)]
 
@@ -294,7 +294,7 @@ def test_a_node_that_spins_without_letting_time_pass_has_crashed(stage):
 
 
 def test_a_node_that_raises_before_it_was_first_ready_is_the_harness_s_error(stage):
-    class Broken(Node):
+    class Broken(BaseNode):
         def step(self, event, now):
             raise RuntimeError("no")
 

@@ -12,8 +12,8 @@ from splitbrain.backends.base import (
     SetLinks,
 )
 from splitbrain.backends.sim.environment import EVEN, Disk, Environment, Network
-from splitbrain.backends.sim.overrides import Address, Deviation
-from splitbrain.systems.contract import Node, Received
+from splitbrain.backends.sim.overrides import Address, Override
+from splitbrain.systems.contract import BaseNode, Received
 
 SECOND = 1_000_000_000
 MILLISECOND = 1_000_000
@@ -147,14 +147,14 @@ def test_latencies_of_a_link_do_not_depend_on_who_else_talks(stage):
 
 
 def test_a_deviation_hits_the_message_that_it_names_and_no_other(stage):
-    deviations = [
-        Deviation(Address("n1", "n2", "message", 1), None),
-        Deviation(Address("n1", "n2", "message", 3), SECOND // 2),
-        Deviation(Address("n1", "n2", "message", 4), MILLISECOND, 3 * MILLISECOND),
-        Deviation(Address("n1", "n2", "message", 99), None),
-        Deviation(Address("n1", "n3", "message", 0), None),
+    overrides = [
+        Override(Address("n1", "n2", "message", 1), None),
+        Override(Address("n1", "n2", "message", 3), SECOND // 2),
+        Override(Address("n1", "n2", "message", 4), MILLISECOND, 3 * MILLISECOND),
+        Override(Address("n1", "n2", "message", 99), None),
+        Override(Address("n1", "n3", "message", 0), None),
     ]
-    world = stage(deviations=deviations)
+    world = stage(overrides=overrides)
     send_many(world, 6)
     assert world.tags("n2") == [0, 2, 4, 5, 4, 3]
 
@@ -178,7 +178,7 @@ def test_a_recorded_schedule_repeats_a_rough_network_without_any_chance(stage):
 
     first = stage(environment=rough, record=True)
     notes = play(first)
-    again = stage(environment=EVEN, deviations=first.world.schedule.recorded)
+    again = stage(environment=EVEN, overrides=first.world.schedule.recorded)
     assert play(again) == notes
     assert play(stage(environment=EVEN)) != notes
 
@@ -210,7 +210,7 @@ def test_links_that_deliver_late_or_in_part_are_told_from_those_that_deliver_not
 
 
 def test_what_a_node_does_to_a_request_is_not_done_to_the_client_s_own(stage):
-    class Editing(Node):
+    class Editing(BaseNode):
         def step(self, event, now):
             if isinstance(event, Received):
                 event.body["value"].append("edited")

@@ -9,7 +9,8 @@ from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.isolation.check import check_isolation
 from splitbrain.checkers.isolation.levels import LEVELS
 from splitbrain.checkers.models import ListAppend, RwRegister
-from splitbrain.histories import build_history, columns, kernels
+from splitbrain.histories import build_history, columns
+from splitbrain.kernels import runtime as kernels
 
 
 @pytest.mark.parametrize(("model", "lists"), [(ListAppend, True), (RwRegister, False)])

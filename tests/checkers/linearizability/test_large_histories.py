@@ -11,7 +11,8 @@ from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.models import BUILT_IN, ILLEGAL, CasRegister, ModelMismatch, Register
 from splitbrain.checkers.verifier.verify import verify
-from splitbrain.histories import build_history, kernels
+from splitbrain.histories import build_history
+from splitbrain.kernels import runtime as kernels
 
 MODELS = {model.name: model for model in BUILT_IN}
 CAS = ("read", "read", "write", "cas")

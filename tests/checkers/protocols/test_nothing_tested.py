@@ -2,10 +2,10 @@
 
 import pytest
 
-from splitbrain import registry
 from splitbrain.checkers.protocols.promises import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.histories import build_history
+from splitbrain.plugins import registry
 from splitbrain.systems.promise import NodeNote, Run
 
 NOTES = {"n1": [NodeNote("n1", 0, 0, "started", {})]}

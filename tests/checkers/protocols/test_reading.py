@@ -2,9 +2,9 @@
 
 import pytest
 
-from splitbrain import registry
 from splitbrain.checkers.protocols.promises import decide
 from splitbrain.checkers.verifier import verify_notes
+from splitbrain.plugins import registry
 from splitbrain.systems.promise import NodeNote, Run
 
 KEPT = {

@@ -11,8 +11,8 @@ from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.verifier import lists_in_columns, verify
 from splitbrain.checkers.verifier.claim import read_claim
 from splitbrain.histories import read_history, reading
-from splitbrain.histories.kernels import is_compiled
 from splitbrain.histories.readers.scan_entries import scan_lines
+from splitbrain.kernels.runtime import is_compiled
 
 pytestmark = pytest.mark.skipif(not is_compiled(scan_lines), reason="only the compiled scanner makes columns")
 

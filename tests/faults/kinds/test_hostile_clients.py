@@ -5,12 +5,12 @@ from importlib.metadata import entry_points
 
 import pytest
 
-from splitbrain.explore.check_case import assess
-from splitbrain.explore.simulate import simulate
 from splitbrain.faults.kinds.hostile_clients import KEY, HostileClients, hostile_bodies
 from splitbrain.faults.plan import PlannedFault
-from splitbrain.faults.targets import ClusterView, Speech
+from splitbrain.faults.targets import ClusterView, MessageSamples
 from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
 
 SYSTEMS = sorted(point.name for point in entry_points(group="splitbrain.systems"))
 REQUEST = {"type": "write", "key": "k1", "value": [["a", 1]], "msg_id": 7}
@@ -34,7 +34,7 @@ def test_every_system_refuses_hostile_clients_and_serves_the_others(system):
 
 
 def bodies(seed=1):
-    return list(hostile_bodies(Speech((REQUEST,), (MESSAGE,)), random.Random(seed)))
+    return list(hostile_bodies(MessageSamples((REQUEST,), (MESSAGE,)), random.Random(seed)))
 
 
 def test_what_they_ask_is_about_a_key_of_their_own():

@@ -7,19 +7,19 @@ from typing import Any, ClassVar
 import pytest
 
 from splitbrain.checkers.models.register import CasRegister
-from splitbrain.explore.check_case import assess
-from splitbrain.explore.simulate import simulate
 from splitbrain.faults.kinds.partition import Partition
 from splitbrain.faults.kinds.process import Kill, Pause
 from splitbrain.faults.plan import Plan
 from splitbrain.runner.resolve import Resolved
 from splitbrain.runner.spec import Operation, Place, RunSpec
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
+from splitbrain.support.typed_json import from_json
 from splitbrain.systems.contract import MILLISECOND, Json
 from splitbrain.systems.key_value import KeyValueMachine
 from splitbrain.systems.node import Node
 from splitbrain.systems.system import System
 from splitbrain.systems.topology import Role
-from splitbrain.typed_json import from_json
 from splitbrain.workloads.register import RegisterWorkload
 
 

@@ -9,9 +9,9 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from splitbrain.backends.sim.overrides import Address, CrashPoint, Deviation
-from splitbrain.explore.replay.file import read_replay
-from splitbrain.explore.replay.replay import repeat
+from splitbrain.backends.sim.overrides import Address, CrashPoint, Override
+from splitbrain.replay.file import read_replay
+from splitbrain.replay.replay import repeat
 from splitbrain.report.narrative.render import render_narrative
 from splitbrain.systems.contract import MILLISECOND
 
@@ -218,8 +218,8 @@ def test_a_message_of_an_earlier_term_is_marked_as_stale():
 
 
 def test_a_message_that_arrives_again_is_marked_as_a_duplicate(told):
-    twice = Deviation(Address("n1", "n2", "copy", 0), delay=MILLISECOND, copy=5 * MILLISECOND)
-    text = render_narrative(*told([(0.02, 0, "write", 1)], deviations=(twice,)))
+    twice = Override(Address("n1", "n2", "copy", 0), delay=MILLISECOND, copy=5 * MILLISECOND)
+    text = render_narrative(*told([(0.02, 0, "write", 1)], overrides=(twice,)))
     assert text.count("[duplicate]") == 1
     assert "n2 receives what n1 sent at 0.021 s: n1 sends n2 copy (value 1) [duplicate]" in text
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from splitbrain import registry
+from splitbrain.plugins import registry
 from splitbrain.report.narrative.events import Message, Noted
 from splitbrain.report.narrative.phrases import (
     NO_WORDS,

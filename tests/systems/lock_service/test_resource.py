@@ -21,11 +21,13 @@ def test_a_file_is_what_was_stored_last(resource):
 
 
 @pytest.mark.parametrize("life", [lambda node: node, lambda node: node.power_cut()])
-def test_whoever_has_fetched_a_file_is_safe_from_its_former_holders(resource, life):
+def test_whoever_has_fetched_a_file_is_safe_from_its_former_holders(resource, incarnation):
     """Else it would work on a file that changes behind its back."""
     resource.hear("worker1", "fetch", file="x", token=1)
     resource.hear("worker2", "fetch", file="x", token=2).sync()
-    resource = life(resource).hear("worker1", "store", file="x", token=1, content={"late": True}).sync()
+    resource = (
+        incarnation(resource).hear("worker1", "store", file="x", token=1, content={"late": True}).sync()
+    )
     assert resource.node.files["x"] == (2, {})
     assert ("refused", {"lock": "x", "token": 1}) in resource.notes
 

@@ -11,13 +11,13 @@ import pytest
 
 from splitbrain.backends.sim import watchdog
 from splitbrain.errors import UsageError
-from splitbrain.explore import conformance
-from splitbrain.explore.check_case import assess
-from splitbrain.explore.explore import Task, repeats
-from splitbrain.explore.generate.cases import draw
-from splitbrain.explore.generate.space import Limits, Vocabulary, open_space
-from splitbrain.explore.simulate import simulate
 from splitbrain.main import main
+from splitbrain.search import conformance
+from splitbrain.search.explore import Task, repeats
+from splitbrain.search.generate.cases import draw
+from splitbrain.search.generate.space import Limits, Vocabulary, open_space
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
 from splitbrain.systems.contract import CancelTimer, Note, Persist, Replace, Reply, Send, SetTimer
 from splitbrain.systems.lockstep import process
 from splitbrain.systems.lockstep.protocol import read_effects
@@ -197,8 +197,8 @@ def test_the_conformance_command_takes_a_bare_path(program, capsys):
 
 
 def test_a_replay_file_does_not_run_a_program_that_nobody_allowed(program, tmp_path, capsys):
-    from splitbrain.explore.replay.file import write_replay
-    from splitbrain.explore.replay.replay import record
+    from splitbrain.replay.file import write_replay
+    from splitbrain.replay.replay import record
 
     write_replay(tmp_path / "case.json", record(draw(open_space(program(), (), ONE_NODE), 0)))
     assert main(["replay", str(tmp_path / "case.json")]) == 64

@@ -4,8 +4,8 @@ import json
 
 from splitbrain.systems.contract import (
     MILLISECOND,
+    BaseNode,
     CancelTimer,
-    Node,
     Note,
     Persist,
     Persisted,
@@ -17,14 +17,14 @@ from splitbrain.systems.contract import (
     Started,
     TimerFired,
 )
-from splitbrain.systems.node import Node as HandlerNode
+from splitbrain.systems.node import BaseNode as HandlerNode
 
 
 def record(value):
     return json.dumps({"type": "entry", "value": value})
 
 
-class EchoNode(Node):
+class EchoNode(BaseNode):
     """Answers each request by what it asks for; notes what the runtime tells it."""
 
     def __init__(self, me, members):

@@ -3,9 +3,9 @@
 import pytest
 
 from splitbrain.systems.contract import (
+    BaseNode,
     CancelTimer,
     Member,
-    Node,
     Note,
     Now,
     Persist,
@@ -22,7 +22,7 @@ from splitbrain.systems.runtime.log import Log, recover
 from splitbrain.systems.runtime.triggers import Triggers
 
 
-class Scripted(Node):
+class Scripted(BaseNode):
     """Answers each event with what the test laid down for it."""
 
     def __init__(self):

@@ -19,7 +19,7 @@ REASONS = ("wrong token", "not JSON", "is no peer", "no Unicode", "a line over",
 def test_a_node_refuses_whatever_strangers_try_and_answers_the_others(start):
     node = start(system="splitbrain.systems.kv:KvSystem", peers={"n2": ("127.0.0.1", 1)})
     honest = node.client()
-    target = SimpleNamespace(secret="secret", name="n1", life=SimpleNamespace(ready=node.ready))
+    target = SimpleNamespace(secret="secret", name="n1", incarnation=SimpleNamespace(ready=node.ready))
     loop = Loop(time.monotonic_ns)
     hostile = HostileClient(loop, target, ["n1", "n2"], BODIES)
     hostile.go_on()

@@ -16,7 +16,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import column, filled, mixed, plain, zeros
-from splitbrain.histories.kernels import kernel, part
+from splitbrain.kernels.runtime import kernel, part
 
 from ...outcome import Linearization
 from .memory import BLIND, CALL, CLASS, NIL, OBSERVER, OTHER, PARENT, RULE, STEP, WHEN, after

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from splitbrain.histories.kernels import part
+from splitbrain.kernels.runtime import part
 
 if TYPE_CHECKING:
     from splitbrain.histories.columns import Column

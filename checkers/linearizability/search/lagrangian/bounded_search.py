@@ -30,7 +30,7 @@ Trail: TypeAlias = "tuple[int, Run, Trail] | None"
 """The edges taken and their runs, latest first; the links are shared."""
 
 
-class Found(NamedTuple):
+class FeasiblePath(NamedTuple):
     """A path to the end that uses no more crashed calls than there are."""
 
     path: Sequence[tuple[int, Run]]
@@ -83,7 +83,7 @@ class GuidedSearch:
                 self._first[source] = edge
             self._last[source] = edge + 1
 
-    def search(self, rates: Costs, limit: int) -> Found | Exhausted | Stopped:
+    def search(self, rates: Costs, limit: int) -> FeasiblePath | Exhausted | Stopped:
         """Look for a path, visiting at most so many labels.
 
         Raises:
@@ -98,7 +98,7 @@ class GuidedSearch:
             label = waiting.pop()
             node, used = label.node, label.used
             if node in goals:
-                return Found(_unwind(label.trail))
+                return FeasiblePath(_unwind(label.trail))
             limit -= 1
             if limit < 0:
                 return Stopped()

@@ -56,7 +56,7 @@ from ....budget import BudgetExceeded
 from ...calls import FOREVER
 from ...outcome import Cut, Linearization, Refutation, Undecided
 from ..transitions import Transitions, canonical_kinds
-from .bounded_search import Exhausted, Found, GuidedSearch
+from .bounded_search import Exhausted, FeasiblePath, GuidedSearch
 from .prices import (
     FAR,
     cheapest_path,
@@ -76,7 +76,7 @@ if TYPE_CHECKING:
     from ...calls import Calls, Kinds
     from ...outcome import Outcome
     from .prices import Costs, Prices
-    from .relaxed_graph import Step
+    from .relaxed_graph import Layer
 
 SEARCH_EVERY = 6
 """A guided search after so many rounds."""
@@ -139,7 +139,7 @@ class Pricing:
             if self.rounds % SEARCH_EVERY == 0 and not last:
                 search = search or GuidedSearch(relaxed, self._budget)
                 answer = search.search(costs_under(relaxed, updates.whole(updates.mean)), limit)
-                if isinstance(answer, Found):
+                if isinstance(answer, FeasiblePath):
                     return Linearization(write_out(relaxed, answer.path))
                 if isinstance(answer, Exhausted):
                     last = self.rounds + LAST_ROUNDS
@@ -171,7 +171,7 @@ class Pricing:
         return _first_return_refuted(relaxed, prices)
 
 
-def _unlimited(relaxed: Relaxation, step: Step) -> Refutation:
+def _unlimited(relaxed: Relaxation, step: Layer) -> Refutation:
     """Return the refutation of a key that no path explains: it needs no prices."""
     states = dict.fromkeys(relaxed.state_of[node] for node in relaxed.ends)
     return Refutation("supply", tuple(range(step.invoked)), _cut(relaxed, step, states), prices={})
@@ -217,7 +217,7 @@ def _prices_of_calls(relaxed: Relaxation, rates: Costs, invoked: Iterable[int]) 
     }
 
 
-def _cut(relaxed: Relaxation, step: Step, states: Iterable[int]) -> Cut:
+def _cut(relaxed: Relaxation, step: Layer, states: Iterable[int]) -> Cut:
     return Cut(
         stuck=step.call,
         states=tuple(relaxed.transitions.states[state] for state in states),

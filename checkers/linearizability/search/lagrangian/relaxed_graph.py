@@ -62,7 +62,7 @@ class StateChange(NamedTuple):
     goal: int
 
 
-class Step(NamedTuple):
+class Layer(NamedTuple):
     """The walk up to one return: its first edge, and the open calls by the bit that they have in its edges.
 
     `wanted` is the bit of the call that returns, `invoked` how many calls had been invoked.
@@ -88,7 +88,7 @@ class Relaxation:
     transitions: Transitions
     epochs: list[tuple[int, ...]] = field(default_factory=list)
     changes: list[StateChange] = field(default_factory=list)
-    steps: list[Step] = field(default_factory=list)
+    steps: list[Layer] = field(default_factory=list)
     sources: array[int] = field(default_factory=lambda: array("i"))
     targets: array[int] = field(default_factory=lambda: array("i"))
     change_of: array[int] = field(default_factory=lambda: array("i"))
@@ -96,7 +96,7 @@ class Relaxation:
     state_of: array[int] = field(default_factory=lambda: array("i"))
     left: array[int] = field(default_factory=lambda: array("i"))
     ends: Sequence[int] = ()
-    stuck: Step | None = None
+    stuck: Layer | None = None
 
 
 def relax(calls: Calls, kinds: Kinds, transitions: Transitions, budget: Budget) -> Relaxation:
@@ -149,7 +149,7 @@ class _Builder:
         for call in completed:
             self._invoke_before(calls.returns[call], free)
             wanted = next(bit for bit, opened in self._opened.items() if opened == call)
-            step = Step(
+            step = Layer(
                 call=call,
                 wanted=wanted,
                 epoch=len(relaxed.epochs) - 1,

@@ -28,7 +28,7 @@ def _summary(lines):
 
 def test_a_stale_read_comes_before_its_overwriter_and_after_it(small):
     calls, order = _forced(small.sequence(("write", 1), ("write", 2), ("read", 1)))
-    assert _positions(calls, order.circle) == [(4, 2, "value"), (2, 4, "real-time")]
+    assert _positions(calls, order.cycle) == [(4, 2, "value"), (2, 4, "real-time")]
     assert (order.stale.writer, order.stale.overwriter, order.stale.reader) == (0, 1, 2)
 
 
@@ -71,12 +71,12 @@ def test_two_processes_that_saw_two_writes_in_opposite_orders_are_told_by_the_la
     ]
     calls, order = _forced(lines)
     assert calls.invokes[order.stale.reader] == 8
-    assert {why for _, _, why in _positions(calls, order.circle)} == {"value", "reads", "real-time"}
+    assert {why for _, _, why in _positions(calls, order.cycle)} == {"value", "reads", "real-time"}
 
 
 def test_what_lies_behind_the_start_of_a_witness_overwrites_nothing(small):
     calls, order = _forced(small.sequence(("write", 3), ("read", 4), ("read", 3)), initial=4, start=1)
-    assert order.circle == []
+    assert order.cycle == []
     assert order.stale is None
     assert _positions(calls, order.edges) == [(0, 2, "real-time"), (2, 4, "real-time"), (0, 4, "reads")]
 
@@ -89,7 +89,7 @@ def test_a_read_of_the_initial_value_behind_a_completed_write_is_stale(small):
 
 def test_a_crashed_write_that_nobody_saw_overwrites_nothing(small):
     _, order = _forced(small.sequence(("write", 1), ("write", 2, "crash"), ("read", 1)))
-    assert not order.circle
+    assert not order.cycle
 
 
 def test_values_that_repeat_force_nothing(small):
@@ -108,9 +108,9 @@ def test_no_history_with_a_linearization_is_forced_into_a_circle(small, profile)
         _, order = _forced(lines)
         if small.brute_force(small.calls_of(history)):
             valid += 1
-            assert not order.circle, lines
+            assert not order.cycle, lines
         else:
-            found += bool(order.circle)
+            found += bool(order.cycle)
     assert valid > 20
     assert found > 20 or profile not in (3, 4)
 

@@ -15,7 +15,8 @@ from splitbrain.checkers.linearizability.search import choose, configuration_gra
 from splitbrain.checkers.linearizability.search.compiled import greedy, run
 from splitbrain.checkers.models import BUILT_IN, ILLEGAL, CasRegister, Model
 from splitbrain.checkers.verifier.verify import verify
-from splitbrain.histories import build_history, kernels
+from splitbrain.histories import build_history
+from splitbrain.kernels import runtime as kernels
 
 MODELS = {model.name: model for model in BUILT_IN}
 

@@ -15,7 +15,7 @@ from splitbrain.checkers.linearizability.search import configuration_graph
 from splitbrain.checkers.linearizability.search.lagrangian import pricing
 from splitbrain.checkers.linearizability.search.lagrangian.bounded_search import (
     Exhausted,
-    Found,
+    FeasiblePath,
     GuidedSearch,
 )
 from splitbrain.checkers.linearizability.search.lagrangian.prices import costs_under, write_out
@@ -93,7 +93,7 @@ def test_the_guided_search_alone_agrees_with_brute_force(small):
             costs_under(relaxed, updates.whole(updates.mean)), 10**6
         )
         truth = small.brute_force(small.calls_of(build_history(lines)))
-        if isinstance(answer, Found):
+        if isinstance(answer, FeasiblePath):
             assert truth, (seed, lines)
             assert small.is_linearization(build_history(lines), calls, write_out(relaxed, answer.path)), seed
             found += 1

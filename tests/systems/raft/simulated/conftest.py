@@ -59,7 +59,7 @@ class Machine:
 
     disk: list[Any] = field(default_factory=list)
     node: Any = None
-    life: int = 0
+    incarnation: int = 0
     pending: deque[Persist | Replace] = field(default_factory=deque)
     durable: int = -1
     waiting: deque[Any] = field(default_factory=deque)
@@ -132,7 +132,7 @@ class Cluster:
     def restart(self, name: str) -> None:
         machine = self.machines[name]
         assert machine.node is None
-        machine.life += 1
+        machine.incarnation += 1
         machine.pending, machine.waiting, machine.timers, machine.durable = deque(), deque(), {}, -1
         member = next(each for each in self.members if each.name == name)
         machine.node = self.node_class(member, self.members)
@@ -191,25 +191,25 @@ class Cluster:
         node = self.machines[name].node
         if node is None:
             return
-        life = self.machines[name].life
+        incarnation = self.machines[name].incarnation
         clock = int(self.time * self.rates[name])
-        self.perform(name, life, deque(node.step(event, Now(clock, clock))))
+        self.perform(name, incarnation, deque(node.step(event, Now(clock, clock))))
 
-    def perform(self, name: str, life: int, effects: deque[Any]) -> None:
+    def perform(self, name: str, incarnation: int, effects: deque[Any]) -> None:
         machine = self.machines[name]
-        while effects and machine.node is not None and machine.life == life:
+        while effects and machine.node is not None and machine.incarnation == incarnation:
             effect = effects.popleft()
             if isinstance(effect, SetTimer):
                 delay = ceil(effect.delay / self.rates[name])
                 machine.timers[effect.name] = due = self.time + delay
-                self.at(delay, lambda timer=effect.name, due=due: self.fire(name, life, timer, due))
+                self.at(delay, lambda timer=effect.name, due=due: self.fire(name, incarnation, timer, due))
             elif isinstance(effect, CancelTimer):
                 machine.timers.pop(effect.name, None)
             elif isinstance(effect, Persist | Replace):
                 machine.pending.append(effect)
                 self.at(
                     self.random.randint(*self.sync),
-                    lambda identity=effect.id: self.synced(name, life, identity),
+                    lambda identity=effect.id: self.synced(name, incarnation, identity),
                 )
             elif effect_waits(effect, machine.durable):
                 machine.waiting.append(effect)
@@ -248,21 +248,21 @@ class Cluster:
         if (source, dest) not in self.cuts:
             self.step(dest, Received(source, body))
 
-    def fire(self, name: str, life: int, timer: str, due: int) -> None:
+    def fire(self, name: str, incarnation: int, timer: str, due: int) -> None:
         machine = self.machines[name]
-        if machine.life == life and machine.timers.get(timer) == due:
+        if machine.incarnation == incarnation and machine.timers.get(timer) == due:
             del machine.timers[timer]
             self.step(name, TimerFired(timer))
 
-    def synced(self, name: str, life: int, identity: int) -> None:
+    def synced(self, name: str, incarnation: int, identity: int) -> None:
         machine = self.machines[name]
-        if machine.life != life or machine.node is None or identity <= machine.durable:
+        if machine.incarnation != incarnation or machine.node is None or identity <= machine.durable:
             return
         while machine.pending and machine.pending[0].id <= identity:
             machine.disk = written(machine.disk, machine.pending.popleft())
         machine.durable = identity
         self.step(name, Persisted(identity))
-        while machine.waiting and machine.node is not None and machine.life == life:
+        while machine.waiting and machine.node is not None and machine.incarnation == incarnation:
             if effect_waits(machine.waiting[0], machine.durable):
                 break
             self.release(name, machine.waiting.popleft())
@@ -356,7 +356,7 @@ class Cluster:
                     raise BrokenInvariantError("SMS", f"{name} applies another entry {index}")
 
     def check_elected(self, name: str, fields: Any) -> None:
-        elected = (name, self.machines[name].life)
+        elected = (name, self.machines[name].incarnation)
         first = self.leaders.setdefault(fields["term"], elected)
         if first != elected:
             sentence = f"{first[0]} and {name} were both elected in term {fields['term']}"

@@ -12,7 +12,7 @@ def hurt_and_heal(cluster, seconds, every=0.15):
     end = cluster.time + int(seconds * SECOND)
     cluster.loss, cluster.duplicate = cluster.random.choice(((0.0, 0.0), (0.02, 0.05), (0.15, 0.1)))
     while cluster.time < end:
-        hurt(cluster)
+        injected(cluster)
         cluster.check_logs()
         cluster.run(every * cluster.random.uniform(0.2, 2))
     cluster.loss = cluster.duplicate = 0.0
@@ -24,7 +24,7 @@ def hurt_and_heal(cluster, seconds, every=0.15):
     cluster.check_logs()
 
 
-def hurt(cluster):
+def injected(cluster):
     name = cluster.random.choice(cluster.names)
     down = [other for other in cluster.names if cluster.node(other) is None]
     fault = cluster.random.randrange(8)

@@ -118,7 +118,7 @@ def test_with_the_current_term_rule_the_early_change_is_refused_and_nothing_is_l
     cluster.check_logs()
 
 
-def hurt(cluster):
+def injected(cluster):
     victim, fault = cluster.random.choice(cluster.names), cluster.random.randrange(6)
     if cluster.node(victim) is None:
         cluster.restart(victim)
@@ -139,7 +139,7 @@ def change_at_random(cluster, seconds):
         kind = cluster.random.choice(("add_server", "remove_server"))
         for name in cluster.up():
             cluster.request(name, "admin", number, type=kind, server=cluster.random.choice(cluster.names))
-        hurt(cluster)
+        injected(cluster)
         cluster.check_logs()
         cluster.run(cluster.random.uniform(0.01, 0.3))
     cluster.heal()

@@ -1,0 +1,123 @@
+"""Chooses the model of a history, and runs its checker once."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from splitbrain.checkers.decide import check_history
+from splitbrain.checkers.isolation.level_names import BETWEEN, LevelError, decide_between
+from splitbrain.checkers.linearizability.check import UNSET
+from splitbrain.checkers.models import BUILT_IN, Model, choose
+from splitbrain.checkers.models.base import ModelError, ModelMismatch
+
+from ..errors import UsageError
+
+if TYPE_CHECKING:
+    from contextlib import AbstractContextManager
+
+    from splitbrain.checkers.budget import Budget
+    from splitbrain.checkers.result import CheckResult
+    from splitbrain.histories import History
+
+    from .interpretations.initial_state import InitialState
+    from .options import CheckOptions
+
+
+class Case(NamedTuple):
+    """A history with everything that its verdict depends on."""
+
+    history: History
+    model: Model
+    options: CheckOptions
+    budget: Budget
+    initial: InitialState | None = None
+    """Takes the place of the initial state in the options."""
+
+    def at_level(self, consistency: str) -> Case:
+        """Return the same case with another consistency level."""
+        return self._replace(options=replace(self.options, consistency=consistency))
+
+
+def choose_model(history: History, options: CheckOptions, budget: Budget) -> tuple[str, Model]:
+    """Return the model that the options name, or else the one that the operations fit, with its name.
+
+    Raises:
+        BudgetExceeded: the time or the memory is spent.
+        UsageError: there is no such model, or none fits.
+    """
+    own = options.own_model
+    name = (options.model or _guess(history, options, budget)) if own is None else ""
+    for ours in BUILT_IN:
+        if ours.name == name:
+            return name, ours()
+    from ..plugins import registry  # noqa: PLC0415  our own models don't need it
+
+    if own is None:
+        return name, registry.find("models", name).make()
+    model = registry.made(own) if isinstance(own, type) and issubclass(own, Model) else own
+    if not isinstance(model, Model):
+        raise UsageError(f"The model is a name, a subclass of Model or an instance of one, not {own!r}.")
+    return model.name or type(model).__name__, model
+
+
+def answering_for(model: Model) -> AbstractContextManager[None]:
+    """Turn what anyone's own model raises into a sentence with its file and line."""
+    if type(model) in BUILT_IN:
+        return nullcontext()
+    from ..plugins import registry  # noqa: PLC0415  as above
+
+    return registry.answering_for(type(model))
+
+
+def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
+    # These options make sense only for a sequential model.
+    sequential = options.states_initial or bool(options.stated(("consistency", "nil_reads", "method")))
+    try:
+        return choose(history, budget, sequential=sequential)
+    except ModelMismatch as mismatch:
+        from ..plugins import registry  # noqa: PLC0415  only for this message
+        from .interpretations.values import are_numbers_text  # noqa: PLC0415  as above
+
+        if are_numbers_text(history):
+            advice = "If texts stand for numbers: say --numbers text."
+        else:
+            advice = f"Name a model with --model: {', '.join(registry.names('models'))}, or ./file.py:Class."
+        raise UsageError(f"{history.source}: {mismatch} {advice}") from mismatch
+
+
+def decide(case: Case) -> CheckResult:
+    """Run the checker of the model.
+
+    Raises:
+        UsageError: the history does not fit the model, or the model does not have the consistency level.
+    """
+    history, model, options, budget, initial = case
+    try:
+        with answering_for(model):
+            if initial is None and options.states_initial:
+                from .interpretations.initial_state import stated_state  # noqa: PLC0415  only when asked for
+
+                initial = stated_state(history, model, options, budget)
+            states = None if initial is None else initial.states(history, model)
+
+            def at_level(level: str | None) -> CheckResult:
+                return check_history(
+                    history,
+                    model,
+                    consistency=level,
+                    assume=options.assume,
+                    initial=UNSET if states is None else states.initial,
+                    initials=() if states is None else states.initials,
+                    nil_reads=options.nil_reads,
+                    failed_cas=options.failed_cas,
+                    keyed=options.keyed,
+                    budget=budget,
+                    method=options.method,
+                )
+
+            level = options.consistency
+            return decide_between(level, at_level) if level in BETWEEN else at_level(level)
+    except (ModelMismatch, ModelError, LevelError) as error:
+        raise UsageError(f"{history.source}: {error}") from error

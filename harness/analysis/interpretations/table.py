@@ -1,0 +1,294 @@
+"""The table of interpretations: everything that a file may mean besides its plain reading.
+
+A history proves a violation only under assumptions that its file does not state: the initial state, that the
+lines are in the order of events, that "83" is not 83. Each row of `TABLE` questions one of them. Its function
+looks for positive evidence in the file, and returns a `Proposal` if there is some. No row decides anything:
+`second_look.py` checks the proposals.
+"""
+
+from __future__ import annotations
+
+import json
+import shlex
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.checkers.isolation.levels import (
+    DEFAULT,
+    LEVELS,
+    LINEARIZABLE,
+    REGISTERS,
+    SEQUENTIAL,
+    is_strong,
+)
+from splitbrain.checkers.models.base import ModelMismatch
+from splitbrain.checkers.models.workloads import WorkloadModel
+from splitbrain.checkers.values import freeze, name_of_key, show
+from splitbrain.histories.history import OK
+from splitbrain.histories.time_order import by_time
+
+from . import order, outcomes, values
+from .initial_state import InitialState, shown_state, stated_state
+from .joined_runs import joined_runs
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from splitbrain.checkers.models import Model
+    from splitbrain.histories import History
+
+    from ..deciding import Case
+    from ..options import CheckOptions
+
+EVIDENCE_MIN_OPERATIONS = 10
+"""So many operations are more than an example, and so many unwritten values more than a corrupted read."""
+ENOUGH_TO_RENAME = 30
+"""So many operations show by their order whether `push` and `pop` are those of a queue."""
+MOST_NAMED = 3
+"""So many keys are named with their initial values. For more there is `--initial any`."""
+
+
+class Proposal(NamedTuple):
+    """Another reading for which the file has evidence.
+
+    One with `flags` changes the history and combines with others of its kind; `words` completes "The history
+    is valid if". One without stands alone: all its `cases` must be valid, and `words` is the whole message.
+    """
+
+    words: str
+    flags: str = ""
+    change: Callable[[History], History] | None = None
+    cases: Sequence[Case] = ()
+    shows_initial: History | None = None
+    """If given, the cases may also begin with the initial state that this history shows."""
+
+
+class Interpretation(NamedTuple):
+    """A row of the table. It is not tried once the caller has stated its `option`."""
+
+    option: str
+    propose: Callable[[Case], Proposal | None]
+    of_values: bool = False
+    """Whether it can only explain a read of a value that nobody wrote."""
+    of_jepsen: bool = True
+    """Whether it can apply to a history that one process recorded for all clients, by one clock."""
+    apply: Callable[[History, Any], History] | None = None
+    """Reads a history as the value of the option says."""
+
+
+def _one_client(case: Case) -> Proposal | None:
+    history = case.history
+    if len(history) < EVIDENCE_MIN_OPERATIONS or len(set(history.process)) > 1:
+        return None
+    if case.model.name not in (*REGISTERS, "fifo-queue", "queue", "stack", "priority-queue"):
+        return None  # a counter or a list returns values that no single operation writes
+    unwritten, _ = values.unwritten_values(history)
+    if len(unwritten) < 2:  # one may be the initial value, or corrupted
+        return None
+    return Proposal(
+        "The file has only one client, and other clients may have written what it read: check their logs"
+        " together, in one file or folder. If there was no other client: say --order lines. Then",
+        cases=[case._replace(history=values.without_reads_of(history, unwritten))],
+    )
+
+
+def _joined_logs(case: Case) -> Proposal | None:
+    level = case.options.consistency
+    if level not in (None, LINEARIZABLE) and not (level in LEVELS and is_strong(level)):
+        return None  # no order between clients was asked for
+    if isinstance(case.model, WorkloadModel) or not order.are_joined_logs(case.history):
+        return None
+    at_once = order.overlapping(case.history)
+    has_level = case.model.dependencies or case.model.name in REGISTERS
+    return Proposal(
+        "The file seems to hold one client's log after another's, without time stamps, so the order of events"
+        " is unknown: give each event its `time`. If the lines are in the order of events: say --order lines."
+        " Then",
+        cases=[case.at_level(SEQUENTIAL) if has_level else case._replace(history=at_once)],
+        shows_initial=at_once,
+    )
+
+
+def _joined_runs(case: Case) -> Proposal | None:
+    if isinstance(case.model, WorkloadModel):
+        return None  # a pause before the final reads is part of the test
+    runs = joined_runs(case.history, by_pauses=not order.is_from_jepsen(case.history))
+    if not runs:
+        return None
+    places = [run.invoke[0] if run.lines is None else run.lines[run.invoke[0]] for run in runs[1:]]
+    where = f"{'line' if runs[0].lines else 'position'} {', '.join(map(str, places))}"
+    return Proposal(
+        f"The file seems to hold {len(runs)} runs, of which others begin at {where}: check them one by one."
+        " If it is one run: say --order lines. Then",
+        cases=[case._replace(history=run) for run in runs],
+        shows_initial=runs[0],
+    )
+
+
+def _time_stamps(case: Case) -> Proposal | None:
+    if not order.is_out_of_order(case.history):
+        return None
+    return Proposal("its time stamps, and not its lines, are in the order of events", "--order time", by_time)
+
+
+def _clocks(case: Case) -> Proposal | None:
+    if case.model.dependencies or isinstance(case.model, WorkloadModel):
+        return None  # the evidence is read from single operations
+    state = stated_state(case.history, case.model, case.options, case.budget)
+    if not order.clocks_differ(case.history, [state.initial, *(value for _, value in state.initials)]):
+        return None
+    return Proposal(
+        "the time stamps are from clocks that differ, as reads that ended before their write began show",
+        "--order clocks",
+        order.by_several_clocks,
+    )
+
+
+def _numbers(case: Case) -> Proposal | None:
+    if not values.are_numbers_text(case.history):
+        return None
+    return Proposal("the text of a number is that number", "--numbers text", values.as_numbers)
+
+
+def _null(case: Case) -> Proposal | None:
+    word = values.null_word(case.history)
+    if word is None:
+        return None
+    quoted = shlex.quote(word)
+    change = partial(values.with_null, word=word)
+    return Proposal(f"{quoted} means that there was no value", f"--null {quoted}", change)
+
+
+def _timeouts(case: Case) -> Proposal | None:
+    history = case.history
+    lost = outcomes.lost_answers(history)
+    changes = [index for index in lost if history.functions[history.f[index]] not in case.model.observers]
+    if not changes or "fail" in dict(case.options.words):
+        return None
+    words = f"operations that failed with errors such as {show(history.errors[changes[0]])} may have happened"
+    return Proposal(words, "--rename fail=info", outcomes.as_unknown)
+
+
+def _other_model(case: Case) -> Proposal | None:
+    guessed, history = case.model, case.history
+    if case.options.states_model or not guessed.alike:
+        return None
+    from ...plugins import registry  # noqa: PLC0415  few models are like another
+
+    other: Model = registry.find("models", guessed.alike[0]).make()
+    names = dict(zip(guessed.functions, other.functions, strict=False))
+    renamed = [f"{f}={names[f]}" for f in history.functions if names.get(f, f) != f]
+    if renamed and len(history) < ENOUGH_TO_RENAME:
+        return None
+    if guessed.name == "fifo-queue" and not _was_overtaken(history):
+        return None
+    flags = " ".join([f"--model {other.name}", *(f"--rename {each}" for each in renamed)])
+    seen = replace(history, functions=[names.get(f, f) for f in history.functions])
+    return Proposal(
+        f"The history is valid as {other.name}, not as {guessed.name}, and the file does not say which it is"
+        f" about: say {flags}, or --model {guessed.name}. As the latter",
+        cases=[case._replace(history=seen, model=other)],
+    )
+
+
+def _was_overtaken(history: History) -> bool:
+    """Tell whether an element left a queue after one that was enqueued later.
+
+    Without that, an element that was skipped and never came out is lost, in a queue that keeps its order.
+    """
+    enqueued: dict[Any, int] = {}
+    for index, value in enumerate(history.values):
+        if value is not None and history.status[index] == OK:
+            enqueued.setdefault((history.key[index], freeze(value)), index)
+    taken = [
+        (index, enqueued[history.key[index], freeze(result)])
+        for index, (value, result) in enumerate(zip(history.values, history.results, strict=True))
+        if value is None and (history.key[index], freeze(result)) in enqueued
+    ]
+    events = [(history.invoke[index], False, enqueue) for index, enqueue in taken]
+    events += [(history.complete[index], True, enqueue) for index, enqueue in taken]
+    latest: dict[int, int] = {}  # by queue: of the elements that have left it, when the last enqueue began
+    for _, has_left, enqueue in sorted(events):
+        key = history.key[enqueue]
+        if has_left:
+            latest[key] = max(latest.get(key, 0), history.invoke[enqueue])
+        elif history.complete[enqueue] < latest.get(key, 0):
+            return True
+    return False
+
+
+def _values_not_logged(case: Case) -> Proposal | None:
+    if case.model.name not in (*REGISTERS, "rw-register"):
+        return None
+    unwritten, others = values.unwritten_values(case.history)
+    if others or len(unwritten) < EVIDENCE_MIN_OPERATIONS or values.are_numbers_text(case.history):
+        return None
+    return Proposal(
+        f"None of the {len(unwritten):,} different values that were read had been written, so the file does"
+        " not seem to record what was written: log that as it is read. If it does: say --numbers exact. Then",
+        cases=[case._replace(history=values.without_reads_of(case.history, unwritten))],
+    )
+
+
+def _apply_if(word: str, change: Callable[[History], History]) -> Callable[[History, Any], History]:
+    return lambda history, stated: change(history) if stated == word else history
+
+
+TABLE = (
+    Interpretation("order", _one_client, of_values=True, of_jepsen=False),
+    Interpretation("order", _joined_logs),
+    Interpretation("order", _joined_runs),
+    Interpretation("order", _time_stamps, of_jepsen=False, apply=_apply_if("time", by_time)),
+    Interpretation("order", _clocks, of_jepsen=False, apply=_apply_if("clocks", order.by_several_clocks)),
+    Interpretation("numbers", _numbers, of_values=True, apply=_apply_if("text", values.as_numbers)),
+    Interpretation("null", _null, of_values=True, apply=values.with_null),
+    Interpretation("", _timeouts),
+    Interpretation("model", _other_model),
+    Interpretation("numbers", _values_not_logged, of_values=True),
+)
+"""Another initial state is no row, because it combines with the others: see `other_initial_state`."""
+
+
+def as_stated(history: History, options: CheckOptions) -> History:
+    """Apply the interpretations that the options name.
+
+    Raises:
+        HistoryError: the history can't be read that way.
+    """
+    for row in TABLE:
+        if row.apply is not None and (stated := getattr(options, row.option)) is not None:
+            history = row.apply(history, stated)
+    return history
+
+
+def other_initial_state(case: Case, suspect: Any = None) -> tuple[InitialState, Proposal] | None:
+    """Return the initial state that the reads of a history show, unless the caller has stated one."""
+    starts_empty = case.history.tested is not None and case.history.tested.starts_empty
+    if case.options.states_initial or starts_empty or isinstance(case.model, WorkloadModel):
+        return None
+    if case.model.name == "list-append" and case.options.consistency not in (None, LINEARIZABLE, DEFAULT):
+        return None  # weaker levels of lists are decided without an initial state
+    state = None
+    with suppress(ModelMismatch):
+        state = shown_state(case.history, case.model, case.options, case.budget, suspect)
+    return None if state is None else (state, _of_initial(state))
+
+
+def _of_initial(state: InitialState) -> Proposal:
+    if not state.initials:
+        flags = f"--initial {shlex.quote(_json(state.initial))}"
+        return Proposal(f"{show(state.initial)} was there at first", flags)
+    if len(state.initials) > MOST_NAMED:
+        words = f"{len(state.initials)} keys began with the values that were read first"
+        return Proposal(words, "--initial any")
+    keys = sorted(state.initials, key=lambda each: str(each[0]))
+    return Proposal(
+        " and ".join(f"key {show(key)} held {show(value)} at first" for key, value in keys),
+        " ".join(f"--initial {shlex.quote(f'{name_of_key(key)}={_json(value)}')}" for key, value in keys),
+    )
+
+
+def _json(value: Any) -> str:
+    return json.dumps(value, ensure_ascii=False, default=str)

@@ -1,0 +1,247 @@
+"""The options of a check, and the two places where some of them are stored.
+
+`check --remember` writes the options that describe a file into `.splitbrain.json`, for all files of that
+folder. A certificate records under `reading` the options that `verify` needs to read its history again.
+"""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+
+from splitbrain.checkers.isolation.level_names import LevelError, level_named
+from splitbrain.checkers.isolation.levels import ASSUMPTIONS
+from splitbrain.checkers.linearizability.methods import METHODS
+from splitbrain.histories.keys import KEYED, Keyed
+from splitbrain.histories.readers.json_lines import whole_number
+from splitbrain.histories.readers.names import ALIASES
+from splitbrain.histories.reading import FORMATS, Format
+
+from ..errors import UsageError, meant
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+    from pathlib import Path
+
+ANY = "any"
+"""As the initial value: each key held whatever was read from it first."""
+CHOICES: Mapping[str, tuple[str, ...]] = {
+    "format": FORMATS,
+    "order": ("lines", "time", "clocks"),
+    "numbers": ("exact", "text"),
+    "keyed": KEYED,
+    "nil_reads": ("exact", "any"),
+    "failed_cas": ("ignored", "observed"),
+    "assume": ASSUMPTIONS,
+    "method": METHODS,
+}
+"""The options that take one of a few words, by the names of their flags."""
+KEYWORDS = (
+    *CHOICES,
+    *("map", "rename", "initial", "initials", "null", "consistency", "timeout", "max_memory", "sensitivity"),
+)
+
+READING = ("file_format", "fields", "words", "order", "numbers", "null")
+"""What a certificate records under `reading`. It has fields of its own for the rest of `REMEMBERED`."""
+REMEMBERED = ("model", *READING, "initial", "keyed", "nil_reads", "failed_cas")
+REMEMBERED_FILE = ".splitbrain.json"
+
+
+class Initial(NamedTuple):
+    """The initial value of one key, or of every key if `key` is None."""
+
+    key: Any
+    value: Any
+
+
+@dataclass(frozen=True)
+class CheckOptions:
+    """The options of one check. The field names are stored in files, so they must not change.
+
+    `fields` are the pairs of `--map`, `words` those of `--rename`, and `initial` the texts of `--initial`.
+    """
+
+    model: str | None = None
+    file_format: Format = "auto"
+    fields: tuple[tuple[str, str], ...] = ()
+    words: tuple[tuple[str, str], ...] = ()
+    initial: tuple[str, ...] = ()
+    order: Literal["lines", "time", "clocks"] | None = None
+    numbers: Literal["exact", "text"] | None = None
+    null: str | None = None
+    keyed: Keyed = "auto"
+    nil_reads: Literal["exact", "any"] = "exact"
+    failed_cas: Literal["ignored", "observed"] = "ignored"
+    consistency: str | None = None
+    assume: str | None = None
+    method: str = "auto"
+    timeout: float | None = None
+    max_memory: int | None = None
+    sensitivity: bool = False
+    own_model: Any = None
+    """A subclass of `Model`, or an instance, that a program gave instead of a name."""
+    initial_values: tuple[Any, ...] = ()
+    """An `Initial` for each value that a program gave. They need not be JSON."""
+
+    def __post_init__(self) -> None:
+        if self.consistency is not None:
+            try:
+                object.__setattr__(self, "consistency", level_named(str(self.consistency)))
+            except LevelError as error:
+                raise UsageError(str(error)) from error
+
+    @classmethod
+    def of(cls, model: Any = None, **keywords: Any) -> CheckOptions:
+        """Build the options from the arguments of `splitbrain.check`.
+
+        Raises:
+            UsageError: an option does not exist, or does not take that value.
+        """
+        for name, value in keywords.items():
+            _validate(name, value)
+        given = {name: value for name, value in keywords.items() if value is not None or name == "initial"}
+        values = [Initial(*each) for each in given.pop("initials", {}).items()]
+        if given.get("initial") == ANY:
+            given["initial"] = (ANY,)
+        elif "initial" in given:
+            values.insert(0, Initial(None, given.pop("initial")))
+        if "null" in given and not isinstance(given["null"], str):
+            given["null"] = json.dumps(given["null"])
+        given["model" if isinstance(model, str) else "own_model"] = model
+        return cls(
+            file_format=given.pop("format", "auto"),
+            fields=tuple(given.pop("map", {}).items()),
+            words=tuple((str(theirs), ours) for theirs, ours in given.pop("rename", {}).items()),
+            initial_values=tuple(values),
+            **given,
+        )
+
+    @property
+    def states_initial(self) -> bool:
+        """Whether the caller gave an initial value."""
+        return bool(self.initial or self.initial_values)
+
+    @property
+    def states_model(self) -> bool:
+        """Whether the caller gave the model."""
+        return self.model is not None or self.own_model is not None
+
+    def stated(self, names: Collection[str]) -> dict[str, Any]:
+        """Return those of the named options that differ from their defaults."""
+        return {name: getattr(self, name) for name in names if getattr(self, name) != getattr(DEFAULTS, name)}
+
+
+DEFAULTS = CheckOptions()
+
+
+def _validate(name: str, value: Any) -> None:
+    if name not in KEYWORDS:
+        raise UsageError(
+            f"There is no option {name!r}{meant(name, KEYWORDS)}; known are {', '.join(sorted(KEYWORDS))}."
+        )
+    if value is None:
+        return
+    if name in CHOICES and value not in CHOICES[name]:
+        raise UsageError(f"`{name}` is one of {', '.join(CHOICES[name])}, not {value!r}.")
+    if name in ("map", "rename", "initials") and not isinstance(value, dict):
+        raise UsageError(f"`{name}` is a dictionary, not {value!r}.")
+    if name == "map" and not value.keys() <= ALIASES.keys():
+        raise UsageError(f"The keys of `map` are our field names: {', '.join(ALIASES)}.")
+    if name in ("timeout", "max_memory") and not (isinstance(value, int | float) and value >= 0):
+        raise UsageError(f"`{name}` is a number of at least 0, not {value!r}.")
+
+
+def parse_json(text: str) -> Any:
+    """Read one JSON value strictly.
+
+    Raises:
+        ValueError: it is not JSON (NaN and infinity are not), nested too deeply, or a number in it too long.
+    """
+    try:
+        return json.loads(text, parse_int=whole_number, parse_constant=_refuse_constant)
+    except RecursionError as error:
+        raise ValueError("it is nested too deeply") from error
+
+
+def _refuse_constant(constant: str) -> None:
+    raise ValueError(f"{constant} is not a JSON value")
+
+
+def parse_initial(text: str) -> Initial:
+    """Read `JSON` or `KEY=JSON`.
+
+    Raises:
+        UsageError: the text is neither.
+    """
+    try:
+        return Initial(None, parse_json(text))
+    except ValueError as error:
+        key, equals, value = text.partition("=")
+        if not equals:
+            raise UsageError(f"{text!r} is not JSON: {error}") from error
+    try:
+        return Initial(key, parse_json(value))
+    except ValueError as error:
+        raise UsageError(f"{value!r}, the value of key {key}, is not JSON: {error}") from error
+
+
+def recall(path: Path, options: CheckOptions) -> CheckOptions:
+    """Fill in the options that are remembered for a file's folder. Those that were given come first.
+
+    Raises:
+        UsageError: the file of remembered options is damaged.
+    """
+    file = path.parent / REMEMBERED_FILE
+    if not file.is_file():
+        return options
+    from ..support.typed_json import load_text  # noqa: PLC0415  only where something is remembered
+
+    try:
+        remembered = _from_json(parse_json(load_text(file, "The file of remembered options")), REMEMBERED)
+    except ValueError as error:
+        raise UsageError(f"{file}, which holds remembered options, can't be read: {error}.") from error
+    return replace(options, **remembered.stated(set(REMEMBERED) - options.stated(REMEMBERED).keys()))
+
+
+def remember(path: Path, options: CheckOptions) -> None:
+    """Store the options for all files in the folder of this one.
+
+    Raises:
+        UsageError: the folder can't be written.
+    """
+    file = path.parent / REMEMBERED_FILE
+    try:
+        file.write_text(json.dumps(options.stated(REMEMBERED), indent=2) + "\n", encoding="utf-8")
+    except OSError as error:
+        raise UsageError(f"The options can't be written to {file}: {error.strerror}.") from error
+
+
+def of_certificate(certificate: Mapping[str, Any]) -> CheckOptions:
+    """Return the options with which a certificate's history is read.
+
+    Raises:
+        UsageError: its `reading` is malformed.
+    """
+    try:
+        options = _from_json(certificate.get("reading", {}), READING)
+    except ValueError as error:
+        raise UsageError(f"The certificate's `reading` is malformed: {error}.") from error
+    return replace(options, keyed="yes" if certificate.get("keyed") else "no")
+
+
+def _from_json(document: Any, names: Collection[str]) -> CheckOptions:
+    """Take the named options from a stored object, and no others.
+
+    Raises:
+        ValueError: it is no object, or an option has the wrong type.
+    """
+    if document == {}:
+        return DEFAULTS
+    import msgspec  # noqa: PLC0415  only where something is stored
+
+    try:
+        stored = msgspec.convert(document, dict[str, Any])
+        return msgspec.convert({name: stored[name] for name in names if name in stored}, CheckOptions)
+    except msgspec.ValidationError as error:
+        raise ValueError(str(error)) from error

@@ -1,0 +1,117 @@
+"""`splitbrain.run`: what the subcommand `run` does, for programs. The subcommand adds only its output."""
+
+from __future__ import annotations
+
+import inspect
+import math
+import os
+from dataclasses import fields
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from .backends.hosts.inventory import read_host
+from .errors import UsageError, meant
+from .runner.members import as_typed
+from .runner.prepare import RunOptions, prepare
+from .runner.rootless import execute_rootless
+from .runner.run import execute
+from .simulation.stored_run import execute_simulated
+
+if TYPE_CHECKING:
+    from .runner.loop import Watcher
+    from .runner.prepare import Prepared
+    from .store.directory import RunDirectory
+    from .verdict import Verdict
+
+BACKENDS = ("local", "netns", "ssh", "sim")
+POSITIVE = ("time_limit", "operation_timeout", "concurrency")
+NOT_NEGATIVE = ("rate", "seed")
+
+
+def run(
+    system: str | type, *, store: str | os.PathLike[str] = "store", fail_fast: bool = False, **options: Any
+) -> Verdict:
+    """Deploy a system, inject faults while clients use it, and return the verdict of `splitbrain run`.
+
+    Args:
+        system: a name from `splitbrain systems`, "./file.py:Class", or a class at the top level of a file.
+        store: the folder for the files of each run. `Verdict.run` is the directory of this one.
+        fail_fast: check the run while it goes on, and stop it at the first violation.
+        **options: the command's flags: `on`, `nodes`, `workload`, `time_limit`, `rate`, `concurrency`,
+            `operation_timeout`, `seed`, `plan` and `require`. `faults`, `bugs`, `promises` and `hosts` are
+            lists of names, and `settings` is a dictionary.
+
+    Raises:
+        UsageError: an option is wrong, or the options do not fit together.
+        HarnessError: the run could not be carried out, such as when the cluster never became ready.
+    """
+    given = {name: _converted(name, value) for name, value in options.items() if value is not None}
+    prepared = prepare(RunOptions(system if isinstance(system, str) else _reference(system), **given))
+    verdict, _ = execute_run(prepared, Path(store), fail_fast=fail_fast)
+    return verdict
+
+
+def _converted(name: str, value: Any) -> Any:
+    """Return the value of an option as the command line would give it."""
+    known = [each.name for each in fields(RunOptions) if each.name != "system"]
+    if name not in known:
+        raise UsageError(f"There is no option {name!r}{meant(name, known)}; known are {', '.join(known)}.")
+    if name == "on" and value not in BACKENDS:
+        raise UsageError(f"`on` is one of {', '.join(BACKENDS)}, not {value!r}.")
+    if name in (*POSITIVE, *NOT_NEGATIVE):
+        kinds = int if name in ("concurrency", "seed") else int | float
+        if not isinstance(value, kinds) or not 0 <= value < math.inf or (name in POSITIVE and not value):
+            whole = "whole " if kinds is int else ""
+            least = "above 0" if name in POSITIVE else "of at least 0"
+            raise UsageError(f"`{name}` is a {whole}number {least}, not {value!r}.")
+    if name in ("faults", "bugs", "promises", "hosts"):
+        names = [each.strip() for each in value.split(",")] if isinstance(value, str) else list(value)
+        return (
+            tuple(map(read_host, names))
+            if name == "hosts"
+            else tuple(each for each in names if each != "none")
+        )
+    if name in ("nodes", "settings") and isinstance(value, dict):
+        pairs = tuple(as_typed({key: each}) for key, each in value.items())
+        return ",".join(pairs) if name == "nodes" else pairs
+    if name in ("nodes", "plan"):
+        return str(value)
+    return tuple(value) if isinstance(value, list) else value
+
+
+def _reference(system: type) -> str:
+    """Return the name by which other processes find a class."""
+    module = inspect.getmodule(system)
+    file = getattr(module, "__file__", None)
+    if module is None or file is None or system not in vars(module).values():
+        raise UsageError(f"{system!r} can't be run: give a name, or a class at the top level of a file.")
+    return f"{module.__name__ if module.__package__ else Path(file).resolve()}:{system.__qualname__}"
+
+
+def execute_run(
+    prepared: Prepared,
+    store: Path,
+    watch: Watcher = lambda *_, **__: None,
+    *,
+    fail_fast: bool = False,
+) -> tuple[Verdict, RunDirectory]:
+    """Carry out a prepared run on its backend. `watch` is called as the run goes on."""
+    if prepared.spec.on == "netns" and os.geteuid() != 0:
+        return execute_rootless(prepared.spec, store, require=prepared.require, fail_fast=fail_fast)
+    carry_out = execute_simulated if prepared.spec.on == "sim" else execute
+    return carry_out(prepared, store, datetime.now(UTC), watch, fail_fast=fail_fast)
+
+
+def describe(prepared: Prepared) -> str:
+    """Say in one line what is about to run."""
+    spec = prepared.spec
+    settings = f" ({as_typed(spec.settings)})" if spec.settings else ""
+    bugs = f" with the seeded bug {' and '.join(spec.bugs)}" if spec.bugs else ""
+    faults = ", ".join(sorted({each.fault for each in spec.plan.faults})) or "no faults"
+    system = spec.system.replace(".toml:Servers", ".toml")
+    nodes = "1 node" if len(spec.members) == 1 else f"{len(spec.members)} nodes"
+    return (
+        f"{system}{bugs}{settings}: {nodes} on {spec.on}, workload {spec.workload}, "
+        f"{spec.concurrency} clients, {faults}, {spec.plan.duration:g} s, seed {spec.seed}"
+    )

@@ -1,0 +1,175 @@
+"""What is done on hosts beside runs: looking whether they can be used, and cleaning up after runs."""
+
+from __future__ import annotations
+
+import selectors
+import tempfile
+import time
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Self
+
+from ...agent.examine import reach
+from .clocks import read_answer
+from .failures import HostFailure
+from .logins import Logins
+from .remote import HostsMet
+from .ssh import find
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+    from types import TracebackType
+
+    from .clocks import Answer
+    from .inventory import NamedHost
+    from .remote import Host
+
+READINGS = 5
+"""Questions for the time to each host. The quickest answer counts."""
+
+
+@dataclass
+class Report:
+    """What is known of a host in the end: what its agent said, or why it can't be used."""
+
+    told: Mapping[str, Any] = field(default_factory=dict)
+    clock: Answer | None = None
+    failure: HostFailure | None = None
+
+
+def visit(
+    wanted: Sequence[NamedHost], task: Callable[[Sequence[Host]], Mapping[str, Report]]
+) -> dict[str, Report]:
+    """Do an errand, `check` or `clean`, on the hosts that can be tried; return a report for every host."""
+    found, unknown = find(wanted)
+    reports = {**{name: Report(failure=failure) for name, failure in unknown.items()}, **task(found)}
+    return {each.name: reports[each.name] for each in wanted}
+
+
+class _AdminTask:
+    """Agents of a mode other than `serve` on several hosts, for as long as it is open."""
+
+    def __init__(self, hosts: Sequence[Host], mode: str, patience: float) -> None:
+        self.hosts = {host.name: host for host in hosts}
+        self.said: dict[str, dict[str, Any]] = {name: {} for name in self.hosts}
+        self.clocks: dict[str, list[Answer]] = {name: [] for name in self.hosts}
+        self._patience = patience
+        self._folder = tempfile.TemporaryDirectory()
+        self._selector = selectors.DefaultSelector()
+        self.logins = Logins(
+            hosts,
+            run=f"{mode}-{time.time_ns():x}",
+            mode=mode,
+            source=None,
+            folder=Path(self._folder.name),
+            selector=self._selector,
+            clock=time.monotonic_ns,
+            patience=patience,
+            first=lambda host: {mode: {"ports": host.ports}},
+            heard=self._heard,
+            ended=lambda _host: None,
+        )
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.logins.close()
+        self._selector.close()
+        self._folder.cleanup()
+
+    def _heard(self, host: str, message: dict[str, Any]) -> None:
+        if "alive" in message:
+            now = time.monotonic_ns()
+            self.clocks[host].append(read_answer(**message["alive"], received=now, wall_now=time.time_ns()))
+        else:
+            self.said[host].update(message)
+
+    def turn(self) -> None:
+        """Hear what there is to hear."""
+        for key, mask in self._selector.select(0.1):
+            key.data(mask)
+
+    def ask(self, questions: Mapping[str, dict[str, Any]], answered: Callable[[str], bool]) -> None:
+        """Ask hosts, and wait until each has answered or takes too long."""
+        for name, question in questions.items():
+            self.logins.remotes[name].pipe.write(question)
+        deadline = time.monotonic() + self._patience
+        while time.monotonic() < deadline and not all(map(answered, questions)):
+            self.turn()
+
+
+def clean(hosts: Sequence[Host], patience: float) -> Mapping[str, Report]:
+    """Undo on all hosts what earlier runs left there. Each step may take `patience` seconds."""
+    with _AdminTask(hosts, "clean", patience) as task:
+        while task.logins.advance():
+            task.turn()
+        failures = task.logins.failures
+        return {
+            name: Report(said.get("cleaned", {}), failure=failures.get(name))
+            for name, said in task.said.items()
+        }
+
+
+def check(hosts: Sequence[Host], patience: float) -> Mapping[str, Report]:
+    """Look at all hosts at once: what is there, and who reaches whom. Each step may take `patience`."""
+    with _AdminTask(hosts, "examine", patience) as task:
+        while task.logins.advance():
+            task.turn()
+        failures = task.logins.failures
+        usable = [name for name in task.hosts if name not in failures]
+        _read_clocks(task, usable)
+        unreached = _connect(task, usable)
+        met = HostsMet()
+        reports = {name: Report(failure=failure) for name, failure in failures.items()}
+        for name in usable:
+            examined = task.said[name]["examined"]
+            clock = min(task.clocks[name], key=lambda answer: answer.margin, default=None)
+            failure = _failure(task.hosts[name], examined, met, unreached.get(name, {}))
+            reports[name] = Report(examined, clock, failure)
+        return {name: reports[name] for name in task.hosts}
+
+
+def _read_clocks(task: _AdminTask, usable: Sequence[str]) -> None:
+    for count in range(1, READINGS + 1):
+        questions = {name: {"lease": {"sent": time.monotonic_ns()}} for name in usable}
+        task.ask(questions, lambda name, count=count: len(task.clocks[name]) == count)  # type: ignore[misc]
+
+
+def _connect(task: _AdminTask, usable: Sequence[str]) -> Mapping[str, Mapping[str, str]]:
+    """Have everyone connect to every host; return who can't, and why, by host."""
+    places = {name: (task.hosts[name].address, task.said[name]["examined"]["port"]) for name in usable}
+    places = {name: place for name, place in places.items() if place[1] is not None}
+    questions = {
+        name: {"reach": {other: place for other, place in places.items() if other != name}} for name in usable
+    }
+    task.ask(questions, lambda name: "reached" in task.said[name])
+    found = {"this machine": reach(places), **{name: task.said[name].get("reached", {}) for name in usable}}
+    return {
+        host: {name: why for name, reached in found.items() if (why := reached.get(host)) is not None}
+        for host in places
+    }
+
+
+def _failure(
+    host: Host, examined: Mapping[str, Any], met: HostsMet, unreached: Mapping[str, str]
+) -> HostFailure | None:
+    """Return what would keep a run from using a host that can be logged in to."""
+    failure = met.meet(host, examined["identity"])
+    if failure is not None:
+        return failure
+    first, last = host.ports
+    if examined["port"] is None:
+        return HostFailure(
+            "ports", f"none is free between {first} and {last}", "Name others with ports=FIRST-LAST."
+        )
+    if unreached:
+        why = " and ".join(f"{name} can't connect ({reason})" for name, reason in unreached.items())
+        return HostFailure(
+            "ports",
+            f"{host.address} port {examined['port']}: {why}",
+            f"Open {first} to {last} there, or name another address and ports (address=IP ports=FIRST-LAST).",
+        )
+    return None

@@ -1,0 +1,128 @@
+"""Why a host can't be used: which step failed, what was said, and what its user can do about it."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...errors import UndecidedError, UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+
+class HostFailure(NamedTuple):
+    """One host's. `passing` if it may pass by itself: the host doesn't answer, or its disk is full."""
+
+    step: str
+    why: str
+    advice: str
+    passing: bool = False
+
+    def __str__(self) -> str:
+        return f"{self.step}: {self.why.removesuffix('.')}. {self.advice}"
+
+
+class HostError(Exception):
+    """There is no way to a host, because of its `failure`."""
+
+    def __init__(self, failure: HostFailure) -> None:
+        super().__init__(str(failure))
+        self.failure = failure
+
+
+def refuse(failures: Mapping[str, HostFailure]) -> UsageError | UndecidedError:
+    """Return the error that tells of all hosts that can't be used."""
+    passing = all(failure.passing for failure in failures.values())
+    told = "\n".join(f"  {host}: {failure}" for host, failure in failures.items())
+    subject = "A host" if len(failures) == 1 else f"{len(failures)} hosts"
+    return (UndecidedError if passing else UsageError)(f"{subject} can't be used; nothing was run.\n{told}")
+
+
+def unknown_key(name: str, fingerprint: str, command: str) -> HostFailure:
+    """Return the trouble with a host that was never seen here."""
+    return HostFailure(
+        "host key",
+        f"{name} is not known here; its key is {fingerprint}",
+        f"If that is right, accept it: {command}",
+    )
+
+
+def same_host(other: str) -> HostFailure:
+    """Return the trouble with a host that was named twice."""
+    return HostFailure("host", f"it is {other} under another name", "Name each host once.")
+
+
+def changed_key(name: str, fingerprint: str, forget: str) -> HostFailure:
+    """Return the trouble with a host whose key is another than before."""
+    return HostFailure(
+        "host key",
+        f"{name} has another key than the one known here: {fingerprint}. "
+        "Somebody may be intercepting the connection",
+        f"If it was reinstalled, forget the old one: {forget}",
+    )
+
+
+def no_login(user: str, command: str) -> HostFailure:
+    """Return the trouble with a host that lets nobody in."""
+    return HostFailure(
+        "login",
+        f"the host accepts no key that this machine offers for {user}",
+        f"`{command}` must log in without a password; ssh-copy-id installs a key. GSSAPI needs via=openssh.",
+    )
+
+
+def no_answer(where: str, why: str) -> HostFailure:
+    """Return the trouble with a host that doesn't answer."""
+    return HostFailure(
+        "connection",
+        f"{where}: {why}",
+        "See that the host is up and reached from here, and try again.",
+        passing=True,
+    )
+
+
+def no_name(name: str) -> HostFailure:
+    """Return the trouble with a name that means nothing."""
+    return HostFailure(
+        "name", f"{name} is no host's name", "Correct it, or give it a HostName in ~/.ssh/config."
+    )
+
+
+NO_ANSWER = (
+    "Temporary failure|connect to host|Connection (closed|reset|timed out)|banner exchange|kex_exchange"
+)
+"""What ssh says of a host that doesn't answer, or not now."""
+
+
+def read_ssh(said: str, name: str, user: str, command: str) -> HostFailure:
+    """Return what the system's `ssh -v` meant by what it said before it gave up."""
+    lines = [line for line in said.splitlines() if line and not line.startswith("debug")]
+    last = lines[-1] if lines else "ssh said nothing"
+    if failure := _read_host_key(said, name, command):
+        return failure
+    if "Permission denied" in last or "Too many authentication failures" in said:
+        return no_login(user, command)
+    if "Could not resolve hostname" in said and "Temporary failure" not in said:
+        return no_name(name)
+    if re.search(NO_ANSWER, said):
+        return no_answer(name, last)
+    return HostFailure("login", last, f"`{command}` must work by itself.")
+
+
+def _read_host_key(said: str, name: str, command: str) -> HostFailure | None:
+    """Return why ssh did not trust the host, if that is why it gave up."""
+    keys = re.findall(r"Server host (?:key|certificate): (\S+ [^\s,]+)", said)
+    fingerprint = keys[-1] if keys else "not shown"
+    if "REVOKED HOST KEY" in said or " revoked by file " in said:
+        why = f"the key of {name} is revoked: {fingerprint}. Somebody may be using a stolen key"
+        return HostFailure("host key", why, "Give the host a new key.")
+    if problem := re.search(r"Error checking host key .*|Bad server host key.*", said):
+        return HostFailure("host key", problem[0].strip(), f"`{command}` must work by itself.")
+    if "IDENTIFICATION HAS CHANGED" in said:
+        found = re.search(r"ssh-keygen .*", said)
+        return changed_key(name, fingerprint, found.group().strip() if found else f"ssh-keygen -R {name}")
+    if "Host key verification failed" in said:
+        met = re.findall(r"Authenticating to (\S+) as", said)  # which may be the jump host before it
+        return unknown_key(met[-1] if met else name, fingerprint, command)
+    return None

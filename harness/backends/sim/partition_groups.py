@@ -1,0 +1,99 @@
+"""Partitions that change with each phase of a protocol, as in Twins (Bano et al., OPODIS 2021).
+
+A node that begins a phase gets a *circle*: the peers with which it can talk for a while. The first phase gets
+a bare majority, and succeeds. A later one may get a minority of that, and leaves its work half done. The next
+majority is often formed without the nodes that know.
+"""
+
+from __future__ import annotations
+
+from random import Random
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from splitbrain.systems.contract import Member
+
+    from .environment import Interference
+
+AVOID_MINORITY_PROBABILITY = 0.7
+"""How often a new circle avoids the nodes of recent minorities."""
+
+OPEN = 0.4
+"""How often a later phase that succeeds reaches everyone."""
+
+
+class PartitionGroup(NamedTuple):
+    """From `began` to `ends` a node talks with those `inside`, and not with those `outside`.
+
+    `phases` are those that it has begun since its last first one, each a type of message and a round.
+    """
+
+    phases: tuple[tuple[str, int], ...] = ()
+    began: int = -1
+    ends: int = 0
+    inside: frozenset[str] = frozenset()
+    outside: frozenset[str] = frozenset()
+    is_minority: bool = False
+
+
+NO_GROUP = PartitionGroup()
+
+
+class PartitionGroups:
+    """The circles of all nodes in one run. Where two disagree about a link, the newer one decides."""
+
+    def __init__(self, members: Sequence[Member]) -> None:
+        self._peers = {
+            one.name: [each.name for each in members if (each.role, each.group) == (one.role, one.group)]
+            for one in members
+        }
+        self._groups: dict[str, PartitionGroup] = {}
+        self._informed: dict[str, int] = {}
+        """When each node was last in a minority."""
+
+    def is_due(self, node: str, rule: Interference, round_number: int, now: int) -> bool:
+        """Tell whether a node needs a new circle for a message of this rule and round."""
+        group, phase = self._groups.get(node, NO_GROUP), (rule.type, round_number)
+        if now >= group.ends:
+            return True
+        if rule.action == "majority":
+            return group.phases != (phase,)
+        return phase not in group.phases and not group.is_minority
+
+    def draw(self, link: tuple[str, str], rule: Interference, round_number: int, now: int, seed: int) -> None:
+        """Give the sender on a link a circle among the receiver and its peers."""
+        node, random = link[0], Random(seed)
+        peers, before = self._peers[link[1]], self._groups.get(node, NO_GROUP)
+        order, size = random.sample(peers, len(peers)), len(peers) // 2 + 1
+        later = rule.action == "minority"
+        few = later and random.random() < rule.share
+        if random.random() < AVOID_MINORITY_PROBABILITY:
+            order.sort(key=lambda each: self._informed.get(each, -1))
+        if later and now < before.ends:
+            order.sort(key=lambda each: each not in before.inside)
+        order.sort(key=lambda each: each != node)
+        if few:  # most often just one short of a majority
+            size = max(1, size - 1 if random.random() < 1 / 2 else random.randint(0, size - 1))
+        inside = frozenset(order[:size])
+        if later and not few and random.random() < OPEN:
+            inside = frozenset(peers)
+        # A later phase that succeeds is soon followed by one that doesn't.
+        lasts = int(rule.longest * random.random() ** 2) if later and not few else rule.longest
+        phases = (*(before.phases if later else ()), (rule.type, round_number))
+        self._groups[node] = PartitionGroup(
+            phases, now, now + lasts + 1, inside, frozenset(peers) - inside, few
+        )
+        if few:
+            self._informed.update(dict.fromkeys(inside, now))
+
+    def separate(self, one: str, other: str, now: int) -> bool:
+        """Tell whether a message between two nodes is lost."""
+        apart, newest = False, -1
+        for node, peer in ((one, other), (other, one)):
+            group = self._groups.get(node, NO_GROUP)
+            concerned = peer in group.inside or peer in group.outside
+            if concerned and newest < group.began <= now < group.ends:
+                apart, newest = peer in group.outside, group.began
+        return apart

@@ -1,0 +1,146 @@
+"""What the runs of a campaign found, in the words of `splitbrain findings`.
+
+The store knows since when a finding is seen, and what people said about it. The plan may say more of what is
+expected, which then holds for its campaigns alone.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+from ..findings.catalog import WANTING, findings, moves_in
+from ..findings.fingerprint import symptom_of
+from ..findings.marks import Remark, read_remarks
+from ..report.findings import as_document, state_of
+from ..store.index import Index
+
+if TYPE_CHECKING:
+    import datetime as dt
+    from collections.abc import Iterable, Mapping, Sequence
+    from pathlib import Path
+
+    from ..findings.catalog import Finding
+    from .execute import Campaign
+    from .journal import Run
+    from .plan import Known
+
+Subject = tuple[str, tuple[str, ...]]
+"""A system and its seeded bugs."""
+
+
+@dataclass(frozen=True)
+class CampaignFinding:
+    """A finding, and the runs of one campaign that showed it."""
+
+    finding: Finding
+    runs: int
+    of: int
+    """How many runs there were with the same system, and the same seeded bugs."""
+    run: Path | None
+    """Of those that were kept, the one that the finding's sentence is about, or else the quickest."""
+    is_first: bool
+    """Whether no run before this campaign showed it."""
+
+    @property
+    def is_wanting(self) -> bool:
+        """Whether somebody has to look at it."""
+        return self.finding.state in WANTING
+
+    def to_json(self) -> dict[str, Any]:
+        """Return what `splitbrain findings --json` has, and what is true of this campaign alone."""
+        return {
+            **as_document(self.finding),
+            "told": state_of(self.finding),
+            "wanting": self.is_wanting,
+            "in_campaign": {
+                "runs": self.runs,
+                "of": self.of,
+                "per_1000": round(1000 * self.runs / self.of, 3),
+                "first": self.is_first,
+                "run": None if self.run is None else str(self.run),
+            },
+        }
+
+
+def what_was_found(
+    campaign: Campaign, failing: Iterable[Run], ran: Mapping[Subject, int], today: dt.date
+) -> tuple[list[CampaignFinding], int]:
+    """Return the findings to which runs belong, those that want somebody first.
+
+    Also returned is how many runs belong to none, since what they left was removed.
+
+    Args:
+        campaign: what the runs are of.
+        failing: its runs that showed something.
+        ran: how many runs it had of each subject.
+        today: decides what is still expected.
+
+    Raises:
+        UsageError: `findings.toml` can't be understood.
+    """
+    remarks, failing = read_remarks(campaign.store), list(failing)
+    if not failing:
+        return [], 0
+    index = Index(campaign.store)
+    try:
+        index.refresh(time.time_ns())
+        known, moved = findings(index, today), moves_in(index, remarks)
+    finally:
+        index.close()
+    groups: dict[str, list[Run]] = defaultdict(list)
+    for run in failing:
+        (shape,) = run.findings
+        groups[moved.get(run.where or "") or moved.get(shape, shape)].append(run)
+    found = []
+    for each in known:
+        if runs := groups.pop(each.id, None):
+            finding = _expected(each, runs, campaign.plan.known, today)
+            of = sum(ran[subject] for subject in {subject_of(run) for run in runs})
+            found.append(_found(campaign, finding, runs, of))
+    found.sort(key=lambda each: (not each.is_wanting, -each.runs))
+    return found, sum(map(len, groups.values()))
+
+
+def subject_of(run: Run) -> Subject:
+    """Return what a run was about: it says nothing of other systems, or of the same with another bug."""
+    return run.system, run.bugs
+
+
+def _found(campaign: Campaign, finding: Finding, runs: Sequence[Run], of: int) -> CampaignFinding:
+    kept = min(
+        (run for run in runs if run.where),
+        key=lambda run: (run.reason != finding.sentence, run.seconds),
+        default=None,
+    )
+    return CampaignFinding(
+        finding,
+        len(runs),
+        of,
+        campaign.store / kept.where if kept and kept.where else None,
+        finding.first.at >= campaign.record.started,
+    )
+
+
+def _expected(finding: Finding, runs: Sequence[Run], known: Sequence[Known], today: dt.date) -> Finding:
+    """Return a finding with what the plan says of it. A fix that was reported outranks the plan."""
+    said = _said(finding, runs, known)
+    if not said or finding.state not in ("new", "overdue"):
+        return finding
+    until = min(each.until for each in said)
+    why = ", ".join(dict.fromkeys(each.why for each in said if each.why))
+    state = "known" if today <= until else "overdue"
+    return replace(finding, state=state, remark=Remark(known_until=until, why=why))
+
+
+def _said(finding: Finding, runs: Sequence[Run], known: Sequence[Known]) -> list[Known]:
+    """Return the plan's entries on a finding; none if it shows a kind of violation that is news."""
+    names = {symptom_of(finding.id), finding.id, *finding.also}
+    own = {each for run in runs for each in run.findings}
+    if named := [each for each in known if each.finding in names or {each.finding} == own]:
+        return named
+    by_kind = {each.kind: each for each in known if each.system == finding.system}
+    kinds = {kind for run in runs for kind in run.kinds}
+    return [by_kind[each] for each in sorted(kinds)] if kinds <= by_kind.keys() else []

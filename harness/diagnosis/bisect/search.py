@@ -1,0 +1,285 @@
+"""The search for the commit that brought a failure: run the revision that tells most, and think again.
+
+It begins with the bad revision, where it learns how often runs fail. In each other revision, runs that failed
+elsewhere come first: where the code in between changed nothing that matters, one of them settles it at once.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from contextlib import closing
+from dataclasses import dataclass
+from functools import partial
+from itertools import chain, count, filterfalse, islice
+from math import ceil
+from time import monotonic
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...errors import HarnessError, UsageError
+from ...findings.fingerprint import symptom_of
+from ...support.workers import cores, results
+from .trials import Recording, is_drawn
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection
+
+    from ...replay.file import Replay
+    from .suspects import Suspects
+    from .trials import Trials
+
+DEFAULT_TIME = 600.0
+SURE = 0.99
+"""How likely a commit has to be before it is named."""
+FAILURES = 5
+"""Failures of the bad revision from which the rate is learnt."""
+PATIENCE = 0.25
+"""The share of the time that they may take."""
+NEAR = 8
+"""Runs near the replay, before drawn ones."""
+LEAST_RUNS = 50
+"""Runs of a revision at a time, at least: to start with one takes as long."""
+UNLIKELY = 0.001
+"""Commits that are less likely than this to have brought it aren't told of."""
+KNOWN = 6
+"""Runs that failed elsewhere, of those that are tried first."""
+REFUSED = 3
+"""Runs that could not be carried out before a revision counts as one that can't be run."""
+
+
+class Tested(NamedTuple):
+    """What runs of a revision showed; `reason` says why there were none."""
+
+    commit: str
+    runs: int = 0
+    failed: int = 0
+    reason: str = ""
+
+
+@dataclass(frozen=True)
+class Answer:
+    """What a search came to."""
+
+    suspects: tuple[tuple[str, float], ...]
+    """The commits that may have brought it, with how likely that is; the most likely first."""
+    good: str
+    """Among the suspects, it stands for all that is older."""
+    of: int
+    """How many commits there were."""
+    tested: tuple[Tested, ...]
+    """The revisions that were run, the oldest first."""
+    rate: float
+    """How often runs fail where the failure is."""
+    seconds: float
+    replay: Replay | None
+    """A run that fails with the commit and not before it; None is the given one."""
+
+    @property
+    def commit(self) -> str | None:
+        """The commit that brought it, if that is sure enough."""
+        first, chance = self.suspects[0]
+        return first if chance >= SURE and first != self.good else None
+
+
+def find_commit(
+    trials: Trials,
+    suspects: Suspects,
+    wanted: Collection[str],
+    *,
+    seconds: float = DEFAULT_TIME,
+    jobs: int | None = None,
+    interrupted: Callable[[], bool] = lambda: False,
+    progress: Callable[[int, int, float], object] = lambda _runs, _left, _seconds: None,
+) -> Answer:
+    """Find the commit that brought a failure, within so many seconds.
+
+    `wanted` are IDs of findings or kinds of violations. If the replay itself shows one of these kinds in the
+    bad revision, what is looked for is that very finding.
+    `progress` is told the number of runs, how many commits are still likely, and the seconds.
+
+    Raises:
+        UsageError: the last of the suspects doesn't show it, or it came more than once.
+    """
+    search = _Search(
+        trials,
+        suspects,
+        {*map(symptom_of, wanted)},  # which faults it needs may differ between revisions
+        seconds=seconds,
+        jobs=jobs or cores(),
+        interrupted=interrupted,
+        progress=progress,
+    )
+    search.learn()
+    return search.answer(search.narrow_down())
+
+
+class _Search:
+    """What was seen, and the runs that are made to see more. Revisions go by their places in `suspects`."""
+
+    def __init__(
+        self,
+        trials: Trials,
+        suspects: Suspects,
+        wanted: set[str],
+        *,
+        seconds: float,
+        jobs: int,
+        interrupted: Callable[[], bool],
+        progress: Callable[[int, int, float], object],
+    ) -> None:
+        self._trials, self._suspects, self._wanted = trials, suspects, wanted
+        self._progress = progress
+        self._began, self._seconds, self._interrupted = monotonic(), seconds, interrupted
+        # With one job all revisions would be loaded into this process, one over the other.
+        self._jobs = max(2, jobs)
+        self._near = filterfalse(is_drawn, count(1))
+        self._drawn = filter(is_drawn, count(1))
+        self._seen: dict[int, dict[int, bool]] = defaultdict(dict)
+        """By revision and number of a run: whether it failed."""
+        self._broken: dict[int, str] = {}
+        """Why a revision can't be run."""
+        self._known = [0]
+        """The replay itself, and runs that failed somewhere, the newest last."""
+        self._left = len(suspects.ids) - 1
+
+    @property
+    def _elapsed(self) -> float:
+        return monotonic() - self._began
+
+    def learn(self) -> None:
+        """Learn from the bad revision how often runs fail.
+
+        Raises:
+            UsageError: it can't be run, or none fails.
+        """
+        bad = len(self._suspects.ids) - 1
+        self._trials.tree.check_out(self._suspects.ids[bad])
+        with closing(results(self._trials, [0], self._jobs)) as shown:
+            itself = next(seen for _, seen in shown)
+        if not self._wanted or self._wanted.intersection(itself.kinds):
+            self._wanted = {itself.finding}
+        until = self._seconds * PATIENCE
+        self._run(bad, lambda failed, _: failed >= FAILURES or self._elapsed >= until, learning=True)
+        if bad in self._broken:
+            raise UsageError(f"{self._suspects.ids[bad][:12]} can't be run: {self._broken[bad]}")
+        if self._failing(bad) is None:
+            raise UsageError(
+                f"{self._suspects.ids[bad][:12]} doesn't show it: the replay passes, and so do "
+                f"{len(self._seen[bad]):,} runs like it. Name a revision that shows it with --bad."
+            )
+
+    def narrow_down(self) -> int:
+        """Run revisions until one commit is sure enough or the time is over; return the most likely one.
+
+        Raises:
+            UsageError: no single commit can have brought it.
+        """
+        while True:
+            chances = self._suspects.chances()
+            best = chances.index(max(chances))
+            if not chances[best]:
+                raise UsageError(
+                    "It came more than once: what shows it has no commit in common that the good revision "
+                    "lacks. Name an older one with --good."
+                )
+            self._left = sum(chance >= UNLIKELY for chance in chances)
+            runs = max(LEAST_RUNS, ceil(2 / self._suspects.rate))
+            if chances[best] >= SURE:
+                place = self._unconfirmed(best)
+            else:
+                place = self._suspects.telling(runs, without=self._broken)
+            if place is None or self._over():
+                return best
+            self._run(place, partial(self._enough, place, runs))
+
+    def _enough(self, place: int, runs: int, _failed: int, passed: int) -> bool:
+        """Tell whether to leave a revision: not for itself, since processes take seconds to start."""
+        if self._over():
+            return True
+        if passed < runs or (passed - runs) % LEAST_RUNS:
+            return False
+        suspects = self._suspects
+        return max(suspects.chances()) >= SURE or suspects.telling(runs, without=self._broken) != place
+
+    def answer(self, best: int) -> Answer:
+        """Return what is known by now."""
+        chances, ids = self._suspects.chances(), self._suspects.ids
+        likely = sorted(
+            (place for place in range(len(ids)) if chances[place] >= UNLIKELY),
+            key=lambda place: -chances[place],
+        )
+        number = self._failing(best)
+        return Answer(
+            suspects=tuple((ids[place], chances[place]) for place in likely),
+            good=ids[0],
+            of=len(ids) - 1,
+            tested=tuple(
+                Tested(ids[place], len(seen), sum(seen.values()), self._broken.get(place, ""))
+                for place, seen in sorted(self._seen.items())
+            ),
+            rate=self._suspects.rate,
+            seconds=self._elapsed,
+            replay=self._recorded(best, number) if number and chances[best] >= SURE else None,
+        )
+
+    def _over(self) -> bool:
+        return self._interrupted() or self._elapsed >= self._seconds
+
+    def _failing(self, place: int) -> int | None:
+        """Return the number of a run that failed in a revision, the replay itself if it did."""
+        return min((number for number, failed in self._seen[place].items() if failed), default=None)
+
+    def _unconfirmed(self, best: int) -> int | None:
+        """Return what to run before a commit is named: itself, or the one before it; None if that was done.
+
+        One and the same run has to fail with the commit and to pass without it, for people to see.
+        """
+        before, number = self._suspects.before[best], self._failing(best)
+        if best == 0 or best in self._broken:
+            return None
+        if number is None:
+            return best
+        if before in self._broken or number in self._seen[before]:
+            return None
+        self._known.append(number)
+        return before
+
+    def _run(self, place: int, enough: Callable[[int, int], bool], *, learning: bool = False) -> None:
+        """Run a revision until it fails, or, if `learning`, only until there was enough.
+
+        Known failures come first, then runs near the replay, and then drawn ones: `enough` gets how
+        many of those failed and passed.
+        """
+        self._trials.tree.check_out(self._suspects.ids[place])
+        seen = self._seen[place]
+        known = [each for each in dict.fromkeys([0, *reversed(self._known)]) if each not in seen][:KNOWN]
+        waiting, failed, passed = {*known}, 0, 0
+        refusals: list[str] = []
+        numbers = chain(known, islice(self._near, NEAR), self._drawn)
+        try:
+            with closing(results(self._trials, numbers, self._jobs)) as shown:
+                for number, result in shown:
+                    waiting.discard(number)
+                    if result.reason:
+                        refusals.append(result.reason)
+                        if len(refusals) == REFUSED and not seen:
+                            self._broken[place] = refusals[0]
+                            return
+                        continue
+                    fails = seen[number] = not self._wanted.isdisjoint((result.finding, *result.kinds))
+                    by_chance = number not in known and is_drawn(number)
+                    self._suspects.saw(place, fails=fails, by_chance=by_chance)
+                    failed, passed = failed + (by_chance and fails), passed + (by_chance and not fails)
+                    if fails and number not in known:
+                        self._known.append(number)
+                    self._progress(sum(map(len, self._seen.values())), self._left, self._elapsed)
+                    if (fails and not learning) or (enough(failed, passed) and not waiting):
+                        return
+        except HarnessError as error:
+            self._broken[place] = str(error)
+
+    def _recorded(self, place: int, number: int) -> Replay:
+        """Return a run of a revision as a replay."""
+        self._trials.tree.check_out(self._suspects.ids[place])
+        with closing(results(Recording(self._trials), [number], self._jobs)) as recorded:
+            replayed: Replay = next(recorded)[1]
+            return replayed

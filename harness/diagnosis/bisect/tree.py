@@ -1,0 +1,174 @@
+"""The code of other revisions: a working tree of its own, in a temporary folder, and a case that runs in it.
+
+The user's files stay as they are. What a case names by file is looked for in the tree, and so is what its
+code imports from the same repository. A module that comes from the user's own files all the same would be the
+same in all revisions, and is refused.
+"""
+
+from __future__ import annotations
+
+import importlib.util
+import os
+import sys
+import tempfile
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ...errors import UsageError
+from ...plugins import registry
+from ...plugins.allowed_code import admit
+from ...plugins.revisions import git
+from ...plugins.source_files import package_of, source_of
+from ...replay.file import with_references
+from .suspects import Commit, Suspects
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ...runner.resolve import Resolved
+    from ...runner.spec import RunSpec
+
+MOST = 3_000
+"""Commits that can be told apart."""
+CHECKOUT = ("-c", "core.hooksPath=/dev/null", "-c", "advice.detachedHead=false")
+"""Options of Git for a tree that nobody works in."""
+
+
+@dataclass(frozen=True)
+class Tree:
+    """A working tree for any revision of the repository in `top`. Plain data: processes may share it."""
+
+    top: Path
+    path: Path
+    imports: tuple[str, ...]
+    """Where its code imports from: `sys.path`, with what belongs to the repository moved into the tree."""
+
+    def check_out(self, commit: str) -> None:
+        """Have the files of a commit in the tree, and no others.
+
+        Raises:
+            UsageError: Git refuses; the sentence has its words.
+        """
+        git(self.path, *CHECKOUT, "checkout", "--quiet", "--force", "--detach", commit)
+        git(self.path, "clean", "--quiet", "--force", "--force", "-d", "-x")
+
+    def original(self, case: RunSpec) -> RunSpec:
+        """Return a case of the tree with its references to files back in the repository."""
+        return with_references(case, lambda file: str(_moved(Path(file), self.path, self.top)))
+
+    def use(self) -> None:
+        """Let this process import from the tree what it would import from the repository."""
+        sys.path[:] = self.imports
+        # Revisions follow each other within a second, and a compiled file is told from another by seconds.
+        sys.dont_write_bytecode = True
+
+    def check(self, resolved: Resolved) -> None:
+        """Check that a system was loaded from the tree, with all that it imports from the repository.
+
+        Raises:
+            UsageError: something is imported from the user's own files.
+        """
+        files = {
+            getattr(module, "__file__", None)
+            for name, module in [*sys.modules.items()]
+            if name.partition(".")[0] != "splitbrain"
+        }
+        for file in filter(None, {source_of(resolved.system), *files}):
+            path = Path(file).resolve()
+            if _moved(path, self.top, self.path) != path:
+                raise UsageError(
+                    f"{path} would be imported as it is now, whatever the revision: import it relatively, or "
+                    "put its folder on PYTHONPATH."
+                )
+
+
+@contextmanager
+def other_revisions(case: RunSpec) -> Iterator[tuple[Tree, RunSpec]]:
+    """Have a working tree of the repository that a case's system lies in, and the case moved into it.
+
+    Raises:
+        UsageError: the system is part of splitbrain, or lies in no repository; or nobody allowed its code.
+    """
+    top = repository_of(case)
+    with tempfile.TemporaryDirectory(prefix="splitbrain-bisect-") as folder:
+        path = Path(folder).resolve() / top.name
+        git(top, *CHECKOUT, "worktree", "add", "--quiet", "--detach", str(path), "HEAD")
+        try:
+            imports = (str(_moved(Path(each).resolve(), top, path)) for each in sys.path)
+            moved = with_references(case, lambda file: str(_moved(Path(file).resolve(), top, path)))
+            yield Tree(top, path, tuple(imports)), moved
+        finally:
+            git(top, "worktree", "remove", "--force", "--force", str(path))
+
+
+def _moved(path: Path, top: Path, tree: Path) -> Path:
+    """Return where a file or folder of a repository is in its other tree; what isn't there stays."""
+    there = tree / path.relative_to(top) if path.is_relative_to(top) else path
+    return there if there.exists() else path
+
+
+def repository_of(case: RunSpec) -> Path:
+    """Return the top folder of the repository with the code of a case's system, which is not loaded.
+
+    Raises:
+        UsageError: the system is part of splitbrain, or lies in no repository; or nobody allowed its code.
+    """
+    file = _file_of(case.system)
+    if file is None or file.is_relative_to(Path(__file__).parents[2]):
+        raise UsageError(
+            f"The system {case.system} is part of splitbrain itself; only one in a repository of your own "
+            "has other revisions."
+        )
+    if not file.exists():
+        raise UsageError(f"The system can't be loaded: the file {file} does not exist.")
+    admit(file, package_of(file)[0])
+    try:
+        return Path(git(file.parent, "rev-parse", "--show-toplevel")).resolve()
+    except UsageError as error:
+        raise UsageError(f"{file} is in no Git repository, so it has no other revisions.") from error
+
+
+def _file_of(system: str) -> Path | None:
+    """Return the file in which a system lies, without loading it; None if there is none."""
+    place, colon, _ = (registry.registered_as("systems", system) or system).rpartition(":")
+    if colon and (place.endswith(".py") or "/" in place):
+        return Path(place).resolve()
+    top = place.partition(".")[0]
+    if top == "splitbrain":
+        return None
+    found = importlib.util.find_spec(top) if top else None
+    return Path(os.path.realpath(found.origin)) if found is not None and found.origin else None
+
+
+def commit_of(top: Path, revision: str) -> str:
+    """Return the whole name of a revision's commit.
+
+    Raises:
+        UsageError: there is none.
+    """
+    try:
+        return git(top, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{revision}^{{commit}}")
+    except UsageError as error:
+        raise UsageError(f"There is no revision {revision!r} in {top}.") from error
+
+
+def commits_between(top: Path, good: str, bad: str) -> Suspects:
+    """Return the commits that `bad` contains and `good` doesn't, all under suspicion.
+
+    Raises:
+        UsageError: one of them doesn't exist, `bad` doesn't contain `good`, or there are none or too many.
+    """
+    one, other = commit_of(top, good), commit_of(top, bad)
+    if one == other:
+        raise UsageError(f"There are no commits between {good} and {bad}: they are the same.")
+    if git(top, "rev-list", "--max-count=1", f"{other}..{one}"):
+        raise UsageError(f"{bad} doesn't contain {good}. Name a good revision that came before it.")
+    lines = git(top, "rev-list", "--topo-order", "--reverse", "--parents", f"{one}..{other}").splitlines()
+    if len(lines) > MOST:
+        raise UsageError(
+            f"There are {len(lines):,} commits between {good} and {bad}, and at most {MOST:,} can be told "
+            "apart. Name a good revision that is nearer."
+        )
+    return Suspects(one, [Commit(each, tuple(parents)) for each, *parents in map(str.split, lines)])

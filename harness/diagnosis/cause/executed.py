@@ -1,0 +1,177 @@
+"""Which lines of a system's own code each step of a simulated run executed."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cache
+from itertools import chain, repeat, takewhile
+from traceback import walk_stack, walk_tb
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ...simulation.simulate import simulate
+from .horizon import Horizon
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+    from types import CodeType, FrameType
+
+    from splitbrain.systems.contract import BaseNode, Effect, Event, Now
+
+    from ...runner.resolve import Resolved
+    from ...runner.spec import RunSpec
+    from ...simulation.simulate import Outcome
+
+FRAMEWORK = re.compile(r"splitbrain\.(?!systems\.(?!runtime\.|library\.|lockstep\.)\w+\.)")
+"""The modules of splitbrain that belong to no reference system."""
+CALL, LINE, RETURN = "call", "line", "return"
+RAISED = "raised"
+
+
+class Visit(NamedTuple):
+    """A function was entered, ran a line, or ended; `result` may be "True", "False", "None" or RAISED."""
+
+    kind: str
+    code: CodeType
+    line: int
+    result: str = ""
+
+
+class Origin(NamedTuple):
+    """A line of the function `code`, and the handler (the outermost of the system's functions) it ran in."""
+
+    handler: CodeType
+    code: CodeType
+    line: int
+
+
+class HandledEvent(NamedTuple):
+    """One event that a node handled, and the path that it took through the system's code."""
+
+    time: int
+    node: str
+    path: tuple[Visit, ...]
+    effects: Sequence[tuple[Effect, Origin | None]] = ()
+    """What it did, and from which line if that is known. Kept only in a run with a trace."""
+    raised: Origin | None = None
+
+    @property
+    def handler(self) -> Origin | None:
+        """The beginning of the outermost function under which most of the step ran."""
+        lengths: Counter[CodeType] = Counter()
+        stack: list[CodeType] = []
+        for visit in self.path:
+            if visit.kind == CALL:
+                stack.append(visit.code)
+            lengths.update(stack[:1])
+            if visit.kind == RETURN:
+                del stack[-1:]
+        return next((Origin(code, code, code.co_firstlineno) for code, _ in lengths.most_common(1)), None)
+
+
+@cache
+def is_own(module: str) -> bool:
+    """Tell whether a module belongs to the system under test."""
+    return module.partition(".")[0] not in sys.stdlib_module_names and not FRAMEWORK.match(module)
+
+
+def execute(
+    case: RunSpec, resolved: Resolved, *, until: int | None = None, trace: bool = False
+) -> tuple[Outcome, list[HandledEvent]]:
+    """Simulate a case up to the virtual time `until` (nanoseconds), and return its steps too.
+
+    Raises:
+        HarnessError: a node raised before it was first ready.
+    """
+    horizon = Horizon(until)
+    recorder = _Recorder(horizon, origins=trace)
+    classes = {role: recorder.watched(node) for role, node in resolved.classes.items()}
+    watched = replace(resolved, classes=classes)
+    outcome = simulate(case, watched, trace=trace, prepare=horizon.prepare, interrupted=horizon.is_over)
+    return outcome, recorder.steps
+
+
+def _runs_own_code(frame: FrameType) -> bool:
+    # Comprehensions and lambdas count for the line that holds them; generated code has no file.
+    code = frame.f_code
+    return "<" not in (code.co_name[0], code.co_filename[0]) and is_own(str(frame.f_globals.get("__name__")))
+
+
+def _origin(frames: Iterable[tuple[FrameType, int]]) -> Origin | None:
+    """Return the place in the system's code of a stack that is given from the outermost frame inwards."""
+    own = [(frame.f_code, line) for frame, line in frames if _runs_own_code(frame)]
+    return Origin(own[0][0], *own[-1]) if own else None
+
+
+class _Recorder:
+    """Switches Python's tracing on for the length of each step."""
+
+    def __init__(self, horizon: Horizon, *, origins: bool) -> None:
+        self.steps: list[HandledEvent] = []
+        self._horizon, self._with_origins = horizon, origins
+        self._path: list[tuple[str, CodeType, int, str]] = []
+        self._paths: dict[tuple[Any, ...], tuple[Visit, ...]] = {}
+        self._origins: list[Origin | None] = []
+        self._node: BaseNode | None = None
+        self._raising = False
+
+    def watched(self, node: type[BaseNode]) -> type[BaseNode]:
+        def step(instance: BaseNode, event: Event, now: Now) -> Sequence[Effect]:
+            # A handler may call `step` itself; that is part of the step under way.
+            if self._node is not None:
+                return node.step(instance, event, now)
+            self._node, previous = instance, sys.gettrace()
+            effects: Sequence[Effect] = ()
+            raised = None
+            sys.settrace(self._enter)
+            try:
+                effects = node.step(instance, event, now)
+                if isinstance(effects, Iterator):  # its lines run only when it is read
+                    effects = list(effects)
+            except Exception as error:
+                raised = _origin(walk_tb(error.__traceback__))
+                raise
+            finally:
+                sys.settrace(previous)
+                self._keep(effects, raised)
+            return effects
+
+        return type(node.__name__, (node,), {"step": step, "__module__": node.__module__})
+
+    def _keep(self, effects: Sequence[Effect], raised: Origin | None) -> None:
+        visited = tuple(self._path)
+        if visited not in self._paths:  # most steps repeat an earlier path
+            self._paths[visited] = tuple(map(Visit._make, visited))
+        world = self._horizon.world
+        assert world is not None
+        name = next(name for name, host in world.processes.hosts.items() if host.node is self._node)
+        origins = chain(self._origins, repeat(None))
+        done = list(zip(effects, origins, strict=False)) if self._with_origins and effects else ()
+        self.steps.append(HandledEvent(world.now(), name, self._paths[visited], done, raised))
+        self._path, self._origins, self._node = [], [], None
+
+    def _enter(self, frame: FrameType, _event: str, _argument: object) -> Callable[..., Any] | None:
+        if _runs_own_code(frame):
+            self._path.append((CALL, frame.f_code, frame.f_lineno, ""))
+            return self._inside
+        return self._outside if self._with_origins and self._path else None
+
+    def _inside(self, frame: FrameType, event: str, value: Any) -> Callable[..., Any]:
+        if event == LINE:
+            self._path.append((LINE, frame.f_code, frame.f_lineno, ""))
+        elif event == RETURN:
+            result = repr(value) if value is None or type(value) is bool else ""
+            self._path.append((RETURN, frame.f_code, frame.f_lineno, RAISED if self._raising else result))
+        self._raising = event == "exception" and not issubclass(value[0], (StopIteration, GeneratorExit))
+        return self._inside
+
+    def _outside(self, frame: FrameType, _event: str, _value: object) -> Callable[..., Any]:
+        """Watch `send`, `note` and the like: a new effect belongs to the system's line that called them."""
+        new = len(getattr(self._node, "effects", ())) - len(self._origins)
+        if new > 0:
+            in_step = takewhile(lambda each: each[0].f_globals is not globals(), walk_stack(frame))
+            self._origins += [_origin(reversed(list(in_step)))] * new
+        return self._outside

@@ -1,0 +1,211 @@
+"""When did a failing run become inevitable? Its futures from many moments are tried, and tell.
+
+Each future is a run of its own: it repeats everything up to a step of the cluster and has other luck from
+there on (`futures.py`). For each kind of luck the share that still fails makes a curve (`curves.py`); where
+it rises for good, something was decided. The curves are measured coarsely at first and then where they rise.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from time import monotonic
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...errors import HarnessError, UsageError
+from ...replay.replay import check_case
+from ...runner.resolve import resolve
+from ...simulation.check_case import assess
+from ...simulation.edits import cut_off, spelled_out
+from ...simulation.simulate import simulate
+from ...support.workers import cores, results
+from .curves import TRIES, Curve
+from .executed import execute
+from .futures import KINDS, another_chance, future
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from splitbrain.checkers.result import Violation
+
+    from ...runner.spec import RunSpec
+    from ...simulation.check_case import Assessment
+    from ...simulation.simulate import Outcome
+    from .executed import HandledEvent
+    from .futures import Continuation
+
+STEPS = frozenset({"start", "receive", "timer", "synced"})
+"""The entries of a trace with which a step of a node begins."""
+NUMBERS = 1 << 16
+"""Futures that one step may have: the number of a task is made of both."""
+AFTER = 10_000_000
+"""Nanoseconds of the run that are kept after the violation was complete."""
+NAMED = 3
+"""Turning points that are looked for."""
+DEFAULT_TIME = 50.0
+
+
+class TurningPoint(NamedTuple):
+    """Between two steps the share of futures with that luck that fail rose for good, by so much."""
+
+    before: int
+    after: int
+    continuation: Continuation
+    by: float
+
+
+@dataclass(frozen=True)
+class Cause:
+    """What a search came to: the run with its trace, the curves, and the turning points, largest first."""
+
+    case: RunSpec
+    outcome: Outcome
+    assessment: Assessment
+    kind: str
+    curves: Mapping[Continuation, Curve]
+    futures: int
+    seconds: float
+    steps: Sequence[HandledEvent] = ()
+    """What ran in each step, from step 1 on."""
+
+    @property
+    def times(self) -> list[int]:
+        """When each step was taken, in nanoseconds; the run begins with step 0."""
+        return step_times(self.outcome)
+
+    @property
+    def turning_points(self) -> list[TurningPoint]:
+        """Where it was decided: the largest rise for each kind of luck first, then the others."""
+        ranked = [
+            (place, TurningPoint(rise.before, rise.after, continuation, rise.by))
+            for continuation, curve in self.curves.items()
+            for place, rise in enumerate(curve.rises())
+        ]
+        ranked.sort(key=lambda each: (each[0], -each[1].by))
+        found: dict[tuple[int, int], TurningPoint] = {}
+        for _, point in ranked:
+            found.setdefault((point.before, point.after), point)
+        return list(found.values())[:NAMED]
+
+
+@dataclass(frozen=True)
+class Futures:
+    """The futures of a case, by number; each is a pure function of it."""
+
+    case: RunSpec
+    kind: str
+
+    def prepare(self) -> Callable[[int], bool]:
+        """Return the function from the number of a future to whether it shows the kind of violation."""
+        resolved = resolve(self.case)
+        outcome = simulate(self.case, resolved, trace=True)
+        times = step_times(outcome)
+
+        def fails(number: int) -> bool:
+            step, draw = divmod(number, NUMBERS)
+            continuation = KINDS[draw % len(KINDS)]
+            other = future(self.case, outcome, times[step], continuation, draw)
+            try:
+                check_case(other, resolved)
+                seen = simulate(other, resolved, prepare=another_chance(self.case, step, continuation, draw))
+            except (
+                UsageError,
+                HarnessError,
+            ):  # no run: it can't have that fault, or no node came up
+                return False
+            return self.kind in assess(resolved, seen).kinds
+
+        return fails
+
+
+def find_cause(
+    case: RunSpec,
+    kind: str | None = None,
+    *,
+    seconds: float = DEFAULT_TIME,
+    jobs: int | None = None,
+    progress: Callable[[int, float], object] = lambda _futures, _seconds: None,
+) -> Cause:
+    """Find when a failing case became inevitable, within so many seconds.
+
+    `kind` is the violation, the case's first if none is given. `progress` is told the number of futures so
+    far and the seconds.
+
+    Raises:
+        UsageError: the case can't be run, or shows no violation (of that kind).
+        HarnessError: a node raised before it was first ready.
+    """
+    began = monotonic()
+    case, outcome, assessment, kind = failing_case(case, kind)
+    curves = {continuation: Curve(outcome.steps) for continuation in KINDS}
+    done = 0
+    tries = results(Futures(case, kind), _numbers(curves), jobs or cores())
+    try:
+        for number, fails in tries:
+            step, draw = divmod(number, NUMBERS)
+            curves[KINDS[draw % len(KINDS)]].add(step, fails=fails)
+            done += 1
+            progress(done, monotonic() - began)
+            if monotonic() - began >= seconds:
+                break
+    finally:
+        tries.close()
+    _, steps = execute(case, resolve(case))
+    return Cause(case, outcome, assessment, kind, curves, done, monotonic() - began, steps)
+
+
+def _numbers(curves: Mapping[Continuation, Curve]) -> Iterator[int]:
+    """Yield the futures to try, chosen by what is known when they are asked for."""
+    drawn: dict[tuple[int, int], int] = {}
+    rises, idle = 1, 0
+    while rises <= NAMED:
+        for place, curve in enumerate(curves.values()):
+            step = curve.ask(rises)
+            idle = idle + 1 if step is None else 0
+            for _ in range(TRIES if step is not None else 0):
+                assert step is not None
+                nth = drawn[step, place] = drawn.get((step, place), -1) + 1
+                yield step * NUMBERS + nth * len(curves) + place
+        if idle >= len(curves):
+            rises, idle = rises + 1, 0
+
+
+def failing_case(case: RunSpec, kind: str | None) -> tuple[RunSpec, Outcome, Assessment, str]:
+    """Return the case with its operations spelled out and without what came after its violation."""
+    resolved = resolve(case)
+    check_case(case, resolved)
+    outcome = simulate(case, resolved, trace=True)
+    assessment = assess(resolved, outcome)
+    if not assessment.violations:
+        raise UsageError("it breaks no promise, so there is nothing to explain.")
+    if kind is not None and kind not in assessment.kinds:
+        raise UsageError(f"it shows no violation {kind!r}; it shows {', '.join(assessment.kinds)}.")
+    broken = next(each for each in assessment.violations if kind in (None, each.kind))
+    if case.operations is None:
+        case = spelled_out(case, outcome)
+    end = completed_at(broken, outcome)
+    candidates = [case] if end is None else [cut_off(case, end + AFTER, patient=False), case]
+    for each in candidates:
+        outcome = simulate(each, resolved, trace=True)
+        assessment = assess(resolved, outcome)
+        if broken.kind in assessment.kinds:
+            return each, outcome, assessment, broken.kind
+    raise UsageError("its violation does not come back when its operations are spelled out.")
+
+
+def completed_at(violation: Violation, outcome: Outcome) -> int | None:
+    """Return when all had happened that a violation rests on; None if it names nothing."""
+    lines = [
+        at
+        for each in violation.evidence.get("operations", ())
+        for at in (each["position"], each.get("complete"))
+        if at is not None
+    ]
+    notes = [(each["node"], each["line"]) for each in violation.evidence.get("notes", ())]
+    times = [outcome.lines[at]["time"] for at in lines]
+    return max([*times, *(outcome.notes[node][line].time for node, line in notes)], default=None)
+
+
+def step_times(outcome: Outcome) -> list[int]:
+    """Return when each step of a run with a trace was taken; 0 stands for its beginning."""
+    assert outcome.trace is not None
+    return [0, *(each.time for each in outcome.trace.entries if each.kind in STEPS)]

@@ -1,0 +1,77 @@
+"""Which lines failing runs execute more than passing ones do (spectrum-based fault localisation).
+
+Besides "the line ran", it counts "it ran in at least N steps" and "the function returned True, False or None
+here", since in a distributed system most lines run in every run.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, NamedTuple
+
+from .executed import LINE
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from types import CodeType
+
+    from .executed import HandledEvent, Visit
+
+TIMES = (1, 2, 3, 4, 6, 8, 16)
+"""The numbers of steps that are told apart."""
+
+
+class Contrast(NamedTuple):
+    """A line that ran in at least `times` steps (returning `result`) of so many failing and passing runs."""
+
+    line: int
+    result: str
+    times: int
+    failing: int
+    passing: int
+    excess: float
+    """The share of the failing runs less that of the passing ones."""
+
+
+class Spectrum:
+    """Counts in how many failing and passing runs each thing happened that happened in one failure."""
+
+    def __init__(self, failure: Sequence[HandledEvent]) -> None:
+        self._observed = _observations(failure)
+        self._failing, self._passing = Counter(self._observed), Counter[tuple["Visit", int]]()
+        self._paths = Counter(step.path for step in failure)
+        self._passing_paths = Counter[tuple["Visit", ...]]()
+        self.failing, self.passing = 1, 0
+
+    def add(self, steps: Sequence[HandledEvent], *, failed: bool) -> None:
+        """Count one more run."""
+        (self._failing if failed else self._passing).update(_observations(steps))
+        if not failed:
+            self._passing_paths.update(step.path for step in steps)
+        self.failing += failed
+        self.passing += not failed
+
+    def commonness(self, step: HandledEvent) -> float:
+        """Return how many steps take the same path through the code: in the failure and in a passing run."""
+        return self._paths[step.path] + self._passing_paths[step.path] / max(1, self.passing)
+
+    def contrasts(self) -> dict[CodeType, Contrast]:
+        """Return the most telling line of each function; of equals, the one that ran first.
+
+        A line that passing runs execute as often as failing ones is left out.
+        """
+        best: dict[CodeType, Contrast] = {}
+        for visit, times in self._observed if self.passing else ():
+            failing, passing = self._failing[visit, times], self._passing[visit, times]
+            excess = failing / self.failing - passing / self.passing
+            if excess > (best[visit.code].excess if visit.code in best else 0):
+                best[visit.code] = Contrast(visit.line, visit.result, times, failing, passing, excess)
+        return best
+
+
+def _observations(steps: Sequence[HandledEvent]) -> list[tuple[Visit, int]]:
+    """Return each visit with each number of steps that it reached, in the order of first execution."""
+    visits: Counter[Visit] = Counter()
+    for path, taken in Counter(step.path for step in steps).items():
+        visits.update({each: taken for each in path if each.kind == LINE or each.result})
+    return [(visit, times) for visit, count in visits.items() for times in TIMES if times <= count]

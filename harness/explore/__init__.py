@@ -1,1 +1,0 @@
-"""Runs in simulation by the thousand: drawing, running, judging, shrinking and replaying them."""

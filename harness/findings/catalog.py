@@ -1,0 +1,326 @@
+"""The findings of a store: failures that look alike, counted, with what people said about them.
+
+A finding is not kept anywhere. It follows from the index, which knows the shape of each failure, from
+journals of runs that left no directory, and from `findings.toml` (`remarks.py`). So it is right after a
+prune, a copy or an edit.
+
+The variants of a symptom (`findings/fingerprint.py`) are findings of their own. They are counted as one,
+under the symptom's ID, if that ID is in use: somebody said something of it, or a run has it because nobody
+knows what it needs. A variant of which something was said stays apart.
+"""
+
+from __future__ import annotations
+
+import datetime as dt
+import json
+from dataclasses import dataclass, field, replace
+from itertools import count
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..errors import UsageError
+from ..plugins.revisions import is_part_of
+from ..store.index import Index
+from .fingerprint import symptom_of
+from .marks import Remark, change_remark, read_remarks
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from pathlib import Path
+
+SMALLEST = "findings"
+"""The folder of a store with the smallest replay file of each finding that was shrunk."""
+STATES = ("new", "returned", "overdue", "known", "fixed", "seeded")
+"""Those that want somebody first. `overdue`: it was known until a day that is over. `seeded`: seen only
+with a seeded bug, so nobody needs to be told."""
+WANTING = STATES[:3]
+
+REPLAY = "replay.json"
+"""The replay file in the run directory of a simulated run."""
+
+MOVED = (
+    "DROP TABLE IF EXISTS temp.found",
+    "DROP TABLE IF EXISTS temp.moved",
+    "CREATE TEMP TABLE moved AS SELECT key AS what, value AS finding FROM json_each(:moved)",
+    """
+    CREATE TEMP TABLE found AS
+    SELECT coalesce(run.finding, shape.finding, runs.finding) AS finding, path, system, backend, bugs,
+        revision, started, operations, cause, shape, sentence
+    FROM runs LEFT JOIN moved run ON run.what = path LEFT JOIN moved shape ON shape.what = runs.finding
+    WHERE runs.finding <> ''
+    """,
+    "CREATE INDEX temp.found_by_path ON found (path)",
+)
+"""`found` has the failures, each with the finding to which it belongs by what people said."""
+SEEN = "SELECT finding FROM runs WHERE finding <> '' UNION SELECT finding FROM others"
+COUNT = """
+SELECT finding, bugs, revision, count(*) AS runs, min(started) AS first, max(started) AS last
+FROM found GROUP BY finding, bugs, revision
+UNION ALL
+SELECT coalesce(moved.finding, others.finding), bugs, revision, runs, first, last
+FROM others LEFT JOIN moved ON what = others.finding WHERE others.finding <> ''
+"""
+"""How often each finding was seen, by what may explain it."""
+TOTALS = """
+SELECT system, bugs, runs FROM totals WHERE fault = '' AND verdict NOT IN ('damaged', 'running')
+UNION ALL SELECT system, bugs, sum(runs) FROM others GROUP BY system, bugs
+"""
+EASIEST = """
+SELECT finding, path, backend, sentence, min(operations + CASE backend WHEN 'sim' THEN 0 ELSE 1e9 END)
+FROM found GROUP BY finding
+"""
+"""The run of each finding that is repeated first: a simulated one, and the shortest."""
+ALIKE = """
+SELECT found.finding
+FROM runs one JOIN runs other INDEXED BY by_seed USING (system, backend, workload, seed, bugs, nodes, clients)
+LEFT JOIN found ON found.path = other.path WHERE one.path = ?
+"""
+"""Runs with the same seed, and so the same plan of faults and operations; that one among them."""
+
+
+class Sighting(NamedTuple):
+    """When a finding was seen, and in which revision of its system ("" where nobody knows)."""
+
+    at: str
+    revision: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class Finding:
+    """A finding. Paths are as they can be typed."""
+
+    id: str
+    system: str
+    kind: str
+    shape: str
+    sentence: str
+    """What was seen in the run that is easiest to repeat."""
+    state: str
+    remark: Remark
+    runs: int
+    """In how many runs it was seen."""
+    of: int
+    """How many runs there were with the same system, and the same seeded bugs."""
+    first: Sighting
+    last: Sighting
+    bugs: tuple[str, ...]
+    """The seeded bugs with which it was seen."""
+    replay: Path
+    """The smallest replay file, or the run directory that is easiest to repeat."""
+    repeated: tuple[int, int] | None
+    """How many of the real runs with the same seed and plan showed it, and how many there were. None: the
+    replay is simulated, and shows it each time."""
+    also: tuple[str, ...] = field(default=())
+    """Other shapes that were said to be the same."""
+
+    @property
+    def per_1000(self) -> float:
+        """How many of 1,000 runs show it."""
+        return 1000 * self.runs / max(self.of, self.runs)
+
+    @property
+    def command(self) -> str:
+        """The command that shows it again."""
+        return f"splitbrain replay {self.replay}"
+
+
+def findings(index: Index, today: dt.date) -> list[Finding]:
+    """Return the findings of a store, first those that want somebody, then the most frequent.
+
+    Raises:
+        UsageError: `findings.toml` can't be understood.
+    """
+    remarks = read_remarks(index.store)
+    ask = index.ask
+    moved = _move(index, remarks)
+    newest = {row["finding"]: row for row in ask("SELECT *, max(started) FROM found GROUP BY finding")}
+    easiest = {row["finding"]: row for row in ask(EASIEST)}
+    totals: dict[tuple[str, str], int] = {}
+    for row in ask(TOTALS):
+        totals[row["system"], row["bugs"]] = totals.get((row["system"], row["bugs"]), 0) + row["runs"]
+    groups: dict[str, list[dict[str, Any]]] = {}
+    for row in ask(COUNT):
+        groups.setdefault(row["finding"], []).append(row)
+    found = []
+    for name, counted in groups.items():
+        if name not in newest:
+            continue  # nothing is left of it but lines
+        remark, last = remarks.get(name, Remark()), newest[name]
+        # What a seeded bug shows says nothing of the system as it is.
+        own = [row for row in counted if not row["bugs"]] or counted
+        also = tuple(sorted(each for each, said in remarks.items() if said.same_as == name))
+        variants = [each for each, to in moved.items() if to == name and symptom_of(each) != each]
+        one, other = min(own, key=lambda row: row["first"]), max(own, key=lambda row: row["last"])
+        found.append(
+            Finding(
+                id=name,
+                system=last["system"],
+                kind=last["cause"],
+                shape=last["shape"],
+                sentence=easiest[name]["sentence"],
+                state=_state(remark, own, today, index.store),
+                remark=remark,
+                runs=sum(row["runs"] for row in own),
+                of=sum(totals.get((last["system"], bugs), 0) for bugs in {row["bugs"] for row in own}),
+                first=Sighting(one["first"], one["revision"]),
+                last=Sighting(other["last"], other["revision"]),
+                bugs=tuple(sorted({bug for row in own for bug in row["bugs"].split()})),
+                **_replay(index.store, (name, *also, *variants), easiest[name], index),
+                also=also,
+            )
+        )
+    return sorted(found, key=lambda each: (STATES.index(each.state), -each.per_1000, each.id))
+
+
+def find(found: Sequence[Finding], name: str) -> Finding:
+    """Return the finding with an ID, or the only one whose ID has that in it.
+
+    The ID of a symptom stands for all its variants: the result has that ID, and the replay of the first.
+
+    Raises:
+        UsageError: there is none, or there are several.
+    """
+    alike = (
+        [each for each in found if name in (each.id, *each.also)]
+        or [each for each in found if any(name in one for one in (each.id, *each.also))]
+        or [each for each in found if symptom_of(name) in (each.id, *each.also)]
+    )
+    if alike:
+        symptom = symptom_of(alike[0].id)
+        if all(symptom_of(each.id) == symptom != each.id for each in alike) and (
+            alike[1:] or name == symptom
+        ):
+            return _whole(symptom, alike)
+        first = min(alike, key=lambda each: len(each.id))
+        if all(each.id.startswith(first.id) for each in alike):  # others were split off it
+            return first
+        raise UsageError(f"{name!r} may be {' or '.join(each.id for each in alike)}; write more of it.")
+    known = ", ".join(each.id for each in found[:5]) or "none at all"
+    raise UsageError(f"There is no finding {name!r}; `splitbrain findings` lists them: {known}.")
+
+
+def _whole(symptom: str, variants: Sequence[Finding]) -> Finding:
+    return replace(
+        variants[0],
+        id=symptom,
+        runs=sum(each.runs for each in variants),
+        first=min(each.first for each in variants),
+        last=max(each.last for each in variants),
+        bugs=tuple(sorted({bug for each in variants for bug in each.bugs})),
+        also=tuple(sorted(name for each in variants for name in (each.id, *each.also))),
+    )
+
+
+def look_up(store: Path, name: str, now: dt.datetime) -> Finding:
+    """Return the finding of a store with an ID or a part of one: its `replay`, its `system`, its `kind`.
+
+    Raises:
+        UsageError: there is none, or there are several.
+    """
+    index = Index(store)
+    try:
+        index.refresh(round(now.timestamp() * 1e9))
+        return find(findings(index, now.date()), name)
+    finally:
+        index.close()
+
+
+def runs_of(index: Index, finding: Finding, limit: int = -1) -> list[dict[str, Any]]:
+    """Return the newest runs that show a finding. What `findings` was told of the store still holds."""
+    return index.ask(
+        "SELECT runs.* FROM found JOIN runs USING (path) "
+        "WHERE found.finding IN (SELECT value FROM json_each(?)) "
+        "ORDER BY runs.started DESC, path DESC LIMIT ?",
+        [json.dumps([finding.id, *finding.also]), limit],
+    )
+
+
+def split_off(index: Index, found: Sequence[Finding], name: str, what: Sequence[str]) -> list[str]:
+    """Take runs out of a finding into a new one, and findings that were merged with it; return their IDs.
+
+    Raises:
+        UsageError: something is no part of it.
+    """
+    finding = find(found, name)
+    paths = {each["path"] for each in runs_of(index, finding)}
+    runs: list[str] = []
+    merged: list[str] = []
+    for each in what:
+        path = each.rstrip("/").removeprefix(f"{index.store}/")
+        named = [each] if each in finding.also else [other for other in finding.also if each in other]
+        if path in paths:
+            runs.append(path)
+        elif len(named) == 1:
+            merged += named
+        else:
+            raise UsageError(
+                f"{each} is neither a run that shows {finding.id} nor one finding merged with it."
+            )
+    for each in merged:
+        change_remark(index.store, each, same_as=None)
+    if not runs:
+        return merged
+    remarks = read_remarks(index.store)
+    new = next(each for number in count(2) if (each := f"{finding.id}-{number}") not in remarks)
+    for each, remark in remarks.items():
+        if {*runs} & {*remark.runs}:
+            change_remark(index.store, each, runs=[path for path in remark.runs if path not in runs])
+    change_remark(index.store, new, runs=runs)
+    return [*merged, new]
+
+
+def moves(remarks: Mapping[str, Remark]) -> dict[str, str]:
+    """Return what people said belongs to another finding than it seems to: runs by path, and findings."""
+    moved = {path: remark.same_as or name for name, remark in remarks.items() for path in remark.runs}
+    return moved | {name: remark.same_as for name, remark in remarks.items() if remark.same_as}
+
+
+def moves_in(index: Index, remarks: Mapping[str, Remark]) -> dict[str, str]:
+    """Return the same, and the variants that are counted under their symptom."""
+    moved = moves(remarks)
+    seen = {row["finding"] for row in index.ask(SEEN)}
+    named = {*remarks, *moved.values()}
+    for each in seen - named:
+        symptom = symptom_of(each)
+        if symptom != each and (symptom in seen or symptom in named):
+            moved[each] = moved.get(symptom, symptom)
+    return moved
+
+
+def _move(index: Index, remarks: Mapping[str, Remark]) -> dict[str, str]:
+    """Tell the index what belongs to another finding than it seems to, and return that."""
+    moved = moves_in(index, remarks)
+    for statement in MOVED:
+        index.ask(statement, {"moved": json.dumps(moved)} if ":moved" in statement else ())
+    return moved
+
+
+def _state(remark: Remark, seen: Sequence[Mapping[str, Any]], today: dt.date, store: Path) -> str:
+    if remark.fixed_by:
+        return "returned" if any(_again(remark, row, store) for row in seen) else "fixed"
+    if remark.known_until is not None:
+        return "known" if today <= remark.known_until else "overdue"
+    return "seeded" if all(row["bugs"] for row in seen) else "new"
+
+
+def _again(remark: Remark, row: Mapping[str, Any], store: Path) -> bool:
+    """Tell whether a finding was seen in code with its fix; where nobody knows, whether it was seen since."""
+    known = is_part_of(remark.fixed_by, row["revision"], store) if row["revision"] else None
+    if known is not None:
+        return known
+    fixed_at = remark.fixed_at
+    if fixed_at is not None and fixed_at.tzinfo is None:
+        fixed_at = fixed_at.replace(tzinfo=dt.UTC)
+    return fixed_at is None or dt.datetime.fromisoformat(row["last"]) > fixed_at
+
+
+def _replay(store: Path, names: Sequence[str], easiest: Mapping[str, Any], index: Index) -> dict[str, Any]:
+    """Return what shows a finding again, and how surely."""
+    shrunk = [path for name in names if (path := store / SMALLEST / f"{name}.json").is_file()]
+    if shrunk:
+        return {"replay": min(shrunk, key=lambda path: path.stat().st_size), "repeated": None}
+    run = store / easiest["path"]
+    if easiest["backend"] == "sim":
+        kept = run / REPLAY
+        return {"replay": kept if kept.is_file() else run, "repeated": None}
+    alike = index.ask(ALIKE, [easiest["path"]])
+    return {"replay": run, "repeated": (sum(each["finding"] == names[0] for each in alike), len(alike))}

@@ -1,0 +1,107 @@
+"""What people said about findings: `findings.toml` in the store.
+
+`splitbrain findings` writes it, and so may you:
+
+    version = 1
+
+    [raft-lc-3f9a2c]
+    known-until = 2027-01-31        # expected until then, that day included
+    why = "ticket 12"
+
+    [raft-es-1e1e68]
+    fixed-by = "4fe1c22"            # a run that shows it since brings it back
+    fixed-at = 2026-12-24T09:05:00Z
+
+    [raft-lin-6c137d]
+    same-as = "raft-lc-3f9a2c"      # one cause, two shapes
+
+    [raft-lc-3f9a2c-2]              # two causes, one shape
+    runs = ["raft/2026-12-24T02-03-04-7"]
+
+Whatever else is told of a finding follows from its runs.
+"""
+
+from __future__ import annotations
+
+import datetime as dt
+import tomllib
+from typing import TYPE_CHECKING, Any
+
+from msgspec import Struct, to_builtins
+
+from ..compat.versions import version_of
+from ..errors import UsageError
+from ..support.typed_json import from_json
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+VERSION = 1
+REMARKS = "findings.toml"
+
+
+class Remark(
+    Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True, rename="kebab"
+):
+    """What was said about one finding."""
+
+    known_until: dt.date | None = None
+    why: str = ""
+    fixed_by: str = ""
+    fixed_at: dt.datetime | None = None
+    same_as: str = ""
+    """The finding to which it belongs."""
+    runs: tuple[str, ...] = ()
+    """Runs that are this finding, whatever they look like; paths within the store."""
+
+
+def read_remarks(store: Path) -> dict[str, Remark]:
+    """Return what was said, by finding.
+
+    Raises:
+        UsageError: the file can't be read, or says what can't be understood; the sentence tells where.
+    """
+    path = store / REMARKS
+    try:
+        document = tomllib.loads(path.read_text(encoding="utf-8"))
+    except FileNotFoundError:
+        return {}
+    except (OSError, ValueError) as error:
+        raise UsageError(f"{path} can't be read: {error}.") from error
+    version_of(document, VERSION, path)
+    document.pop("version", None)
+    remarks = {name: from_json(Remark, value, f"{path}, {name}") for name, value in document.items()}
+    for name, remark in remarks.items():
+        if remark.same_as and remarks.get(remark.same_as, Remark()).same_as:
+            raise UsageError(
+                f"{path}, {name}: `same-as` is {remark.same_as}, which is itself the same as another; "
+                "name that one."
+            )
+    return remarks
+
+
+def change_remark(store: Path, finding: str, **said: Any) -> None:
+    """Write down what was said of a finding; None takes it back. All else in the file stays as it is.
+
+    Raises:
+        UsageError: the file can't be read or written.
+    """
+    import tomlkit  # noqa: PLC0415  only for changes
+
+    read_remarks(store)
+    path = store / REMARKS
+    try:
+        document = tomlkit.parse(
+            path.read_text(encoding="utf-8") if path.exists() else f"version = {VERSION}\n"
+        )
+        entry = document.setdefault(finding, tomlkit.table())
+        for name, value in said.items():
+            key = name.replace("_", "-")
+            entry.pop(key, None)
+            if value:
+                entry[key] = to_builtins(value, builtin_types=(dt.date, dt.datetime))
+        if not entry:
+            del document[finding]
+        path.write_text(tomlkit.dumps(document), encoding="utf-8")
+    except OSError as error:
+        raise UsageError(f"{path} can't be written: {error.strerror or error}.") from error

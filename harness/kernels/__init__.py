@@ -1,0 +1,1 @@
+"""The runtime of compiled kernels, and the data structures that kernels share."""

@@ -1,0 +1,279 @@
+"""Data names code; data doesn't run code: what may be loaded because a run, a replay or a plan names it.
+
+Those can come from anybody, and what they name runs with the user's rights. So while a command runs
+(`guard`), a file of code is loaded only if
+
+- its reference stands on the command line, or `--allow` names the file or its folder;
+- it lies beside, or below, a class that was itself loaded this way and that names it: a workload its model,
+  say, or an adapter of servers their program;
+- its content was loaded or allowed before. That is remembered by digest, in the user's state folder, so a run
+  can be checked later without a question, and a file that was changed since is asked about again.
+
+What is part of this package or of a registered plug-in is always loaded. A program that uses this package
+as a library names its code itself, and is not guarded.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+import shlex
+import sys
+from contextvars import ContextVar
+from importlib.machinery import all_suffixes
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ..errors import UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+REMEMBERED = "allowed-code"
+"""The file in the state folder: a digest and a path a line."""
+
+OPTION = "--allow"
+
+NAME_SYSTEMS = ("run", "ci", "maelstrom")
+"""The subcommands that take their system from the command line, but see `systems_come_from_a_file`."""
+
+
+CACHED = re.compile(r".+\.[a-z]+-\d+(\.opt-\d)?\.pyc")
+"""What Python keeps beside a source; it is not read where the source is somebody else's."""
+
+
+class Guard:
+    """Which code a command may load.
+
+    Args:
+        references: those on the command line, "./mine.py:Class" or "package.module:Class".
+        names_system: whether the system can only come from the command line, and so an executable does.
+    """
+
+    def __init__(self, references: Iterable[str], *, names_system: bool = False) -> None:
+        self.names_system = names_system
+        self._named: set[Path] = set()
+        self._modules: set[str] = set()
+        self._foreign: set[Path] = set()
+        for place in references:
+            if place.lower().endswith((".py", ".toml")) or "/" in place:
+                self._named.add(Path(place).expanduser().resolve())
+            else:
+                self._modules.add(place.partition(".")[0])
+        self._remembered = _remembered()
+
+    def name(self, path: Path) -> None:
+        """Allow a file that may be somebody else's, or all that is in a folder."""
+        self._named.add(path.resolve())
+        self._foreign.add(path.resolve())
+
+    def admit(self, file: Path, root: Path, named_by: Path | None, module: str | None) -> None:
+        """Remember the code in `root`, the file or its outermost package, if it may be loaded.
+
+        Raises:
+            UsageError: nobody allowed it.
+        """
+        digests = {digest(each): each for each in code_files(root)}
+        named = self._is_named(file) or self._is_named(root) or module in self._modules
+        beside = named_by is not None and self._is_named(named_by) and file.is_relative_to(named_by.parent)
+        if not named and not beside:
+            if not digests or not digests.keys() <= self._remembered:
+                raise UsageError(
+                    f"{file} holds code that you did not name on the command line, and that was never "
+                    f"allowed on this machine; read it, and if you trust it add {OPTION} {root}."
+                )
+            _ignore_compiled_files()
+            return
+        self._named.add(root)
+        if any(_holds(self._foreign, each) for each in (file, named_by) if each is not None):
+            self._foreign.add(root)
+            _ignore_compiled_files()
+        new = {each: path for each, path in digests.items() if each not in self._remembered}
+        self._remembered |= new.keys()
+        _remember(new)
+
+    def admit_program(self, file: Path, arguments: Sequence[str]) -> None:
+        """Remember an executable, if it may be run. Its arguments count: an interpreter runs what they say.
+
+        Raises:
+            UsageError: nobody allowed it.
+        """
+        real = file.resolve()
+        key = _sha256(repr((digest(real), list(arguments))).encode())
+        if key in self._remembered:
+            return
+        if not self.names_system and not self._is_named(real):
+            raise UsageError(
+                f"`{shlex.join([str(file), *arguments])}` is a program that you did not name on the command "
+                f"line, and that was never allowed on this machine; if you trust it add {OPTION} {file}."
+            )
+        self._remembered.add(key)
+        _remember({key: real})
+
+    def admit_beside(self, adapter: Path, files: Iterable[Path]) -> None:
+        """Remember the files that an adapter's servers are made of, if they may be run.
+
+        Raises:
+            UsageError: nobody allowed one of them, or the adapter as it is now.
+        """
+        new = {key: each for each in files if (key := digest(each)) not in self._remembered}
+        for file in new.values():
+            if not self._is_named(adapter.resolve()) and not self._is_named(file.resolve()):
+                raise UsageError(
+                    f"{file}, which {adapter.name} uses, has changed or was never allowed on this machine; "
+                    f"read it, and if you trust it add {OPTION} {adapter}."
+                )
+        self._remembered |= new.keys()
+        _remember(new)
+
+    def _is_named(self, path: Path) -> bool:
+        return _holds(self._named, path)
+
+
+def _holds(places: Iterable[Path], path: Path) -> bool:
+    return any(path.is_relative_to(each) for each in places)
+
+
+def _ignore_compiled_files() -> None:
+    """Read no `__pycache__` beside a source from now on: it could hold anything, and nobody looked at it."""
+    with contextlib.suppress(RuntimeError):
+        sys.pycache_prefix = str(_state().with_name("compiled"))
+
+
+_GUARD: ContextVar[Guard | None] = ContextVar("_GUARD", default=None)
+
+
+@contextlib.contextmanager
+def guard(arguments: Sequence[str]) -> Iterator[None]:
+    """Load only what may be loaded until the block ends; `arguments` are those of the command line."""
+    found = Guard(_references(arguments), names_system=bool(arguments) and arguments[0] in NAME_SYSTEMS)
+    token, compiled = _GUARD.set(found), sys.pycache_prefix
+    try:
+        yield
+    finally:
+        _GUARD.reset(token)
+        sys.pycache_prefix = compiled
+
+
+def allow(path: Path) -> None:
+    """Allow a file, or all code in a folder. What is loaded of it is remembered.
+
+    Raises:
+        UsageError: there is no such file.
+    """
+    if not path.exists():
+        raise UsageError(f"{OPTION}: {path} does not exist.")
+    found = _GUARD.get()
+    if found is not None:
+        found.name(path)
+
+
+def systems_come_from_a_file() -> None:
+    """Ask about executables from now on, whatever the subcommand."""
+    found = _GUARD.get()
+    if found is not None:
+        found.names_system = False
+
+
+def admit(file: Path, root: Path, *, named_by: Path | None = None, module: str | None = None) -> None:
+    """Refuse to load a file that nobody allowed, while a command is guarded.
+
+    Args:
+        file: the file that holds the class.
+        root: that file, or the outermost package that it is part of, which is loaded as well.
+        named_by: the file of the class that names it, if one does.
+        module: the name of its top-level module, if it is found by that.
+
+    Raises:
+        UsageError: nobody allowed it; the sentence says how to.
+    """
+    found = _GUARD.get()
+    if found is not None:
+        found.admit(file, root, named_by, module)
+
+
+def admit_program(file: Path, arguments: Sequence[str]) -> None:
+    """Refuse to run an executable that nobody allowed with these arguments, while a command is guarded.
+
+    Raises:
+        UsageError: nobody allowed it; the sentence says how to.
+    """
+    found = _GUARD.get()
+    if found is not None:
+        found.admit_program(file, arguments)
+
+
+def admit_beside(adapter: Path, files: Iterable[Path]) -> None:
+    """Refuse to run files beside an adapter of servers that nobody allowed, while a command is guarded.
+
+    Raises:
+        UsageError: nobody allowed one; the sentence says how to.
+    """
+    found = _GUARD.get()
+    if found is not None:
+        found.admit_beside(adapter, files)
+
+
+def code_files(root: Path) -> list[Path]:
+    """List what can be imported from a file or a folder, sorted."""
+    if not root.is_dir():
+        return [root]
+    suffixes, found, seen = tuple(all_suffixes()), [], set()
+    for folder, inner, names in os.walk(root, followlinks=True):
+        real = os.path.realpath(folder)
+        if real in seen:  # a link that leads back
+            inner.clear()
+            continue
+        seen.add(real)
+        found += [
+            Path(folder, name)
+            for name in names
+            if name.endswith(suffixes) and not (Path(folder).name == "__pycache__" and CACHED.fullmatch(name))
+        ]
+    return sorted(found)
+
+
+def digest(path: Path) -> str:
+    """Return the digest of a file."""
+    return _sha256(path.read_bytes())
+
+
+def _sha256(data: bytes) -> str:
+    import hashlib  # noqa: PLC0415  it loads OpenSSL, and every command imports this module
+
+    return hashlib.sha256(data).hexdigest()
+
+
+def _references(arguments: Sequence[str]) -> Iterator[str]:
+    """Yield the places in references such as ./mine.py:Class, --faults=kill,./mine.py:Freeze."""
+    for argument in arguments:
+        for part in argument.rpartition("=")[2].split(","):
+            place, colon, attribute = part.rpartition(":")
+            if colon and place and attribute.isidentifier():
+                yield place
+            elif part.lower().endswith(".toml"):  # a server without a class
+                yield part
+
+
+def _state() -> Path:
+    home = os.environ.get("XDG_STATE_HOME")
+    return (Path(home) if home else Path.home() / ".local" / "state") / "splitbrain" / REMEMBERED
+
+
+def _remembered() -> set[str]:
+    try:
+        return {line.split(" ", 1)[0] for line in _state().read_text(encoding="utf-8").splitlines()}
+    except (OSError, ValueError, RuntimeError):
+        return set()
+
+
+def _remember(found: dict[str, Path]) -> None:
+    """Append to the state file. Where it can't be written, the user is asked again next time."""
+    if not found:
+        return
+    with contextlib.suppress(OSError, RuntimeError):
+        file = _state()
+        file.parent.mkdir(parents=True, exist_ok=True)
+        with file.open("a", encoding="utf-8") as state:
+            state.write("".join(f"{each} {path}\n" for each, path in found.items()))

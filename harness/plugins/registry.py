@@ -1,0 +1,487 @@
+"""Finds what has a name on the command line: ours, an installed plug-in's, or anyone's own file.
+
+Three ways to name a thing of any kind, ours included:
+
+    register                     registered under the entry point group `splitbrain.workloads`
+    package.module:Class         importable
+    ./mine.py:Class              a file; ./mine:Class a folder that is a package
+
+A system may also be the path of an executable that speaks Maelstrom's protocol, such as ./node.
+
+Files name others in turn: a workload its model, a system its workloads and invariants, a plan its
+faults. A relative file in such a name is looked for beside the file of the class, or the plan, that names
+it (`beside`).
+
+A class that is at hand already can be lent under its reference (`lending`): then that very class is found
+and not a second copy of its file, which is what a test about a class of its own module is about.
+
+Whatever is found was checked to be what it is used as, so that a mistake in it is a sentence before
+anything is deployed, and not a traceback afterwards. See docs/extending.md.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import importlib.util
+import inspect
+import os
+import re
+from contextvars import ContextVar
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..compat.moved import REGISTERED
+from ..errors import HarnessError, UsageError, meant
+from .allowed_code import admit, allow
+from .source_files import declaring, is_ours, line_of, load_file, package_of, source_of
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterator, Mapping
+    from importlib.metadata import EntryPoint, EntryPoints
+
+LENT: ContextVar[Mapping[tuple[str, str], type]] = ContextVar("LENT", default=MappingProxyType({}))
+"""Classes by kind and reference, for as long as somebody lends them."""
+
+NODE, BARE = "splitbrain.systems.contract:BaseNode", "splitbrain.systems.system"
+"""A class by itself that can be used as a system, and the module that says as what."""
+
+PROGRAM, PROGRAMS = "splitbrain.systems.program:Program", "splitbrain.maelstrom.system"
+"""The same for programs that speak Maelstrom's protocol."""
+
+DESCRIBED = "splitbrain.servers.described"
+"""The module that makes a system of a TOML file."""
+
+CLIENT_LIBRARIES = {
+    "etcd3gw": "etcd3gw",
+    "kazoo": "kazoo",
+    "nats": "nats-py",
+    "psycopg": "'psycopg[binary]'",
+    "pymongo": "pymongo",
+    "pymysql": "PyMySQL",
+    "redis": "redis",
+}
+"""The package on PyPI that has each of these modules."""
+
+LOCKSTEP = "splitbrain.systems.lockstep.executable"
+"""The module that makes a system of a lockstep program."""
+
+NAME = "a name of letters, digits, '-', '_' and '.'"
+PLAIN = re.compile(r"\w[\w.-]*")
+"""Names become those of folders, so `../../x` is none."""
+TEXT = "a text"
+TEXTS = "a tuple of texts, not empty"
+METHOD = "a method"
+ROLES = "the kinds of its members, such as {'server': Role(MyNode, 3)}"
+CLIENT = "a Requests(...) or a subclass of Client"
+
+
+@dataclass(frozen=True)
+class Kind:
+    """What a class of a kind must be: its base, and what the base leaves to it.
+
+    Classes are named, not imported: this module lies below those that define most of them. An
+    attribute is a text, several, a method, or a subclass of the class that is named.
+    """
+
+    word: str
+    base: str
+    attributes: Mapping[str, str]
+
+
+INSTEAD = {"step": "next_states"}
+"""Attributes that may stand in the place of others: a model's calls may have a choice."""
+KINDS: Mapping[str, Kind] = {
+    "systems": Kind(
+        "system",
+        "splitbrain.systems.system:System",
+        {
+            "name": NAME,
+            "summary": TEXT,
+            "roles": ROLES,
+            "client": CLIENT,
+            "workloads": TEXTS,
+        },
+    ),
+    "workloads": Kind(
+        "workload",
+        "splitbrain.workloads.base:Workload",
+        {"name": NAME, "summary": TEXT, "functions": TEXTS, "generator": METHOD},
+    ),
+    "models": Kind("model", "splitbrain.checkers.models.base:Model", {"name": NAME, "step": METHOD}),
+    "promises": Kind("promise", "splitbrain.systems.promise:Promise", {"name": NAME, "summary": TEXT}),
+    "faults": Kind(
+        "fault",
+        "splitbrain.faults.base:Fault",
+        {"name": NAME, "summary": TEXT, "draw": METHOD, "begin": METHOD},
+    ),
+}
+
+
+@dataclass(frozen=True)
+class Plugin:
+    """A class and where it came from.
+
+    `reference` finds it again from any directory: "module:Class", or "/path/file.py:Class", whose `file`
+    it is then.
+    """
+
+    name: str
+    reference: str
+    file: Path | None
+    value: Any
+
+    def make(self) -> Any:
+        """Build it, without arguments.
+
+        Raises:
+            UsageError: its constructor raises, or wants arguments.
+        """
+        return made(self.value)
+
+
+@cache
+def _registered(kind: str) -> EntryPoints:
+    """Return what is registered; looking through all installed packages takes milliseconds."""
+    from importlib.metadata import entry_points  # noqa: PLC0415  and so does importing this
+
+    return entry_points(group=f"splitbrain.{kind}")
+
+
+def _findable(kind: str) -> list[EntryPoint]:
+    """Adapters of servers are systems too, but listed apart: loading one imports its client library."""
+    # Promises were checkers of notes in the first release.
+    also = {"systems": "servers", "promises": "checkers"}.get(kind)
+    return [*_registered(kind), *(_registered(also) if also else ())]
+
+
+def names(kind: str) -> list[str]:
+    """List the registered names of a kind, sorted."""
+    return sorted({point.name for point in _registered(kind)})
+
+
+def registered_as(kind: str, name: str) -> str | None:
+    """Return the reference for which a name is registered, without loading anything."""
+    return next((point.value for point in _registered(kind) if point.name == name), None)
+
+
+def find(kind: str, name: str, *, beside: type | Path | None = None, others: Collection[str] = ()) -> Plugin:
+    """Find a class by its registered name, "package.module:Class" or "./file.py:Class".
+
+    `others` are names that the caller knows too, which the user may have meant.
+
+    Raises:
+        UsageError: there is no such thing (the sentence lists the known ones), its file or module can't be
+            loaded, or it lacks something that this kind must have (the sentence names it).
+    """
+    name = REGISTERED.get((kind, name), name)
+    lent = LENT.get().get((kind, name))
+    if lent is not None:
+        value = _fitting(kind, lent, name)
+        return Plugin(value.name, name, None, value)
+    name = f"{name}:Servers" if kind == "systems" and name.lower().endswith(".toml") else name
+    if kind == "systems" and _is_executable(name):
+        return importlib.import_module(PROGRAMS).find_executable(name)  # type: ignore[no-any-return]  # see `Kind`
+    if ":" in name:
+        return _from_reference(kind, name, beside)
+    word = KINDS[kind].word
+    for point in _findable(kind):
+        if point.name == name:
+            try:
+                value = point.load()
+            except ModuleNotFoundError as error:
+                raise UsageError(f"The {word} {name!r} can't be loaded: {_missing(error)}.") from error
+            except Exception as error:
+                raise UsageError(
+                    f"The {word} {name!r} is registered as {point.value}, which can't be loaded: "
+                    f"{type(error).__name__}: {error}."
+                ) from error
+            value = _fitting(kind, value, point.value)
+            if not is_ours(value):
+                allow(package_of(Path(source_of(value)))[0])  # whoever installed it allowed what it names
+            return Plugin(name, point.value, None, value)
+    if name.endswith(".py") or "/" in name:
+        hint = " If it is a Maelstrom node, make it executable with `chmod +x`." if kind == "systems" else ""
+        raise UsageError(f"{name} is a file; name the {word} in it as {name}:Class.{hint}")
+    known = sorted({*(point.name for point in _findable(kind)), *others})
+    raise UsageError(
+        f"There is no {word} {name!r}{meant(name, known)}; known are {', '.join(known)}, "
+        "or one of your own as ./file.py:Class."
+    )
+
+
+def _is_executable(name: str) -> bool:
+    """Tell whether a name is the path of a program. It may be gone, if an old run names it."""
+    path = Path(name).expanduser()
+    if ":" in name and not os.path.isfile(path):  # noqa: PTH113  unlike Path's, it never raises
+        return False
+    if name.endswith(".py"):
+        return os.access(path, os.X_OK) or (path.is_absolute() and not os.path.lexists(path))
+    return "/" in name
+
+
+def references(owner: type, named: Collection[str]) -> set[str]:
+    """Return the names by which a class names others, and where those in files beside it are."""
+    found = set(named)
+    for name in named:
+        place, colon, attribute = name.rpartition(":")
+        if colon and (place.endswith(".py") or "/" in place):
+            folder = Path(source_of(declaring(owner, name))).resolve().parent
+            found.add(f"{(folder / place).resolve()}:{attribute}")
+    return found
+
+
+@contextlib.contextmanager
+def lending(classes: Mapping[tuple[str, str], type]) -> Iterator[None]:
+    """Let `find` find these classes, by kind and reference, until the block ends."""
+    token = LENT.set({**LENT.get(), **classes})
+    try:
+        yield
+    finally:
+        LENT.reset(token)
+
+
+def made(value: Any, *arguments: Any) -> Any:
+    """Call a class that may be anyone's own.
+
+    Raises:
+        UsageError: its constructor raises, or takes other arguments.
+    """
+    try:
+        return value(*arguments)
+    except UsageError:
+        raise
+    except Exception as error:
+        if is_ours(value):
+            raise
+        raise UsageError(f"{_place(value, error)} can't be built: {_told(error)}.") from error
+
+
+@contextlib.contextmanager
+def answering_for(value: type) -> Iterator[None]:
+    """Turn what the code of anyone's own class raises into a sentence with its file and line.
+
+    What is raised elsewhere passes as it is: a failure of ours must not be blamed on the class.
+
+    Raises:
+        UsageError: the class raised something else than one of the project's own errors.
+    """
+    try:
+        yield
+    except (UsageError, HarnessError):
+        raise
+    except (Exception, SystemExit) as error:
+        if not is_ours(value) and isinstance(error, TypeError) and str(error).startswith("unhashable type"):
+            # It fails where we first compare what the class gave us.
+            raise UsageError(
+                f"{value.__qualname__} ({source_of(value)}) gave us something that can't be compared"
+                f" ({error}): use JSON values, tuples, frozensets, or what else can be hashed."
+            ) from error
+        # A method with the wrong parameters fails before its first line: only the message names it.
+        uncallable = isinstance(error, TypeError) and str(error).startswith(f"{value.__qualname__}.")
+        if is_ours(value) or not (uncallable or line_of(source_of(value), error)):
+            raise
+        raise UsageError(f"{_place(value, error)} raised {_told(error)}.") from error
+
+
+class Shipment(NamedTuple):
+    """What nodes load: a reference that holds among their own files, and the source that goes with them."""
+
+    reference: str
+    source: Path | None
+
+
+def shipped(value: type, reference: str) -> Shipment:
+    """Return what has to be sent to a node for it to find a system.
+
+    Ours is there already. A file goes alone; one in a package goes with all of that package, and so does a
+    module that is installed here.
+    """
+    if is_ours(value):
+        return Shipment(f"{value.__module__}:{value.__qualname__}", None)
+    file = Path(source_of(value)).resolve()
+    if _lockstep_program(reference) is not None:
+        return Shipment(f"{file}:lockstep", None)
+    root, name = package_of(file)
+    attribute = reference.rpartition(":")[2] if ":" in reference else value.__qualname__
+    # A module that is found by its name may import itself by that name; a file can't.
+    place = name if value.__module__ == name else f"extensions.{name}"
+    return Shipment(f"{place}:{attribute}", root)
+
+
+def _lockstep_program(reference: str) -> Path | None:
+    """Return the program in a reference such as ./node:lockstep, None in any other."""
+    if not reference.endswith(":lockstep"):
+        return None
+    program: Path | None = importlib.import_module(LOCKSTEP).executable_in(reference)
+    return program and program.resolve()
+
+
+def _from_reference(kind: str, reference: str, beside: type | Path | None) -> Plugin:
+    if kind == "systems" and (program := _lockstep_program(reference)) is not None:
+        if not program.is_file():
+            raise UsageError(f"The system can't be loaded: the file {program} does not exist.")
+        admit(program, program)
+        system = importlib.import_module(LOCKSTEP).system_for(program)
+        return Plugin(system.name, f"{program}:lockstep", program, system)
+    place, _, attribute = reference.rpartition(":")
+    if isinstance(beside, type):
+        beside = declaring(beside, reference)
+    if isinstance(beside, type) and is_ours(beside) and place.startswith("./"):
+        # A file beside one of ours is a module of this package, and must not be loaded a second time.
+        inner = place.removeprefix("./").removesuffix(".py").replace("/", ".")
+        place = f"{beside.__module__.rpartition('.')[0]}.{inner}"
+    named_by = Path(source_of(beside)).resolve() if isinstance(beside, type) else None
+    if place.lower().endswith((".py", ".toml")) or "/" in place:
+        path = Path(place).expanduser()
+        if beside is not None:
+            path = (beside if isinstance(beside, Path) else Path(source_of(beside))).parent / path
+        path = path.resolve()
+        value = _attribute(_module_from_file(kind, path, named_by), attribute, reference, kind)
+        return Plugin(value.name, f"{path}:{attribute}", path, value)
+    _admit_module(place, named_by)
+    try:
+        module = importlib.import_module(place)
+    except Exception as error:
+        raise UsageError(f"The {KINDS[kind].word} {reference} can't be imported: {_told(error)}.") from error
+    value = _attribute(module, attribute, reference, kind)
+    return Plugin(value.name, reference, None, value)
+
+
+def _admit_module(place: str, named_by: Path | None) -> None:
+    """Ask whether a module may be imported. What can't be found is left to the import, which says why."""
+    top = place.partition(".")[0]
+    if top == "splitbrain":
+        return
+    with contextlib.suppress(ImportError, ValueError):
+        found = importlib.util.find_spec(top)
+        if found is None:
+            return
+        folders = list(found.submodule_search_locations or ())
+        for folder in folders or [found.origin or ""]:  # a package may lie in several
+            root = Path(folder).resolve()
+            if root.exists():
+                admit(root, root, named_by=named_by, module=top)
+
+
+def _module_from_file(kind: str, path: Path, named_by: Path | None) -> Any:
+    path = path / "__init__.py" if path.is_dir() else path
+    if not path.is_file():
+        raise UsageError(f"The {KINDS[kind].word} can't be loaded: the file {path} does not exist.")
+    if path.suffix.lower() == ".toml":  # it names commands, so it is code as well
+        admit(path, path, named_by=named_by)
+        return importlib.import_module(DESCRIBED).load_module(path)
+    admit(path, package_of(path)[0], named_by=named_by)
+    try:
+        return load_file(path)
+    except (Exception, SystemExit) as error:
+        line = line_of(str(path), error)
+        where = f"{path}, line {line}," if line else str(path)
+        why = _missing(error) if isinstance(error, ModuleNotFoundError) else _told(error)
+        if isinstance(error, ModuleNotFoundError) and any(path.parent.glob(f"{error.name}*")):
+            why += f"; to import it from beside this file, install it or set PYTHONPATH={path.parent}"
+        raise UsageError(f"{where} can't be loaded: {why}.") from error
+
+
+def _attribute(module: Any, attribute: str, reference: str, kind: str) -> Any:
+    value = getattr(module, attribute, None)
+    if not isinstance(value, type):
+        place = reference.rpartition(":")[0]
+        raise UsageError(f"There is no class {attribute!r} in {place} to use as a {KINDS[kind].word}.")
+    if kind == "systems" and _is_a(value, NODE):
+        is_program = _is_a(value, PROGRAM)
+        value = (
+            importlib.import_module(PROGRAMS).of_class(value)
+            if is_program
+            else importlib.import_module(BARE).system_of(value)
+        )
+    return _fitting(kind, value, reference)
+
+
+def _fitting(kind: str, value: Any, reference: str) -> Any:
+    """Return the class if it is what its kind must be.
+
+    Raises:
+        UsageError: it is not; the sentence says what is missing.
+    """
+    wanted = KINDS[kind]
+    if kind == "promises" and isinstance(value, type):
+        value = importlib.import_module("splitbrain.compat.old_systems").as_promise(value)
+    if not isinstance(value, type) or not _is_a(value, wanted.base):
+        others = [each.word for each in KINDS.values() if _is_a(value, each.base)]
+        told = f"it is a {others[0]}, and no" if others else "it is no"
+        base = wanted.base.replace(":", ".")
+        raise UsageError(f"{reference} can't be used as a {wanted.word}: {told} subclass of {base}.")
+    for name, form in wanted.attributes.items():
+        if not any(_has(value, each, form, wanted.base) for each in (name, INSTEAD.get(name, name))):
+            raise UsageError(f"The {wanted.word} {reference} needs `{name}`, {form}{_given(value, name)}.")
+    return value
+
+
+def _given(value: type, name: str) -> str:
+    found = getattr(value, name, None)
+    return "" if found is None or inspect.isfunction(found) else f", not {found!r}"
+
+
+def _is_a(value: Any, base: str) -> bool:
+    return isinstance(value, type) and issubclass(value, _class(base))
+
+
+def _has(value: type, name: str, form: str, base: str) -> bool:
+    found = getattr(value, name, None)
+    if form == METHOD:
+        return callable(found) and found is not getattr(_class(base), name)
+    return _FORMS[form](found)
+
+
+def _is_text(value: Any) -> bool:
+    return isinstance(value, str) and bool(value)
+
+
+def _is_role(value: Any) -> bool:
+    return isinstance(value, _class("splitbrain.systems.topology:Role")) and _is_a(
+        getattr(value, "node", None), NODE
+    )
+
+
+def _is_client(value: Any) -> bool:
+    return isinstance(value, _class("splitbrain.systems.client:Requests")) or _is_a(
+        value, "splitbrain.systems.contract:Client"
+    )
+
+
+_FORMS: Mapping[str, Callable[[Any], bool]] = {
+    NAME: lambda value: isinstance(value, str) and PLAIN.fullmatch(value) is not None,
+    TEXT: _is_text,
+    TEXTS: lambda value: isinstance(value, tuple) and bool(value) and all(map(_is_text, value)),
+    ROLES: lambda value: isinstance(value, dict) and bool(value) and all(map(_is_role, value.values())),
+    CLIENT: _is_client,
+}
+
+
+def _class(reference: str) -> type:
+    place, _, attribute = reference.partition(":")
+    found = getattr(importlib.import_module(place), attribute)
+    assert isinstance(found, type)
+    return found
+
+
+def _place(value: type, error: BaseException) -> str:
+    source = source_of(value)
+    line = line_of(source, error)
+    return f"{value.__qualname__} ({source}, line {line})" if line else f"{value.__qualname__} ({source})"
+
+
+def _missing(error: ModuleNotFoundError) -> str:
+    """Name a module that is not installed, with its package if it is a known client library."""
+    package = CLIENT_LIBRARIES.get(error.name or "")
+    return _told(error) + (f"; install it with `pip install {package}`" if package else "")
+
+
+def _told(error: BaseException) -> str:
+    """Name an exception on one line."""
+    message = " ".join(str(error.msg if isinstance(error, SyntaxError) else error).split())
+    return f"{type(error).__name__}: {message}" if message else type(error).__name__

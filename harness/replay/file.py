@@ -1,0 +1,167 @@
+"""The replay file: a case with what it showed, to be kept as a regression test. Our own JSON, for good.
+
+    {"format": "splitbrain-replay", "version": 3, "splitbrain": "0.2.0",
+     "title": "n1 answered a read after it had lost the lead.",
+     "expect": {"kinds": ["LIN"], "summary": "Key ...", "trace": "9f86d081884c7d65..."},
+     "effects": ["send append_entries", ...],
+     "case": {"system": "raft", ...},
+     "scenario": [[413691655, "start", "n1: send request_vote to n2"], ...]}
+
+`case` decides the run (`runner/spec.py`). `expect` is what the run showed when the file was written:
+the kinds of violation, one sentence, and the digest of the trace, which tells whether the code still
+does the same, step by step. `effects` lists what the nodes did, by kind, and `scenario` who sent what to
+whom between which faults (`scenario.py`).
+References to files ("../mine.py:Class") are relative to the replay file's folder, so that both
+can be committed together. One operation, fault or deviation stands on a line, so that changes read well.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from .. import __version__
+from ..compat.replays import current_replay
+from ..errors import UsageError
+from ..runner.spec import RunSpec
+from ..support.typed_json import from_json, load_json, to_json
+from .scenario import ScenarioEvent
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+FORMAT = "splitbrain-replay"
+WIDTH = 110
+"""Characters that a line may have before a list or object is broken into several."""
+LISTED = ("operations", "faults", "crash_points", "deviations", "scenario")
+"""Lists with each entry on a line of its own, however short."""
+
+
+class Expectation(Struct, frozen=True, forbid_unknown_fields=True):
+    """What the run showed when the file was written; `trace` is a digest, `summary` one sentence."""
+
+    kinds: tuple[str, ...]
+    summary: str
+    trace: str
+    checks: tuple[str, ...] = ()
+    """Those that failed."""
+
+
+class Replay(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A replay file. `effects` are the names of what nodes did, sorted."""
+
+    format: Literal["splitbrain-replay"] = "splitbrain-replay"
+    version: Literal[3] = 3
+    splitbrain: str = __version__
+    title: str
+    expect: Expectation
+    effects: tuple[str, ...]
+    case: RunSpec
+    scenario: tuple[ScenarioEvent, ...] = ()
+
+
+def write_replay(path: Path, replayed: Replay) -> None:
+    """Write a replay file, replacing it whole.
+
+    Raises:
+        UsageError: it can't be written.
+    """
+    folder = path.absolute().parent
+    text = pretty(to_json(replace(replayed, case=portable(replayed.case, folder)))) + "\n"
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        temporary = path.with_name(path.name + ".new")
+        temporary.write_text(text, encoding="utf-8")
+        temporary.replace(path)
+    except OSError as error:
+        raise UsageError(f"The replay file {path} can't be written: {error.strerror or error}.") from error
+
+
+def read_replay(path: Path) -> Replay:
+    """Read a replay file.
+
+    Raises:
+        UsageError: it can't be read, or it is of a newer version; the sentence names file and field.
+    """
+    document = load_json(path, "The replay file")
+    if not is_replay(document):
+        raise UsageError(f"{path} is no replay file: its `format` is not {FORMAT!r}.")
+    replayed = from_json(Replay, current_replay(document, path), str(path))
+    return replace(replayed, case=located(replayed.case, path.absolute().parent))
+
+
+def is_replay(document: Any) -> bool:
+    """Tell whether a JSON document means to be a replay file, of whatever version."""
+    return isinstance(document, dict) and document.get("format") == FORMAT
+
+
+def portable(case: RunSpec, folder: Path) -> RunSpec:
+    """Return a case with its references to files relative to the folder of its replay file."""
+    return with_references(
+        case, lambda file: Path(os.path.relpath(Path.cwd() / file, folder.resolve())).as_posix()
+    )
+
+
+def located(case: RunSpec, folder: Path) -> RunSpec:
+    """Return a case from a replay file in that folder with its references to files absolute."""
+    return with_references(case, lambda file: str(_find(file, folder)))
+
+
+def _find(file: str, folder: Path) -> Path:
+    """Return where a file of code is: beside the replay file, or, if that was moved, in a folder above it."""
+    path = (folder / file).resolve()
+    parts = [part for part in Path(file).parts if part != ".."]
+    above = (place.joinpath(*parts[at:]) for place in (folder, *folder.parents) for at in range(len(parts)))
+    return path if path.is_file() else next(filter(Path.is_file, above), path)
+
+
+def with_references(case: RunSpec, moved: Callable[[str], str]) -> RunSpec:
+    """Return a case with each file that it names replaced by what `moved` makes of it."""
+
+    def reference(name: str) -> str:
+        file, _, attribute = name.rpartition(":")
+        if not _is_file(file):
+            return name
+        place = moved(file)
+        return f"{place if _is_file(place) else f'./{place}'}:{attribute}"
+
+    faults = tuple(replace(each, fault=reference(each.fault)) for each in case.plan.faults)
+    return replace(
+        case,
+        system=reference(case.system),
+        workload=reference(case.workload),
+        plan=replace(case.plan, faults=faults),
+    )
+
+
+def _is_file(place: str) -> bool:
+    """Tell whether the place in a reference is a path, and not the name of a module."""
+    return place.endswith(".py") or "/" in place
+
+
+def pretty(document: Any, indent: int = 0, name: str = "") -> str:
+    """Return JSON text with an entry a line where that reads best; equal documents have equal texts."""
+    flat = json.dumps(document, ensure_ascii=False)
+    margin = " " * (indent + 1)
+    fits = indent > 0 and indent + len(name) + len(flat) <= WIDTH and not _holds_listed(document)
+    if name in LISTED and isinstance(document, list | tuple) and document:
+        lines = [f"{margin}{json.dumps(each, ensure_ascii=False)}" for each in document]
+    elif not isinstance(document, dict | list | tuple) or not document or fits:
+        return flat
+    elif isinstance(document, dict):
+        lines = [
+            f"{margin}{json.dumps(key)}: {pretty(value, indent + 1, key)}" for key, value in document.items()
+        ]
+    else:
+        lines = [f"{margin}{pretty(each, indent + 1)}" for each in document]
+    opening, closing = "{}" if isinstance(document, dict) else "[]"
+    return f"{opening}\n" + ",\n".join(lines) + f"\n{' ' * indent}{closing}"
+
+
+def _holds_listed(document: Any) -> bool:
+    return isinstance(document, dict) and any(document.get(name) for name in LISTED)

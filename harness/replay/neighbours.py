@@ -1,0 +1,183 @@
+"""Cases near a recorded one: the same operations and faults in their order, at other times and seeds.
+
+Only what a case may say anyway is changed. A node's timers are never forced to fire when they did in the
+recording: a fix may be a longer timeout, and the forced run would be one that the fixed code can't have.
+"""
+
+from __future__ import annotations
+
+from itertools import accumulate
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
+
+from splitbrain.systems.contract import SECOND
+
+from .scenario import NODE, crash_name, override_name
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+    from random import Random
+
+    from ..faults.plan import PlannedFault
+    from ..runner.spec import RunSpec
+    from .scenario import ScenarioEvent
+
+ORDERING_GAP_NANOSECONDS = 1_000
+"""Nanoseconds that keep two instants in their order."""
+LONGEST = 3
+"""A neighbour takes at most so many times as long as the recorded case, and a second."""
+
+
+class Variation(NamedTuple):
+    """How a neighbour differs. `times` has one entry for each instant of the recorded case."""
+
+    seeds: tuple[int, ...]
+    """Of each node's own random draws."""
+    times: tuple[int, ...]
+    lengths: tuple[float, ...]
+    """Factors for how long each fault that waits for an effect, each crash and each deviation takes."""
+    shifts: tuple[int, ...]
+    """Added to the ordinal by which each of these names its effect or message."""
+    seed_offset: int = 0
+    """Added to all other seeds: of latencies, of whom faults hit, of what a power cut keeps of a write."""
+
+
+class Neighbourhood:
+    """The cases around one."""
+
+    def __init__(self, case: RunSpec) -> None:
+        self._case = case
+        faults = case.plan.faults
+        instants = {0, _nanoseconds(case.plan.duration), *(each.at for each in case.operations or ())}
+        instants.update(_nanoseconds(each.instant) for each in faults)
+        instants.update(_end(each) for each in faults if each.when is None)
+        self._instants = tuple(sorted(instants))
+        self._spans = [
+            *((f"{each.id} hits", _nanoseconds(each.lasts)) for each in faults if each.when is not None),
+            *((f"{crash_name(at)} hits", each.lasts) for at, each in enumerate(case.crash_points)),
+            *((f"{override_name(at)} leaves", each.delay or 0) for at, each in enumerate(case.overrides)),
+        ]
+        """What begins when the system does something: the step that it begins with, and how long it takes."""
+        counted, draws = len(self._spans), case.environment.draws or {}
+        self.recorded = Variation(
+            tuple(draws.get(name, case.seed) for name in case.names),
+            self._instants,
+            (1.0,) * counted,
+            (0,) * counted,
+        )
+
+    def case(self, variation: Variation) -> RunSpec:
+        """Return the case that a variation stands for."""
+        case, moved = self._case, dict(zip(self._instants, variation.times, strict=True))
+        changes = zip(variation.lengths, variation.shifts, strict=True)
+        faults = []
+        for each in case.plan.faults:
+            begins = moved[_nanoseconds(each.instant)]
+            if each.when is None:
+                faults.append(replace(each, at=begins / SECOND, lasts=(moved[_end(each)] - begins) / SECOND))
+            else:
+                length, shift = next(changes)
+                when = replace(each.when, after=begins / SECOND, skip=max(0, each.when.skip + shift))
+                faults.append(replace(each, when=when, lasts=each.lasts * length))
+        points = [
+            replace(
+                each,
+                ordinal=max(0, each.ordinal + shift),
+                lasts=round(each.lasts * length),
+                seed=each.seed + variation.seed_offset,
+            )
+            for each, (length, shift) in zip(case.crash_points, changes, strict=False)
+        ]
+        overrides = [
+            replace(
+                each,
+                message=each.message._replace(ordinal=max(0, each.message.ordinal + shift)),
+                delay=each.delay and round(each.delay * length),
+                copy=each.copy and round(each.copy * length),
+            )
+            for each, (length, shift) in zip(case.overrides, changes, strict=True)
+        ]
+        duration = moved[_nanoseconds(case.plan.duration)] / SECOND
+        return replace(
+            case,
+            seed=case.seed + variation.seed_offset,
+            environment=replace(case.environment, draws=dict(zip(case.names, variation.seeds, strict=True))),
+            operations=case.operations
+            and tuple(replace(each, at=moved[each.at]) for each in case.operations),
+            plan=replace(
+                case.plan,
+                seed=case.plan.seed + variation.seed_offset,
+                duration=duration,
+                faults=tuple(faults),
+            ),
+            crash_points=tuple(points),
+            overrides=tuple(overrides),
+        )
+
+    def aligned(self, variation: Variation, times: Mapping[ScenarioEvent, int]) -> Variation:
+        """Move each instant to where it was in the recording, measured from the last step before it.
+
+        `times` says when recorded steps happened in the run of this variation.
+        """
+        late = sorted((step.at, time - step.at) for step, time in times.items() if NODE in step.what)
+
+        def moved(instant: int) -> int:
+            return instant + next((by for at, by in reversed(late) if at < instant), 0)
+
+        lengths = list(variation.lengths)
+        for number, (start, length) in enumerate(self._spans):
+            for step, time in times.items():
+                if length and step.what.startswith(start):
+                    lengths[number] = max(ORDERING_GAP_NANOSECONDS, moved(step.at + length) - time) / length
+        return self._at(variation._replace(lengths=tuple(lengths)), map(moved, self._instants))
+
+    def reseeded(self, variation: Variation, random: Random) -> Variation:
+        """Give one node other random draws, or all of them."""
+        one = random.randrange(len(variation.seeds)) if random.random() < 0.5 else None
+        seeds = (
+            random.getrandbits(31) if one in (None, at) else each for at, each in enumerate(variation.seeds)
+        )
+        return variation._replace(seeds=tuple(seeds))
+
+    def varied(self, variation: Variation, random: Random) -> Variation:
+        """Change anything else at random."""
+        times, way = variation.times, random.random()
+        if way < 0.15:
+            return variation._replace(seed_offset=random.getrandbits(31))
+        if way < 0.25:
+            pace = 2 ** random.gauss(0, 0.25)
+            lengths = tuple(each * pace for each in variation.lengths)
+            return self._at(variation._replace(lengths=lengths), (round(each * pace) for each in times))
+        if way < 0.7 or not variation.shifts:
+            # From a millisecond, which decides a race, to the length of a timeout.
+            cut = random.randrange(len(times))
+            by = round(random.choice((-1, 1, 1)) * 10 ** random.uniform(6, 8.7))
+            last = cut if random.random() < 0.25 else len(times)
+            return self._at(variation, (each + by * (cut <= at <= last) for at, each in enumerate(times)))
+        one, together = random.randrange(len(variation.shifts)), random.random() < 0.3
+        if way < 0.82:
+            factor = 2 ** random.gauss(0, 0.4)
+            lengths = tuple(
+                each * factor if together or at == one else each for at, each in enumerate(variation.lengths)
+            )
+            return variation._replace(lengths=lengths)
+        by = random.choice((-2, -1, -1, 1, 1, 2))
+        shifts = tuple(each + by * (together or at == one) for at, each in enumerate(variation.shifts))
+        return variation._replace(shifts=shifts)
+
+    def _at(self, variation: Variation, times: Iterable[int]) -> Variation:
+        """Return the variation with these times, kept in their order and within bounds."""
+        latest = LONGEST * self._instants[-1] + SECOND
+        bounded = (min(max(0, each), latest) for each in times)
+        return variation._replace(
+            times=tuple(accumulate(bounded, lambda last, each: max(each, last + ORDERING_GAP_NANOSECONDS)))
+        )
+
+
+def _nanoseconds(seconds: float) -> int:
+    return round(seconds * SECOND)
+
+
+def _end(fault: PlannedFault) -> int:
+    return _nanoseconds(fault.instant) + max(1, _nanoseconds(fault.lasts))

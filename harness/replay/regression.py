@@ -1,0 +1,214 @@
+"""A replay file as a regression test, which does not pass just because the code drifted from the recording.
+
+A run that leaves its recorded schedule and breaks nothing proves little: the bug may be fixed, or the run may
+have missed it. So runs near it are searched. Each is aligned with the recorded scenario (`scenario.py`), and
+those that follow it furthest are varied further (`neighbours.py`). The search is seeded, so it repeats unless
+its time runs out first.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from random import Random
+from time import process_time
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+
+from ..runner.resolve import resolve
+from ..simulation.check_case import assess
+from ..simulation.simulate import simulate
+from .neighbours import Neighbourhood
+from .replay import Repetition, repeat, verdict_of
+from .scenario import following
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ..runner.spec import RunSpec
+    from ..simulation.check_case import Assessment
+    from ..simulation.simulate import Outcome
+    from ..verdict import Verdict
+    from .file import Replay
+    from .neighbours import Variation
+    from .scenario import Following
+
+SECONDS, RUNS = 25.0, 2_000
+"""The most that a search takes. Seconds are the processor's, so a busy machine gives the same answer."""
+PATIENCE = 6
+"""Unless the caller sets a time, long runs get so many times as long while an eighth reach the scenario."""
+ENOUGH, ENOUGH_SEEDS = 300, 100
+"""It ends sooner if so many runs since the closest one reached the scenario, with so many seeds in all."""
+LEAST, LEAST_SEEDS = 100, 30
+"""What it takes for the failure to count as gone. A seed decides the nodes' own random draws."""
+FOLLOWED = 0.6
+"""The share of the recorded steps that reaches the scenario. Not all: a fix changes what comes after it."""
+BEST = 8
+"""So many runs are varied further."""
+
+
+@dataclass(frozen=True)
+class Regression:
+    """What became of a recorded failure. `shown` is the run that reproduced it, or else the recorded case."""
+
+    result: Literal["reproduced", "gone", "not reached"]
+    shown: Repetition
+    runs: int = 1
+    reached: int = 0
+    """The runs that reached the scenario and held."""
+    seeds: int = 0
+    """How many different seeds these had."""
+    followed: float = 1.0
+    """The share of the recorded steps in the run that had most."""
+    missing: Sequence[str] = ()
+    """What that run lacked."""
+    seeded: Sequence[str] = ()
+    """The seeded bugs of the recording, if all of them are still in the system."""
+
+    @property
+    def sentence(self) -> str:
+        """What the search found; nothing if none was needed."""
+        if self.shown.same or (self.runs == 1 and self.result == "reproduced"):
+            return ""
+        if self.result == "reproduced":
+            return f"The recorded schedule no longer shows the failure, but run {self.runs} near it does."
+        told = (
+            f"{self.reached} of {self.runs} runs near the recorded one reached its scenario and held, with "
+            f"{self.seeds} seeds; the closest had {self.followed:.0%} of its steps"
+        )
+        if self.result == "gone":
+            return f"The failure is gone: {told}."
+        lacked = f" and lacked {', '.join(self.missing)}" if self.missing else ""
+        return (
+            f"The recorded scenario was not reached often enough to call the failure gone: {told}{lacked}. "
+            f"It takes {LEAST} with {LEAST_SEEDS} seeds; allow more time, or use `splitbrain explore`."
+        )
+
+    @property
+    def verdict(self) -> Verdict:
+        """Invalid if it was reproduced, valid only if it is gone."""
+        verdict = verdict_of(self.shown)
+        if self.result == "reproduced" or not self.sentence:
+            return replace(verdict, remarks=[*verdict.remarks, *filter(None, [self.sentence])])
+        if self.result == "gone" and self.seeded:
+            told = f"{self.runs} runs held although {self.seeded[0]} is seeded: the file no longer shows it."
+            return replace(verdict, valid="unknown", reason=told)
+        return replace(verdict, valid=True if self.result == "gone" else "unknown", reason=self.sentence)
+
+    def to_json(self) -> dict[str, Any]:
+        """Return what `--json` prints as `regression`."""
+        counts = {"runs": self.runs, "reached": self.reached, "followed": round(self.followed, 3)}
+        return {"result": self.result, **counts, "missing": list(self.missing)}
+
+
+class _Tried(NamedTuple):
+    variation: Variation
+    following: Following
+
+
+def retest(
+    replayed: Replay, *, bugs: Sequence[str] | None = None, seconds: float | None = None
+) -> Regression:
+    """Repeat a replay; if it holds on another schedule than the recorded one, search near it.
+
+    Raises:
+        UsageError: it does not fit the code any more; the sentence says what differs.
+        HarnessError: a node raised before it was first ready.
+    """
+    began, first = process_time(), repeat(replayed, bugs=bugs)
+    if first.assessment.kinds:
+        return Regression("reproduced", first)
+    if first.same:
+        return Regression("gone" if _holds(replayed, first.assessment) else "not reached", first)
+    search = _Search(replayed, first)
+    while search.runs < RUNS and not search.has_enough:
+        on_its_way = not search.is_gone and 8 * search.reached > search.runs
+        if process_time() - began > (seconds or SECONDS * (PATIENCE if on_its_way else 1)):
+            break
+        found = search.try_one()
+        if found is not None:
+            return Regression("reproduced", found, search.runs, search.reached)
+    closest = search.best[0].following
+    result: Literal["gone", "not reached"] = "gone" if search.is_gone else "not reached"
+    seeded = replayed.case.bugs if set(replayed.case.bugs) <= set(first.case.bugs) else ()
+    return Regression(
+        result, first, search.runs, search.reached, len(search.seeds), closest.share, closest.missing, seeded
+    )
+
+
+def _holds(replayed: Replay, assessment: Assessment) -> bool:
+    """Tell whether the checks that failed have passed. Others may have nothing to judge in a shrunk run."""
+    passed = {each.checker for each in assessment.checks if each.valid is True}
+    if replayed.expect.checks:
+        return passed.issuperset(replayed.expect.checks)
+    return assessment.valid is True or (
+        replayed.case.operations == () and len(passed) >= len(assessment.checks) - 1
+    )
+
+
+class _Search:
+    """Tries other seeds and varies the best runs. A run is aligned as long as that brings it closer."""
+
+    def __init__(self, replayed: Replay, first: Repetition) -> None:
+        self._replayed, self._first = replayed, first
+        self._resolved, self._around, self._random = resolve(first.case), Neighbourhood(first.case), Random(0)
+        self._last = _Tried(self._around.recorded, self._following(first.case, first.outcome))
+        self._to_beat = -1.0
+        """The share of the run that the last one was aligned from."""
+        self._seen = {self._around.recorded}
+        self._plateau = 0
+        self.best = [self._last]
+        self.reached = 0
+        self.seeds: set[tuple[int, ...]] = set()
+        """Those of the runs that reached the scenario."""
+
+    @property
+    def runs(self) -> int:
+        return len(self._seen)
+
+    @property
+    def has_enough(self) -> bool:
+        return self.reached - self._plateau >= ENOUGH and len(self.seeds) >= ENOUGH_SEEDS
+
+    @property
+    def is_gone(self) -> bool:
+        return self.reached >= LEAST and len(self.seeds) >= LEAST_SEEDS
+
+    def try_one(self) -> Repetition | None:
+        """Carry out one more run; return it if it fails."""
+        variation = self._next()
+        self._seen.add(variation)
+        case = self._around.case(variation)
+        outcome = simulate(case, self._resolved, trace=True)
+        assessment = assess(self._resolved, outcome)
+        if assessment.kinds:
+            return Repetition(case, outcome, assessment, same=False, remarks=self._first.remarks)
+        followed = self._following(case, outcome)
+        if _holds(self._replayed, assessment) and followed.struck and followed.share >= FOLLOWED:
+            self.reached += 1
+            self.seeds.add(variation.seeds)
+        if followed.share > self.best[0].following.share:
+            self._plateau = self.reached
+        self._last = _Tried(variation, followed)
+        # The best run of each seed stays, and the newest of equals, so that the search keeps moving.
+        by_seed: dict[tuple[int, ...], _Tried] = {}
+        for each in sorted([self._last, *self.best], key=lambda each: -each.following.share):
+            by_seed.setdefault(each.variation.seeds, each)
+        self.best = list(by_seed.values())[:BEST]
+        return None
+
+    def _next(self) -> Variation:
+        last, random = self._last, self._random
+        aligned = self._around.aligned(last.variation, last.following.times)
+        promising = last.following.share >= self.best[-1].following.share / 2
+        if promising and last.following.share > self._to_beat and aligned not in self._seen:
+            self._to_beat = last.following.share
+            return aligned
+        self._to_beat = -1.0
+        variation = random.choice(self.best).variation
+        if random.random() < 0.5:
+            variation = self._around.reseeded(random.choice((variation, self._around.recorded)), random)
+        while variation in self._seen:
+            variation = self._around.varied(variation, random)
+        return variation
+
+    def _following(self, case: RunSpec, outcome: Outcome) -> Following:
+        return following(case, outcome, self._replayed.scenario, self._replayed.effects)

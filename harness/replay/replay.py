@@ -1,0 +1,192 @@
+"""Doing a case again: write down what it shows as a replay file, and tell later whether it still does."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from ..errors import UsageError
+from ..faults.base import not_promised
+from ..faults.plan import validate_plan
+from ..runner.resolve import resolve
+from ..simulation.check_case import assess
+from ..simulation.edits import with_faults
+from ..simulation.simulate import simulate
+from ..verdict import conclude
+from .compatibility import compare, effects_of
+from .file import Expectation, Replay
+from .scenario import scenario_of
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ..runner.resolve import Resolved
+    from ..runner.spec import RunSpec
+    from ..simulation.check_case import Assessment
+    from ..simulation.simulate import Outcome
+    from ..verdict import Verdict
+
+NOTHING = "Nothing broke."
+MOST_THREADS = 10_000
+LONGEST = 3_600
+"""Seconds of virtual time: minutes of work, where a mistyped number would mean days."""
+
+
+@dataclass(frozen=True)
+class Repetition:
+    """A case done again. `same` tells whether its trace is the recorded one, None where none is recorded."""
+
+    case: RunSpec
+    outcome: Outcome
+    assessment: Assessment
+    same: bool | None
+    remarks: Sequence[str]
+
+
+def check_case(case: RunSpec, resolved: Resolved) -> None:
+    """Check that what a case names fits its cluster.
+
+    Raises:
+        UsageError: the system is larger than the case, or a fault, deviation or crash point names what there
+            is not.
+    """
+    seconds = case.plan.duration + case.plan.recovery + case.patience
+    if seconds > LONGEST:
+        raise UsageError(
+            f"the case goes on for {seconds:,.0f} s of virtual time, and can't be longer than {LONGEST:,} s: "
+            "`duration` and `recovery` of its plan, and its `patience`."
+        )
+    if case.concurrency > MOST_THREADS:
+        raise UsageError(
+            f"the case has {case.concurrency:,} client threads, and at most {MOST_THREADS:,} can be had."
+        )
+    validate_plan(case.plan, resolved.faults, resolved.cluster(case))
+    _check_operations(case, resolved)
+    for point in case.crash_points:
+        if point.node not in case.names:
+            raise UsageError(
+                f"the crash point after {point.label!r} is on {point.node!r}, and the case has the nodes "
+                f"{', '.join(case.names)}."
+            )
+    for override in case.overrides:
+        message = override.message
+        if not {message.source, message.destination}.intersection(case.names):
+            raise UsageError(
+                f"the deviation of {message.type!r} from {message.source} to {message.destination} is on a "
+                f"link of no node; the case has the nodes "
+                f"{', '.join(case.names)}."
+            )
+
+
+def _check_operations(case: RunSpec, resolved: Resolved) -> None:
+    """Check that the data type knows what a script asks for, and that the client can ask for it."""
+    for number, each in enumerate(case.operations or ()):
+        known = resolved.workload.functions
+        if each.f not in known:
+            raise UsageError(
+                f"operation {number} is {each.f!r}, and the workload {case.workload} has only "
+                f"{', '.join(known)}."
+            )
+
+
+def record(case: RunSpec, title: str = "") -> Replay:
+    """Run a case and return it as a replay, with what it showed.
+
+    Raises:
+        UsageError: the case does not fit its system.
+        HarnessError: a node raised before it was first ready.
+    """
+    return recorded(case, title)[0]
+
+
+def recorded(case: RunSpec, title: str = "") -> tuple[Replay, Outcome]:
+    """Run a case; return it as a replay, and all that happened.
+
+    Raises:
+        UsageError: the case does not fit its system.
+        HarnessError: a node raised before it was first ready.
+    """
+    # A plan is kept in the order of its instants, and faults of one instant begin in its order.
+    case = with_faults(case, case.plan.faults)
+    resolved = resolve(case)
+    check_case(case, resolved)
+    outcome = simulate(case, resolved, trace=True)
+    assessment = assess(resolved, outcome)
+    assert outcome.trace is not None
+    summary = next((each.summary for each in assessment.violations), NOTHING)
+    failed = tuple(each.checker for each in assessment.checks if each.valid is False)
+    replayed = Replay(
+        title=title or entitle(case, assessment),
+        case=case,
+        expect=Expectation(assessment.kinds, summary, outcome.trace.digest(), failed),
+        effects=effects_of(outcome),
+        scenario=scenario_of(case, outcome),
+    )
+    return replayed, outcome
+
+
+def entitle(case: RunSpec, assessment: Assessment) -> str:
+    """Return one sentence that says what a case shows, short enough for a list."""
+    name = case.system.rpartition("/")[2]
+    bugs = f" with {' and '.join(case.bugs)}" if case.bugs else ""
+    return f"{name}{bugs}: {next((each.summary for each in assessment.violations), NOTHING)}"
+
+
+def repeat(replayed: Replay, *, bugs: Sequence[str] | None = None) -> Repetition:
+    """Run a replay again, with other seeded bugs if they are given.
+
+    Raises:
+        UsageError: it does not fit the code any more; the sentence says what differs.
+        HarnessError: a node raised before it was first ready.
+    """
+    case = replayed.case if bugs is None else replace(replayed.case, bugs=tuple(bugs))
+    resolved = resolve(case)
+    check_case(case, resolved)
+    outcome = simulate(case, resolved, trace=True)
+    assert outcome.trace is not None
+    occurred = effects_of(outcome)
+    mismatch = compare(case, resolved, occurred)
+    if mismatch.unknown:
+        each = mismatch.unknown[0]
+        raise UsageError(
+            f"{each.by} names `{each.effect}`, which {resolved.system.name} never does; in this run it did "
+            f"{', '.join(occurred)}. Find the bug again and shrink it, or take that entry out."
+        )
+    digest = outcome.trace.digest()
+    remarks = list(outcome.remarks)
+    same = digest == replayed.expect.trace
+    if not same:
+        remarks.append(_differing(replayed, case, digest))
+        gone = [*sorted(set(replayed.effects) - set(occurred))]
+        new = [*sorted(set(occurred) - set(replayed.effects))]
+        if gone:
+            remarks.append(f"Only in the recorded run: {', '.join(gone)}.")
+        if new and replayed.effects:
+            remarks.append(f"Only in this run: {', '.join(new)}.")
+    remarks += [
+        f"In this run no node did `{each.effect}`, which {each.by} names." for each in mismatch.unused
+    ]
+    return Repetition(case, outcome, assess(resolved, outcome), same, remarks)
+
+
+def _differing(replayed: Replay, case: RunSpec, digest: str) -> str:
+    if case.bugs != replayed.case.bugs:
+        why = "it was recorded with other seeded bugs"
+    else:
+        why = f"the code was changed since splitbrain {replayed.splitbrain} recorded it"
+    return f"The trace is another one ({digest[:12]}, not {replayed.expect.trace[:12]}): {why}."
+
+
+def verdict_of(repetition: Repetition) -> Verdict:
+    """Return the verdict of this one run, with what became of the trace."""
+    outcome = repetition.outcome
+    assert outcome.trace is not None
+    return conclude(
+        repetition.assessment.checks,
+        not_promised=not_promised(outcome.system, repetition.case.faults),
+        operations=sum(line["type"] == "invoke" for line in outcome.lines),
+        trace={"digest": outcome.trace.digest(), "recorded": repetition.same},
+        remarks=repetition.remarks,
+    )

@@ -1,0 +1,177 @@
+"""The scenario of a run: who sent what to whom between which faults. And how far another run follows it.
+
+A harmless change of the code, such as one more random draw, gives a replay another schedule, so its digest
+says only that something differs. The scenario says what: it names steps by their content, never by their
+position in the run or in a random stream. A run is cut into phases wherever a fault begins or ends. A step is
+that a node sends a type of message to a peer, or writes a type of record; or that an operation, a fault or a
+delayed message begins or ends. Of steady traffic, such as heartbeats, only the start is a step.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import Counter
+from itertools import count
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec import Struct
+
+from ..backends.sim.overrides import Address
+from ..backends.sim.trace import performed
+from ..support.typed_json import Count
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ..runner.spec import RunSpec
+    from ..simulation.simulate import Outcome
+
+START = "start"
+NODE = ": "
+"""Stands behind the name of the node in what a node does. Any other step happens once in a run."""
+AGAIN, OFTEN = " #", 4
+"""The second time is "n1: send vote to n2 #2". What happens so often in one phase is steady traffic."""
+MOST_STEPS = 200
+"""Of a longer run the first so many are kept. A shrunk one has a few dozen."""
+
+
+class ScenarioEvent(Struct, frozen=True, array_like=True):
+    """What happened at `at` nanoseconds, such as "n1: send vote to n2", and in which phase."""
+
+    at: Count
+    phase: str
+    what: str
+
+
+class Following(NamedTuple):
+    """How far a run followed a recording."""
+
+    times: Mapping[ScenarioEvent, int]
+    """When each recorded step happened in this run, of those that did."""
+    share: float
+    """Of the recorded steps, in their order; of the recorded kinds of effects where a file has no steps."""
+    missing: Sequence[str]
+    """The faults and crash points that did not strike, and then the first step that did not happen."""
+    struck: bool
+    """Whether all faults and crash points struck."""
+
+
+def scenario_of(case: RunSpec, outcome: Outcome) -> tuple[ScenarioEvent, ...]:
+    """Return the steps of a run that kept its trace."""
+    happened, steps = _happened(case, outcome), []
+    before: Mapping[str, int] = {}
+    for phase, times in happened.items():
+        for what, at in times.items():
+            first = what.partition(AGAIN)[0]
+            often = f"{first}{AGAIN}{OFTEN}"
+            if often not in before and (what == first or often not in times):
+                steps.append(ScenarioEvent(at, phase, what))
+        before = times
+    return tuple(steps[:MOST_STEPS])
+
+
+def following(
+    case: RunSpec, outcome: Outcome, scenario: Sequence[ScenarioEvent], effects: Sequence[str]
+) -> Following:
+    """Compare a run with the steps that were recorded, or else with the kinds of effects."""
+    assert outcome.trace is not None
+    happened = _happened(case, outcome)
+    anywhere = {what: at for firsts in happened.values() for what, at in firsts.items() if NODE not in what}
+    times = {}
+    for each in scenario:
+        time = happened.get(each.phase, {}).get(each.what, anywhere.get(each.what))
+        if time is not None:
+            times[each] = time
+    if scenario:
+        share = _in_order(times) / len(scenario)
+        absent = [f'"{each.what}" after {each.phase}' for each in scenario if each not in times]
+        # What did not strike in the recorded run either is not asked of this one.
+        wanted = {each.phase for each in scenario}
+    else:
+        occurred = {name for _, name, _ in performed(outcome.trace.entries, outcome.notes)}
+        absent = [f'"{each}"' for each in effects if each not in occurred]
+        share = 1 - len(absent) / max(1, len(effects))
+        wanted = set(_strikes(case))
+    spared = [name for name in _strikes(case) if name in wanted and name not in happened]
+    return Following(times, share, [*spared, *absent[:1]], struck=not spared)
+
+
+def _in_order(times: Mapping[ScenarioEvent, int]) -> int:
+    """Return the largest number of steps that happened in their recorded order."""
+    ends: list[int] = []
+    for _, time in sorted((step.at, time) for step, time in times.items()):
+        place = bisect_right(ends, time)
+        ends[place : place + 1] = [time]
+    return len(ends)
+
+
+def crash_name(number: int) -> str:
+    """Name the crash point at that index of a case, which is also the phase that it begins."""
+    return f"crash point {number + 1}"
+
+
+def override_name(number: int) -> str:
+    """Name the message that the deviation at that index of a case is about."""
+    return f"message {number + 1} with a deviation"
+
+
+def _strikes(case: RunSpec) -> list[str]:
+    return [*(each.id for each in case.plan.faults), *map(crash_name, range(len(case.crash_points)))]
+
+
+def _happened(case: RunSpec, outcome: Outcome) -> dict[str, dict[str, int]]:
+    """Return the phases in their order, each with what happened in it, and when."""
+    edges = [(0, START, "")]
+    for record in outcome.records:
+        if record.began is not None:
+            edges.append((record.began, record.id, f"{record.id} hits {', '.join(record.nodes)}"))
+        if record.began is not None and record.ended is not None:
+            edges.append((record.ended, f"the end of {record.id}", f"{record.id} ends"))
+    for number, point in enumerate(case.crash_points):
+        if point in outcome.struck:
+            edges.append(
+                (outcome.struck[point], crash_name(number), f"{crash_name(number)} hits {point.node}")
+            )
+    edges.sort(key=lambda edge: edge[0])
+    phases = {name: {what: at} if what else {} for at, name, what in edges}
+    starts = [at for at, _, _ in edges]
+    counts: Counter[tuple[str, str]] = Counter()
+    for time, what in sorted([*_of_nodes(case, outcome), *_of_clients(outcome)], key=lambda each: each[0]):
+        # What sets a fault off happens in the fault's instant, and belongs to the phase before it.
+        phase = edges[max(0, bisect_right(starts, time - 1) - 1)][1]
+        counts[phase, what] = number = counts[phase, what] + 1
+        if number <= OFTEN:
+            phases[phase][what if number == 1 else f"{what}{AGAIN}{number}"] = time
+    return phases
+
+
+def _of_nodes(case: RunSpec, outcome: Outcome) -> Iterator[tuple[int, str]]:
+    """Yield what nodes sent and wrote, and when the messages with a deviation left and arrived."""
+    assert outcome.trace is not None
+    overridden = {each.message: override_name(number) for number, each in enumerate(case.overrides)}
+    sent: Counter[tuple[str, str, str]] = Counter()
+    under_way: dict[int, str] = {}
+    for entry in outcome.trace.entries:
+        if entry.kind in ("send", "persist", "replace"):
+            for node, effect, _ in performed([entry], outcome.notes):
+                peer = f" to {entry.peer}" if entry.peer in outcome.notes else ""
+                yield entry.time, f"{node}{NODE}{effect}{peer}"
+        if overridden and entry.kind in ("send", "request"):
+            link = entry.node, entry.peer, entry.fields.get("type")
+            if name := overridden.get(Address(*link, sent[link])):
+                under_way[entry.message] = name
+                yield entry.time, f"{name} leaves"
+            sent[link] += 1
+        elif entry.kind in ("receive", "answer") and entry.message in under_way:
+            yield entry.time, f"{under_way[entry.message]} arrives"
+
+
+def _of_clients(outcome: Outcome) -> Iterator[tuple[int, str]]:
+    """Yield when each operation began, and when and how it ended."""
+    numbers, running = count(1), {}
+    for line in outcome.lines:
+        if line["type"] == "invoke":
+            running[line["process"]] = name = f"operation {next(numbers)} ({line['f']})"
+            yield line["time"], f"{name} begins"
+        elif line["process"] in running:
+            yield line["time"], f"{running.pop(line['process'])} ends as {line['type']}"

@@ -1,0 +1,97 @@
+"""What is said in a system, an example of each kind: hostile clients make theirs of it."""
+
+from __future__ import annotations
+
+import ast
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.contract import SECOND, Invoke, Send
+from splitbrain.systems.fields import handlers_of
+
+from ..faults.targets import MessageSamples
+from ..generators import Invocation
+from ..generators.dry_run import crashing, simulate
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.systems.contract import BaseNode, Member
+    from splitbrain.systems.system import System
+
+    from ..workloads.base import Workload
+
+SAMPLE = 50
+"""Operations that are looked at: enough to see each kind."""
+
+VALUES: Mapping[str, Sequence[Any]] = {
+    "bool": (True, False),
+    "int": (0, 1, 2, 3, 5, 1_000),
+    "float": (0.5, 1e9),
+    "str": ("x", "commit", "abort"),
+    "None": (None,),
+}
+
+
+def sample_messages(
+    system: type[System],
+    classes: Mapping[str, type[BaseNode]],
+    workload: type[Workload],
+    members: Sequence[Member],
+) -> MessageSamples:
+    """Return a request for each kind of operation, and some messages for each handler of a peer's."""
+    made, random = workload(), Random("speech")
+    operations = {
+        event.f: event
+        for event in simulate(made.generator(made.settle({}), random), crashing, limit=SAMPLE)
+        if isinstance(event, Invocation)
+    }
+    served = system.served_by(members)
+    requests = []
+    for each in operations.values():
+        client = system.client("hostile", served, served[0], dict(members[0].settings))
+        effects = client.step(Invoke(each.f, each.key, each.value, SECOND), 0)
+        requests += [dict(effect.body) for effect in effects if isinstance(effect, Send)]
+    names = [each.name for each in members]
+    messages = [
+        {"type": kind, **{name: _value(text, names, random) for name, text in handler.fields.types.items()}}
+        for node in dict.fromkeys(classes.values())
+        for kind, handler in sorted(handlers_of(node)["on_"].items())
+        for _ in range(3)
+    ]
+    return MessageSamples(tuple(requests), tuple(messages), tuple(_administration(classes, members, random)))
+
+
+def _administration(
+    classes: Mapping[str, type[BaseNode]], members: Sequence[Member], random: Random
+) -> Iterator[dict[str, Any]]:
+    """Yield what administrators may ask for; where no handler says what it needs, a group will do."""
+    names = [each.name for each in members]
+    for node in dict.fromkeys(classes.values()):
+        served = handlers_of(node)["serve_"]
+        for kind in getattr(node, "administration", ()):
+            for each in members:
+                fields = served[kind].fields.types if kind in served else {}
+                about = {name: _value(text, names, random) for name, text in fields.items()}
+                yield {"type": kind, **(about or {"group": each.group})}
+
+
+def _value(text: str, names: Sequence[str], random: Random) -> Any:
+    """Return a value of a type, as JSON has it."""
+    return _of(ast.parse(text, mode="eval").body, names, random)
+
+
+def _of(annotation: ast.expr, names: Sequence[str], random: Random) -> Any:
+    if isinstance(annotation, ast.BinOp):
+        return _of(random.choice([annotation.left, annotation.right]), names, random)
+    if isinstance(annotation, ast.Subscript):
+        inner = annotation.slice
+        parts = inner.elts if isinstance(inner, ast.Tuple) else [inner]
+        kind = ast.unparse(annotation.value)
+        if kind in ("dict", "Mapping"):
+            return {random.choice(names): _of(parts[-1], names, random)}
+        if kind == "tuple" and ast.unparse(parts[-1]) != "...":
+            return [_of(part, names, random) for part in parts]
+        return [_of(parts[0], names, random) for _ in range(random.randint(0, 2))]
+    values = VALUES.get(ast.unparse(annotation), ("x", 1, None, [], {}))
+    return random.choice([*values, *names] if values is VALUES["str"] else values)

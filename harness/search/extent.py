@@ -1,0 +1,89 @@
+"""How far a search looked: the cluster sizes and faults that it tried, and whether it still met new states.
+
+A *state* is abstract: a kind of event that a node noted, with its flags, or two such events in a row on one
+node. Numbers and names are left out, so a system has finitely many, and a search that is long enough stops
+finding any.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from contextlib import suppress
+from dataclasses import dataclass, field
+from itertools import pairwise
+from typing import TYPE_CHECKING, Any, TypeAlias
+
+from ..errors import UsageError
+from ..faults.base import check_usable
+from ..plugins import registry
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterable, Iterator
+
+    from splitbrain.systems.system import System
+
+    from ..simulation.simulate import Outcome
+
+State: TypeAlias = tuple[Any, ...]
+
+LEAST_RUNS = 100
+"""Fewer runs than this are no search: one in fifty fails of many a seeded bug."""
+
+
+def too_few(runs: int) -> str:
+    """Say that so many simulated runs are no search; "" if they are one."""
+    if runs >= LEAST_RUNS:
+        return ""
+    counted = "1 run, which is" if runs == 1 else f"{runs} runs, which are"
+    return f"{counted} too few to say more: at least {LEAST_RUNS} are needed"
+
+
+def states_of(outcome: Outcome) -> frozenset[State]:
+    """Return the states that a run reached."""
+    found: set[State] = set()
+    for notes in outcome.notes.values():
+        events = [
+            (note.kind, *[each for each in note.fields.items() if type(each[1]) is bool]) for note in notes
+        ]
+        found.update(events)
+        found.update(pair for pair in set(pairwise(events)) if pair[0] != pair[1])
+    return frozenset(found)
+
+
+@dataclass
+class Extent:
+    """The runs so far by their number of nodes, and for each state the first run that reached it."""
+
+    sizes: Counter[int] = field(default_factory=Counter)
+    first: dict[Hashable, int] = field(default_factory=dict)
+    faults: set[str] = field(default_factory=set)
+
+    def add(self, run: int, nodes: int, states: Iterable[Hashable], faults: Iterable[str] = ()) -> None:
+        """Count a run. Runs are numbered from 1, and may come in any order."""
+        self.sizes[nodes] += 1
+        self.faults.update(faults)
+        for state in states:
+            self.first[state] = min(run, self.first.get(state, run))
+
+    def to_json(self, system: type[System]) -> dict[str, Any]:
+        """Return it as plain data. `late_states` are those that only the second half of the runs reached."""
+        half = self.sizes.total() / 2
+        return {
+            "nodes": {str(nodes): runs for nodes, runs in sorted(self.sizes.items())},
+            "states": len(self.first),
+            "late_states": sum(run > half for run in self.first.values()),
+            "last_new_state": max(self.first.values(), default=None),
+            "unused_faults": [
+                name for name in _simulable(system, max(self.sizes, default=0)) if name not in self.faults
+            ],
+        }
+
+
+def _simulable(system: type[System], nodes: int) -> Iterator[str]:
+    """Yield the faults that a simulation of so many nodes could have. A blackout is a power cut."""
+    for name in registry.names("faults"):
+        with suppress(UsageError):
+            fault = registry.find("faults", name).make()
+            check_usable(name, fault, "sim", system)
+            if name != "blackout" and fault.minimum_nodes <= nodes:
+                yield name

@@ -1,0 +1,274 @@
+"""Aims a case at what random faults seldom cause: stale messages, phases that reach few, lasting change.
+
+An aimed case is a dense one with an adversary in its network (`backends/sim/adversary.py`). Each type of
+message gets its own treatment, so one phase of a protocol fails again and again while the others work:
+elections succeed but nothing is replicated, or promises arrive but proposals reach one node each. Some cases
+keep their faults. Most give them up for a simple rhythm (`rhythms.py`), so the adversary has time to work.
+
+Nothing here knows a protocol, and only faults that the system tolerates, or the user named, are used.
+"""
+
+from __future__ import annotations
+
+from statistics import median
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from splitbrain.systems.contract import SECOND
+
+from ...backends.sim.environment import CUES, Adversary, Cue, Disk, Interference, Network
+from .distributions import CROWD, TIMEOUTS, draws
+from .faults import possible
+from .kinds import kind_of
+from .periodic_plans import absences, changes, crashes, lasting_change, lost_answers, restarts
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from ...faults.plan import PlannedFault
+    from ...faults.targets import Cluster
+    from ...runner.spec import RunSpec
+    from .distributions import Draws, Seed
+    from .kinds import CaseKind
+    from .space import Space
+
+    PeriodicPlan = Callable[[Space, Draws, Cluster, float], Iterable[PlannedFault]]
+
+
+STALE: dict[CaseKind, float] = {"dense": 0.4, "scenario": 0.25, "crashes": 0.4, "phases": 0.85}
+"""How many cases of these kinds have stale messages. Those of the other kinds all do."""
+
+DURATION = (6.0, 10.0)
+"""Seconds that a rhythm lasts: enough for a node to lead twice, with others in between."""
+
+KEPT = 0.2
+"""How many stale and starved cases keep their dense faults."""
+
+PERIODIC_PLANS: dict[CaseKind, tuple[tuple[PeriodicPlan | None, float], ...]] = {
+    "phases": ((None, 5.0), (restarts, 2.0), (crashes, 3.0)),
+    "stale": ((restarts, 3.0), (crashes, 1.0), (absences, 4.0)),
+    "starved": ((None, 2.0), (restarts, 3.0), (crashes, 1.0), (absences, 1.0)),
+    "crashes": ((crashes, 1.0),),
+}
+"""The faults beside the adversary, by the kind of case, and how often."""
+
+HASTY = 0.6
+"""How many cases with a rhythm prefer small settings."""
+
+RETRYING = 0.25
+"""How many cases with a rhythm lose answers, and have clients that keep asking."""
+
+CROWDED = 0.45
+"""How many of the others have many impatient clients, so that work goes on while some of it is stuck."""
+
+CUE_SETS: tuple[tuple[tuple[Cue, ...], float], ...] = (
+    (("asks",), 3.0),
+    (("echoes",), 2.0),
+    (("speaks",), 1.5),
+    (("turns", "anyone", "later"), 2.0),
+    (("asks", "echoes", "speaks", "turns", "anyone", "later"), 2.0),
+)
+"""What the messages of one case wait for, and how often."""
+
+SAVED = 0.4
+"""How many cases with phases deliver some messages late instead of losing them."""
+
+MUTED = 0.5
+"""How many cases with stale answers also lose the true ones."""
+
+NEXT_INCARNATION_PROBABILITY = 0.4
+"""Where nodes crash, so many cases let messages wait for the next life: all of them, or some."""
+
+
+def aim(space: Space, seed: Seed, case: RunSpec, cluster: Cluster) -> RunSpec:
+    """Return the case of a seed, aimed as its kind says."""
+    these, kind = draws(seed, "aim"), kind_of(seed)
+    if (
+        kind == "reconfigured"
+        and {"membership", "partition", "kill"} <= space.faults.keys()
+        and len(cluster.nodes) > 1
+    ):
+        return _with_faults(space, case, cluster, *lasting_change(these, cluster))
+    phased = "partition" in space.faults and (space.vocabulary.chains() or these.sometimes(0.3))
+    if kind == "reconfigured" or (kind == "phases" and not phased):
+        kind = these.choice(["stale", "stale", "starved", "crashes"])
+    talking = bool(space.vocabulary.messages) and len(cluster.nodes) > 1
+    rules = []
+    if talking and kind == "phases":
+        rules = [*_phases(space, these), *_saved(space, these)]
+    elif talking and kind == "starved":
+        rules = _losses(space, these)
+    if kind in PERIODIC_PLANS and not (kind in ("stale", "starved") and these.sometimes(KEPT)):
+        # Without rules something else has to happen, and where somebody leads an absence changes who.
+        scale: dict[object, float] = {None: float(bool(rules)), absences: 2.5 if cluster.leaders else 0.7}
+        periodic_plan = these.weighted(
+            [(each, weight * scale.get(each, 1.0)) for each, weight in PERIODIC_PLANS[kind]]
+        )
+        case = _paced(space, case, cluster, periodic_plan, these)
+    if talking and these.sometimes(STALE.get(kind, 1.0)):
+        copied = kind not in ("stale", "starved") or these.sometimes(0.75)
+        rules += _stale_messages(space, case, these, copied=copied)
+    if talking and kind == "starved":
+        rules += _delays(space, these)
+    return _with_adversary(case, rules, these)
+
+
+def _paced(
+    space: Space, case: RunSpec, cluster: Cluster, periodic_plan: PeriodicPlan | None, these: Draws
+) -> RunSpec:
+    """Return the case with a rhythm in place of its faults, and a load to match."""
+    duration = these.uniform(*DURATION)
+    faults = list(periodic_plan(space, these, cluster, duration)) if periodic_plan else []
+    faults += changes(space, these, cluster, duration)
+    retrying = bool(faults) and "partition" in space.faults and these.sometimes(RETRYING)
+    if retrying:
+        faults += list(lost_answers(these, cluster, faults[::2]))
+    paced = _with_faults(space, case, cluster, faults, duration)
+    if faults and not paced.plan.faults:
+        return case
+    # A crash is worth most while writes are under way, which on a slow disk they nearly always are.
+    slow = these.sometimes(0.7 if periodic_plan is crashes else 0.2)
+    sync = round(these.spread(0.01, 0.06) * SECOND) if slow else SECOND // 2000
+    paced = replace(paced, environment=replace(paced.environment, disk=Disk(sync, sync)))
+    if these.sometimes(HASTY):
+        paced = replace(paced, settings={**case.settings, **_smallest(space, these), **space.settings})
+    options = dict(case.workload_options)
+    rate = round(space.workloads[case.workload].most_operations / duration, 2)
+    if not retrying and these.sometimes(CROWDED):
+        # Transactions of a crowd take long to check, unless few of them meet.
+        options |= {"lifetime": 6} if "lifetime" in options else {}
+        return replace(
+            paced, concurrency=CROWD, operation_timeout=min(TIMEOUTS), rate=rate, workload_options=options
+        )
+    # With one key, all rounds decide the same thing.
+    options |= {"keys": 1} if "keys" in options and these.sometimes(0.7) else {}
+    timeout = max(TIMEOUTS) if retrying else case.operation_timeout
+    return replace(
+        paced, concurrency=these.randint(3, 6), operation_timeout=timeout, rate=rate, workload_options=options
+    )
+
+
+def _smallest(space: Space, these: Draws) -> dict[str, Any]:
+    """Draw settings at their smallest variation: short timeouts and low thresholds make more happen."""
+    numeric = {
+        name: values
+        for name, values in sorted(space.described.variations.items())
+        if values and all(type(each) in (int, float) for value in values for each in _listed(value))
+    }
+    return {name: min(values, key=_listed) for name, values in numeric.items() if these.sometimes(0.75)}
+
+
+def _listed(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else [value]
+
+
+def _phases(space: Space, these: Draws) -> list[Interference]:
+    """Draw how often each phase reaches only a minority. The first reaches a bare majority."""
+    longest, chains = round(these.spread(0.4, 1.2) * SECOND), space.vocabulary.chains()
+    if not chains or these.sometimes(0.1):
+        return [Interference("minority", _rare(space, these), 0.7, longest=longest)]
+    first, *later = these.choice(chains)
+    shares = {kind: these.choice([0.1, 0.1, 0.3, 0.7]) for kind in later}
+    shares[later[-1]] = these.choice([0.6, 0.8, 0.9])  # so that the first phase is needed again and again
+    return [
+        Interference("majority", first, 1.0, longest=longest),
+        *(Interference("minority", kind, share, longest=longest) for kind, share in shares.items()),
+    ]
+
+
+def _saved(space: Space, these: Draws) -> list[Interference]:
+    """Draw types of message that arrive late where a circle would lose them: they tell what nobody knows."""
+    if "reorder" not in space.faults or not these.sometimes(SAVED):
+        return []
+    cues: tuple[Cue, ...] = these.choice([("turns",), ("turns", "anyone", "later")])
+    share = these.choice([0.3, 1.0])
+    kinds = [kind for kind, _ in space.vocabulary.messages if these.sometimes(0.6)]
+    return [Interference("save", kind, share, cues=cues) for kind in kinds]
+
+
+def _with_adversary(case: RunSpec, rules: list[Interference], these: Draws) -> RunSpec:
+    if not rules:
+        return case
+    pause = round(these.spread(0.06, 0.25) * SECOND)
+    adversary = Adversary(tuple(rules), pause, round(case.plan.duration * SECOND))
+    network = replace(case.environment.network, adversary=adversary)
+    return replace(case, environment=replace(case.environment, network=network))
+
+
+def _rare(space: Space, these: Draws) -> str:
+    """Draw a type of message, the rare ones most often: they carry the decisions."""
+    return these.weighted([(kind, most**-0.5) for kind, most in space.vocabulary.messages])
+
+
+def _losses(space: Space, these: Draws) -> list[Interference]:
+    """Draw a type of message that is mostly lost.
+
+    Without a common one, such as a heartbeat, the system recovers again and again. Without a rare one, its
+    decisions reach few nodes.
+    """
+    how = these.weighted([("common", 6.0), ("rare", 2.0), ("none", 2.0)])
+    if how == "none" or "lossy" not in space.faults:
+        return []
+    if how == "common":
+        kind = these.weighted([(kind, most**4) for kind, most in space.vocabulary.messages])
+        return [Interference("drop", kind, these.choice([0.6, 0.85, 0.95]), by_round=True)]
+    return [
+        Interference("drop", _rare(space, these), round(these.uniform(0.5, 0.8), 2), these.sometimes(0.3))
+    ]
+
+
+def _delays(space: Space, these: Draws) -> list[Interference]:
+    """Draw types of message that take about as long as a timeout, so that rounds of several nodes overlap."""
+    share = these.choice([0.0, 0.3, 0.6]) if "reorder" in space.faults else 0.0
+    return [
+        Interference("delay", kind, 1.0, these.sometimes(0.5), round(these.spread(0.03, 0.5) * SECOND))
+        for kind, _ in space.vocabulary.messages
+        if these.sometimes(share)
+    ]
+
+
+def _stale_messages(space: Space, case: RunSpec, these: Draws, *, copied: bool) -> list[Interference]:
+    """Draw which messages are kept, and for which cues. Rare ones carry the decisions, so more are."""
+    if "reorder" not in space.faults:
+        return []
+    cues = these.weighted(CUE_SETS)
+    if case.faults & {"kill", "power-cut"} and these.sometimes(NEXT_INCARNATION_PROBABILITY):
+        cues = these.choice([("restarts",), CUES])
+    copied = copied and "duplicate" in space.faults
+    share = these.uniform(0.8, 1.0) if copied else these.uniform(0.15, 0.5)
+    usual = median(most for _, most in space.vocabulary.messages)
+    rules = [
+        Interference(
+            "copy" if copied else "hold", kind, round(share * min(1, usual / most) ** 0.5, 2), cues=cues
+        )
+        for kind, most in space.vocabulary.messages
+        if these.sometimes(0.9)
+    ]
+    if "partition" in space.faults and these.sometimes(MUTED):
+        share, longest = these.choice([0.3, 0.6]), round(these.spread(0.2, 1.2) * SECOND)
+        rules += [Interference("mute", each.type, share, longest=longest) for each in rules]
+    return rules
+
+
+def _with_faults(
+    space: Space, case: RunSpec, cluster: Cluster, faults: list[PlannedFault], duration: float
+) -> RunSpec:
+    """Return the case with these planned faults, as far as the system may have them, on a quick network."""
+    allowed = tuple(
+        each
+        for each in sorted(faults, key=lambda fault: fault.instant)
+        if each.fault in space.faults
+        and space.faults[each.fault].minimum_nodes <= len(cluster.nodes)
+        and possible(space.faults[each.fault], each, cluster)
+    )
+    latency = min(case.environment.network.latency, SECOND // 200)
+    most = space.workloads[case.workload].most_operations
+    return replace(
+        case,
+        plan=replace(case.plan, duration=round(duration, 3), faults=allowed),
+        rate=round(min(case.rate, most / duration), 2),
+        environment=replace(case.environment, network=Network(latency, 2 * latency)),
+        overrides=(),
+        crash_points=(),
+    )

@@ -1,0 +1,66 @@
+"""The distributions that exploration draws from."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from random import Random
+from typing import TYPE_CHECKING, TypeAlias, TypeVar
+
+from ...support.random_streams import stream
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+T = TypeVar("T")
+
+Seed: TypeAlias = int | Mapping[str, int]
+"""What a case is drawn from: one number, or one for each of `PARTS`, so that a search can vary them apart."""
+
+RUN = "run"
+PARTS = (
+    *(RUN, "shape", "load", "settings", "disk", "clock", "network", "crashes", "crash", "astray"),
+    *("plan", "recipe", "sequence", "play", "fault", "churn", "blackout", "blackouts", "handover", "partial"),
+    *("scenario", "aim", "larger"),
+)
+"""The parts of a case; `RUN` is the seed of the run itself."""
+
+TIMEOUTS = (0.25, 2.5)
+"""The fewest and the most seconds that a client waits for an operation."""
+
+CROWD = 12
+"""So many clients that some are free while the others wait for a node that can't answer."""
+
+
+class Draws(Random):
+    """A stream of draws that belongs to one part of a case, addressed by name.
+
+    Each part of a case has a stream of its own: one more draw in one part leaves all the others as they were
+    (`splitbrain.support.random_streams`).
+    """
+
+    def sometimes(self, share: float) -> bool:
+        """Return true with that probability."""
+        return self.random() < share
+
+    def spread(self, low: float, high: float) -> float:
+        """Return a number from `low` to `high`, its order of magnitude drawn uniformly."""
+        return low * math.exp(self.random() * math.log(high / low))
+
+    def ordinal(self, most: int) -> int:
+        """Return a number of at least 0 and below `most`; the small ones, by far, most often."""
+        return min(most - 1, int(self.spread(1.0, most + 1.0)) - 1) if most > 0 else 0
+
+    def weighted(self, options: Sequence[tuple[T, float]]) -> T:
+        """Return one of the options, each as often as its weight says."""
+        mark = self.random() * sum(weight for _, weight in options)
+        for option, weight in options:
+            mark -= weight
+            if mark < 0:
+                return option
+        return options[-1][0]
+
+
+def draws(seed: Seed, part: str, *more: object) -> Draws:
+    """Return the stream of one part of the case of that seed."""
+    return Draws(stream(seed if isinstance(seed, int) else seed[part], "draw", part, *more))

@@ -1,0 +1,271 @@
+"""Draws the fault plan of a case.
+
+A plan follows a few *recipes*: this fault, on those, at any time or whenever a node does such a thing. Each
+recipe is drawn once and used again and again, with new times: a bug that needs the third leader to die
+right after it was elected is met by "kill whoever was elected", repeated, and hardly ever by ten faults
+that have nothing to do with each other. They begin within milliseconds of each other, or anywhere, and last
+from milliseconds to seconds.
+
+A few runs are *lasting* instead: few faults, which stay on for as long as a system may need to show that
+it still makes progress under them.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from msgspec.structs import replace
+
+from ...errors import UsageError
+from ...faults.base import Room
+from ...faults.kinds.partition import SHAPES
+from ...faults.plan import Plan, PlannedFault, Trigger
+from ...faults.targets import check_target, minority
+from .distributions import Draws, Seed, draws
+from .fault_sequences import draw_sequence, play
+from .outages import outages, partly_connected
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...faults.base import Fault
+    from ...faults.plan import Target
+    from ...faults.targets import Cluster
+    from .space import Space
+
+DENSITIES = ((0.0, 0.3), (0.5, 1.0), (1.0, 3.0), (2.0, 3.0), (4.0, 1.0))
+"""Faults a second, and how often a case has so many."""
+
+STYLES = (("sequence", 5.0), ("scattered", 3.0), ("both", 2.0))
+"""How the times of faults are drawn: in relation to each other, each by itself, or some of both."""
+
+RECIPES = ((1, 3.0), (2, 4.0), (3, 2.0), (5, 1.0))
+"""How many recipes a case has, and how often."""
+
+SHARES = {
+    "partition": 12.0,
+    "power-cut": 6.0,
+    "kill": 3.0,
+    "pause": 4.0,
+    "membership": 3.0,
+    "move-shards": 12.0,
+}
+"""How often a recipe is for these faults; all others 1. What only makes a network or a disk worse is
+also drawn for the whole run, with its environment."""
+
+FAVOURED_SHAPES = {"leader-alone": 3.0, "one-way": 3.0}
+"""How often partitions have these shapes; all others 1."""
+
+MOST_FAULTS = 16
+SHORTEST, USUAL, LONGEST = 0.005, 0.3, 3.0
+"""Seconds that a fault lasts: one in four lasts less than the usual."""
+
+MOST_SKIPPED = 12
+"""A trigger lets fewer effects than this pass before it fires."""
+
+SLACK = 1.1
+"""How many times a system's patience is left after the last interruption of a lasting run."""
+
+ONCE = ("clock-skew",)
+"""Faults that take part once: drifts add up, and two of them would exceed what the system bears."""
+
+
+class Recipe(NamedTuple):
+    """A fault with everything but its times. `skips` is below how many effects pass before it fires."""
+
+    fault: str
+    target: Target
+    parameters: Mapping[str, Any]
+    when: Trigger | None
+    skips: int
+
+
+def draw_plan(space: Space, seed: Seed, cluster: Cluster, duration: float, *, patience: float | None) -> Plan:
+    """Return the fault plan of a case; with `patience`, of one whose faults last so long that it runs out."""
+    these, lasting, nodes = draws(seed, "plan"), patience is not None, cluster.nodes
+    names = [name for name, fault in space.faults.items() if fault.minimum_nodes <= len(nodes)]
+    waiting = these.choice([0.0, 0.2, 0.4, 0.8]) if space.vocabulary.effects else 0.0
+    wanted = these.weighted(RECIPES) if names else 0
+    recipes = [
+        _recipe(space, draws(seed, "recipe", number), cluster, names, waiting) for number in range(wanted)
+    ]
+    count = min(MOST_FAULTS, round(these.weighted(DENSITIES) * duration * these.uniform(0.5, 1.5)))
+    if lasting:
+        count = these.weighted([(0, 2.0), (1, 1.0), (2, 1.0)])
+    # What keeps a system from making progress is often there from its first moments on.
+    early = lasting and these.sometimes(0.5)
+    # Most faults stand anywhere; the others follow the one before, sooner or later.
+    following, gap = these.choice([0.0, 0.2, 0.6]), these.spread(0.002, 0.5)
+    recovery = round(these.uniform(0.1, 0.3) * space.described.recovery, 3)
+    faults: list[PlannedFault] = []
+    style = "scattered" if lasting else these.weighted(STYLES)
+    if recipes and style != "scattered":
+        sequence = draw_sequence(draws(seed, "sequence"), recipes)
+        faults = play(sequence, draws(seed, "play"), duration, nodes, partial(_aimed, space, cluster))
+        count = 0 if style == "sequence" else count // 2
+    at = these.uniform(0.0, 0.5 * duration)
+    for number in range(count):
+        own = draws(seed, "fault", number)
+        at = at + own.expovariate(1 / gap) if own.sometimes(following) else own.uniform(0.0, duration)
+        if lasting:
+            at = own.uniform(0.0, 0.1 if early else 0.2 * duration)
+        elif at > 0.95 * duration:
+            at = own.uniform(0.0, 0.9 * duration)
+        if recipes:
+            recipe = own.choice(recipes)
+            faults.append(_entry(recipe, own, 100 + number, round(at, 4), duration if lasting else None))
+    if patience is not None:
+        faults += partly_connected(space, seed, nodes, duration, duration - SLACK * patience)
+    else:
+        faults += outages(space, seed, nodes, duration)
+    faults = _once(space, sorted(faults, key=lambda fault: fault.instant))
+    return Plan(these.getrandbits(32), duration, recovery, tuple(faults))
+
+
+def _aimed(space: Space, cluster: Cluster, recipe: Recipe, node: str) -> Recipe:
+    """Return a recipe that hits this node; one that waits for an effect waits for it there."""
+    if recipe.when is not None:
+        return recipe._replace(when=replace(recipe.when, node=node))
+    if space.faults[recipe.fault].name != "partition":
+        aimed = recipe._replace(target=(node,))
+    else:
+        apart = {"groups": [[node], [other for other in cluster.nodes if other != node]]}
+        kept = {name: recipe.parameters[name] for name in ("hold",) if name in recipe.parameters}
+        aimed = recipe._replace(target=None, parameters={**apart, **kept})
+    entry = PlannedFault(recipe.fault, recipe.fault, SHORTEST, 0.0, None, aimed.target, aimed.parameters)
+    return aimed if possible(space.faults[recipe.fault], entry, cluster) else recipe
+
+
+def _once(space: Space, faults: list[PlannedFault]) -> list[PlannedFault]:
+    """Leave out what may take part once only and has already."""
+    kept: list[PlannedFault] = []
+    for fault in faults:
+        repeated = any(each.fault == fault.fault for each in kept)
+        if not (repeated and space.faults[fault.fault].name in ONCE):
+            kept.append(fault)
+    return kept
+
+
+def _entry(recipe: Recipe, own: Draws, number: int, at: float, longest: float | None) -> PlannedFault:
+    """Follow a recipe once, from `at` on; `longest` is set where faults are to last."""
+    if longest is not None:
+        lasts = own.uniform(0.5, 1.0) * longest
+    else:
+        lasts = own.spread(SHORTEST, USUAL) if own.sometimes(0.25) else own.spread(USUAL, LONGEST)
+    when = recipe.when
+    if when is not None:
+        # Armed early: what happens once in a run would else be over.
+        when = replace(
+            when,
+            after=round(own.random() * at, 4),
+            skip=own.ordinal(recipe.skips) if own.sometimes(0.3) else 0,
+        )
+    return PlannedFault(
+        id=f"{recipe.fault}-{number}",
+        fault=recipe.fault,
+        lasts=round(lasts, 4),
+        at=at if when is None else None,
+        when=when,
+        target=recipe.target,
+        parameters=recipe.parameters,
+    )
+
+
+def _recipe(space: Space, own: Draws, cluster: Cluster, names: list[str], waiting: float) -> Recipe:
+    """Draw a recipe; with probability `waiting` it waits for effects."""
+    name = own.weighted([(each, SHARES.get(space.faults[each].name, 1.0)) for each in names])
+    fault = space.faults[name]
+    triggered, wild = own.sometimes(waiting), own.sometimes(0.4)
+    room = room_of(cluster, own, wild=wild, clock_bound=space.described.clock_bound)
+    drawn = fault.draw(own, room)
+    when, skips = _trigger(own, space, cluster) if triggered else (None, 0)
+    particular = PARTICULAR.get(fault.name)
+    target = _target(own, cluster, triggered=triggered) if own.sometimes(0.75) else drawn.target
+    parameters = drawn.parameters if particular is None else particular(own, cluster)
+    # Not every fault takes every target, and some parameters say it all; what a fault drew itself it takes.
+    for aim, how in ((target, parameters), (None, parameters)):
+        entry = PlannedFault(name, name, SHORTEST, None if when else 0.0, when, aim, how)
+        if possible(fault, entry, cluster):
+            return Recipe(name, aim, how, when, skips)
+    return Recipe(name, drawn.target, drawn.parameters, when, skips)
+
+
+def room_of(cluster: Cluster, own: Draws, *, wild: bool, clock_bound: float) -> Room:
+    """Return the room that a fault has which is drawn for one role, with no regard to what can be spared."""
+    roles = list(dict.fromkeys(each.role for each in cluster.members))
+    aim = own.choice(roles) if len(roles) > 1 else ""
+    nodes = cluster.sets[aim] if aim else cluster.nodes
+    return Room(cluster, aim, nodes, minority(len(nodes)), own.randrange(2), clock_bound, wild)
+
+
+def possible(fault: Fault, entry: PlannedFault, cluster: Cluster) -> bool:
+    """Tell whether a fault can be carried out as an entry says."""
+    try:
+        check_target(entry, cluster)
+        fault.with_parameters(entry).check(entry, cluster)
+    except UsageError:
+        return False
+    return True
+
+
+def _target(own: Draws, cluster: Cluster, *, triggered: bool) -> Target:
+    nodes = cluster.nodes
+    options: list[tuple[Target, float]] = [("one", 3.0), ("minority", 1.0), ("majority", 2.0), ("all", 3.0)]
+    options += [(leader, 5.0) for leader in cluster.leaders]
+    if len(cluster.sets) > 1:
+        options += [(f"{many} of {name}", 2.0) for name in cluster.sets for many in ("one", "all")]
+    options += [(None, 1.0), (tuple(own.sample(nodes, own.randint(1, len(nodes)))), 1.0)]
+    if triggered:
+        options += [("triggered", 6.0), ("others", 1.5)]
+    elif cluster.leaders:
+        options.append(("others", 0.5))
+    return own.weighted(options)
+
+
+def _trigger(own: Draws, space: Space, cluster: Cluster) -> tuple[Trigger, int]:
+    """Draw an effect to wait for, and how many of the kind there may be in a run."""
+    # The rare effects are the decisions: votes, truncations, snapshots.
+    kind = own.weighted([(each, each.runs * each.most**-0.5) for each in space.vocabulary.effects])
+    where = {name: own.choice(values) for name, values in kind.fields if own.sometimes(0.4)}
+    node = own.weighted(
+        [
+            ("any", 6.0),
+            (own.choice(cluster.leaders) if cluster.leaders else "any", 2.0),
+            (own.choice(cluster.nodes), 1.0),
+        ]
+    )
+    return Trigger(kind.effect, where, node), min(kind.most, MOST_SKIPPED)
+
+
+def _partition(own: Draws, cluster: Cluster) -> dict[str, Any]:
+    """Draw a shape of any kind, with or without the clients of its smaller side; or single links."""
+    nodes = cluster.nodes
+    if own.sometimes(0.15):
+        pairs = [[source, other] for source in nodes for other in nodes if source != other]
+        return {"links": sorted(own.sample(pairs, own.randint(1, min(len(pairs), 2 * len(nodes)))))}
+    shapes = [
+        shape
+        for shape, least in SHAPES.items()
+        if least <= len(nodes) and (shape != "leader-alone" or cluster.leaders)
+    ]
+    parameters: dict[str, Any] = {
+        "shape": own.weighted([(shape, FAVOURED_SHAPES.get(shape, 1.0)) for shape in shapes])
+    }
+    if parameters["shape"] == "one-way":
+        parameters["direction"] = own.choice(["in", "out"])
+    elif parameters["shape"] != "majorities-ring" and own.sometimes(0.2):
+        parameters["clients"] = True
+    if own.sometimes(0.4):
+        parameters["hold"] = True
+    return parameters
+
+
+def _power_cut(own: Draws, _cluster: Cluster) -> dict[str, Any]:
+    """Draw whether a record is torn."""
+    tear = own.choice([None, True, False])
+    return {} if tear is None else {"tear": tear}
+
+
+PARTICULAR = {"partition": _partition, "power-cut": _power_cut}
+"""Faults that have more to draw from than a run on real processes has time for."""

@@ -1,0 +1,271 @@
+"""The space that an exploration draws cases from: a system, what its nodes do, the user's limits.
+
+What they do, the vocabulary, is learnt by watching a few runs. A fault that waits for an effect has to know
+which there are ("send vote"), and which values of their fields tell one situation from another (`granted`
+is true). A crash point has to know how many of each a node performs. None of this is declared anywhere, so
+a user's own system needs to declare nothing; the pilot runs are of the system without bugs, so that it is
+the same for each bug.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ...backends.sim.trace import PROBE, performed
+from ...errors import UsageError
+from ...faults.base import check_usable
+from ...plugins import registry
+from ...runner.members import read_members, read_settings, read_sizes
+from ...runner.prepare import named_bugs, plan_of
+from ...runner.resolve import Resolved, resolve_parts
+from ...servers.checks import check_simulable
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping, Sequence
+
+    from splitbrain.systems.system import System
+
+    from ...backends.sim.trace import TraceEntry
+    from ...faults.base import Fault
+    from ...runner.spec import RunSpec
+    from ...simulation.simulate import Outcome
+    from ...workloads.base import Workload
+
+MOST_VALUES = 4
+"""A field with more different values than this tells no situations apart; it is a number or a name."""
+
+LEAST_OFTEN = 3
+"""A value that was seen less often tells nothing yet: digests of rare messages are few, too."""
+
+PAUSE = 150_000_000
+"""Nanoseconds without a type of message, after which the next one begins a phase."""
+
+LARGE = 5
+"""Roles of three or four members are also tried with this many."""
+
+
+class Kind(NamedTuple):
+    """A kind of effect: how many runs had it, the most of one node in a run, values of telling fields."""
+
+    effect: str
+    runs: int
+    most: int
+    fields: tuple[tuple[str, tuple[Any, ...]], ...]
+    nodes: tuple[str, ...]
+    """Who was seen to perform it."""
+
+
+class Vocabulary(NamedTuple):
+    """Kinds of effects, and all labels that crash points know with the most of one node in a run; sorted."""
+
+    effects: tuple[Kind, ...] = ()
+    labels: tuple[tuple[str, int], ...] = ()
+    phases: tuple[tuple[tuple[str, str], int], ...] = ()
+    """Pairs of types that a node began to broadcast one right after the other, and in how many runs."""
+
+    @property
+    def messages(self) -> tuple[tuple[str, int], ...]:
+        """The types of messages that nodes send, with the most that one node sent in a run."""
+        return tuple(
+            (label.removeprefix("send "), most) for label, most in self.labels if label.startswith("send ")
+        )
+
+    def chains(self) -> list[tuple[str, ...]]:
+        """Return each type that usually opens a series of broadcasts, with the types that follow it."""
+        runs = dict(self.phases)
+        least = max(runs.values(), default=0) / 2
+        usual = [pair for pair, seen in self.phases if seen > max(least, runs.get(pair[::-1], 0))]
+        chains = [[first] for first in sorted({first for first, _ in usual} - {then for _, then in usual})]
+        for chain in chains:
+            for known in chain:
+                chain.extend(then for first, then in usual if first == known and then not in chain)
+        return [tuple(chain) for chain in chains]
+
+
+def learn(outcomes: Iterable[Outcome]) -> Vocabulary:
+    """Return the vocabulary of some runs, which kept their traces and counted their effects (`census`)."""
+    runs: Counter[str] = Counter()
+    values: dict[str, dict[str, Counter[Any]]] = {}
+    labels: dict[str, int] = {}
+    nodes: dict[str, set[str]] = {}
+    phases: Counter[tuple[str, str]] = Counter()
+    for outcome in outcomes:
+        assert outcome.trace is not None
+        phases.update(_phases(outcome.trace.entries, outcome.notes))
+        seen = set()
+        for node, name, fields in performed(outcome.trace.entries, outcome.notes):
+            seen.add(name)
+            nodes.setdefault(name, set()).add(node)
+            _listen(values.setdefault(name, {}), fields, outcome.notes)
+        runs.update(seen)
+        for (_, label), count in (outcome.census or {}).items():
+            labels[label] = max(labels.get(label, 0), count)
+    kinds = (
+        Kind(name, runs[name], labels[name], _telling(values[name]), tuple(sorted(nodes[name])))
+        for name in sorted(runs)
+    )
+    return Vocabulary(tuple(kinds), tuple(sorted(labels.items())), tuple(sorted(phases.items())))
+
+
+def _phases(entries: Iterable[TraceEntry], nodes: Collection[str]) -> set[tuple[str, str]]:
+    """Return the pairs of types whose broadcasts a node began within a `PAUSE` of each other."""
+    latest: dict[tuple[str, str], TraceEntry] = {}
+    opening: dict[str, TraceEntry] = {}
+    begun: dict[str, tuple[str, int]] = {}
+    pairs = set()
+    for each in entries:
+        if each.kind != "send" or each.node not in nodes or each.peer not in nodes:
+            continue
+        node, kind = each.node, each.fields["type"]
+        last, latest[node, kind] = latest.get((node, kind)), each
+        if last is None or each.time - last.time > PAUSE:
+            opening[node] = each
+        elif (
+            last is opening[node] and last.peer != each.peer and last.fields == each.fields and kind != PROBE
+        ):
+            previous, since = begun.get(node, (kind, 0))
+            if previous != kind and each.time - since <= PAUSE:
+                pairs.add((previous, kind))
+            begun[node] = (kind, each.time)
+    return pairs
+
+
+def _listen(seen: dict[str, Counter[Any]], fields: Mapping[str, Any], names: Mapping[str, Any]) -> None:
+    """Count the values of fields that may tell situations apart."""
+    for name, value in fields.items():
+        counts = seen.get(name)
+        if counts is None:
+            counts = seen[name] = Counter()
+        if len(counts) > MOST_VALUES or name in ("type", "in_reply_to"):
+            continue
+        if isinstance(value, bool) or (isinstance(value, str) and value not in names):
+            counts[value] += 1
+        else:
+            # One value that is no word, and the field is none that tells.
+            counts.update(("", number) for number in range(MOST_VALUES + 1))
+
+
+def _telling(fields: Mapping[str, Mapping[Any, int]]) -> tuple[tuple[str, tuple[Any, ...]], ...]:
+    return tuple(
+        (name, tuple(sorted(seen, key=repr)))
+        for name, seen in sorted(fields.items())
+        if 2 <= len(seen) <= MOST_VALUES and min(seen.values()) >= LEAST_OFTEN
+    )
+
+
+@dataclass(frozen=True)
+class Limits:
+    """What the user fixed; None leaves it to the draw. `nodes` is "5", or sizes by role ("participant=3")."""
+
+    nodes: str | None = None
+    workload: str | None = None
+    faults: tuple[str, ...] | None = None
+    promises: tuple[str, ...] = ()
+    settings: tuple[str, ...] = ()
+    """Each as NAME=VALUE."""
+
+
+@dataclass(frozen=True)
+class Space:
+    """Everything that drawing and running cases of one system needs, found once.
+
+    `resolved` is by workload; each holds all `faults`, by the names that the system or the user gave.
+    `settings` are those that the user fixed.
+    """
+
+    system: str
+    bugs: tuple[str, ...]
+    limits: Limits
+    described: type[System]
+    workloads: Mapping[str, type[Workload]]
+    faults: Mapping[str, Fault]
+    resolved: Mapping[str, Resolved]
+    settings: Mapping[str, Any]
+    vocabulary: Vocabulary = field(default_factory=Vocabulary)
+
+    def sizes(self) -> dict[str, tuple[int, ...]]:
+        """The numbers of members that may be drawn, by role: up to the system's usual one."""
+        fixed = read_sizes(self.described, self.limits.nodes or "")
+        return {
+            name: (fixed[name],)
+            if name in fixed
+            else (role.count,)
+            if role.fixed
+            else tuple(range(role.least, max(role.least, role.count) + 1))
+            for name, role in self.described.roles.items()
+        }
+
+    def growing(self) -> list[str]:
+        """Return the roles that may also have `LARGE` members, which is more than usual.
+
+        None may if a setting could be the size of a quorum, since that would not grow with the cluster.
+        """
+        system, fixed = self.described, read_sizes(self.described, self.limits.nodes or "")
+        values = [*system.settings.values(), *self.settings.values()]
+        values += [value for role in system.roles.values() for value in role.settings.values()]
+        return [
+            name
+            for name, role in system.roles.items()
+            if 3 <= role.count < LARGE
+            and not (role.fixed or name in fixed)
+            and not any(type(value) is int and 2 <= value <= role.count for value in values)
+        ]
+
+    def resolve(self, case: RunSpec) -> Resolved:
+        """Return what the names in a case of this space stand for."""
+        return self.resolved[case.workload]
+
+    def with_vocabulary(self, vocabulary: Vocabulary) -> Space:
+        """Return the space with what pilot runs taught."""
+        return replace(self, vocabulary=vocabulary)
+
+
+def open_space(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
+    """Find the system and whatever its cases may name; the vocabulary is still empty.
+
+    Raises:
+        UsageError: something does not exist, or can't be had with so few nodes.
+    """
+    described: type[System] = registry.find("systems", system).value
+    check_simulable(described)
+    read_members(described, limits.nodes or "")
+    settings = read_settings(described, limits.settings, limits.nodes or "")
+    names = described.workloads if limits.workload is None else (limits.workload,)
+    own = limits.workload is None or limits.workload in described.workloads
+    found = {name: registry.find("workloads", name, beside=described if own else None) for name in names}
+    workloads = {each.reference if each.file else name: each.value for name, each in found.items()}
+    faults = _faults(described, bugs, limits)
+    resolved = {
+        name: resolve_parts(described, bugs, workload, faults, limits.promises)
+        for name, workload in workloads.items()
+    }
+    return Space(system, bugs, limits, described, workloads, faults, resolved, settings)
+
+
+def _faults(described: type[System], bugs: Sequence[str], limits: Limits) -> Mapping[str, Fault]:
+    """Return the faults that may take part; those that the user named have to fit.
+
+    A seeded bug brings those of its own plan, which may be others than the system claims to survive: hostile
+    clients, clocks that a correct node never looks at, a partition for a protocol that assumes there is none.
+
+    Raises:
+        UsageError: a fault does not exist, or the simulator, the system or its size can't have it.
+    """
+    names = set(described.tolerates if limits.faults is None else limits.faults)
+    for bug in named_bugs(described, bugs) if limits.faults is None else ():
+        if bug.plan:
+            names.update(each.fault for each in plan_of(described, bug).faults)
+    found: dict[str, Fault] = {
+        name: registry.find("faults", name, beside=described).make() for name in sorted(names)
+    }
+    for name, fault in found.items():
+        check_usable(name, fault, "sim", described)
+        nodes = len(read_members(described, limits.nodes or ""))
+        if limits.faults is not None and fault.minimum_nodes > nodes:
+            least = f"The fault {name} needs at least {fault.minimum_nodes} nodes"
+            raise UsageError(
+                f"{least}, not {nodes}." if limits.nodes else f"{least}; {described.name} has {nodes}."
+            )
+    return found

@@ -1,0 +1,95 @@
+"""The files beside an adapter that its servers are made of: programs, and what their commands name.
+
+They are code of the run as the adapter is, so they are asked about (`allowed_code`) and kept
+(`runner/run_code`). An adapter need not list them. They are found in what it gives the hosts: every path in a
+command, a configuration file or an environment variable that begins with the adapter's folder.
+"""
+
+from __future__ import annotations
+
+import ast
+import os
+import re
+import sys
+import warnings
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ..plugins.allowed_code import code_files
+from ..plugins.source_files import is_ours, package_of, source_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+
+    from .adapter import Servers
+
+END_OF_PATH = re.compile(r"""[\s"'`:;,&|<>)\]}]|$""")
+LONGEST_PATH = 1024
+
+
+def adapter_files(system: type[Servers]) -> list[Path]:
+    """List the files of an adapter and of its bases that aren't ours, its own first."""
+    files = (Path(source_of(each)).absolute() for each in system.__mro__ if not is_ours(each))
+    return [each for each in dict.fromkeys(files) if each.is_file()]
+
+
+def texts_of(node: Mapping[str, Any]) -> Iterator[str]:
+    """Yield what may hold a path in the description of a node (`launch.describe`)."""
+    for words in (node["start"], node["restart"], *node["prepare"], node["path"]):
+        yield from map(str, words)
+    yield from node["files"].values()
+    yield from node["environment"].values()
+
+
+def files_beside(adapters: Iterable[Path], texts: Iterable[str]) -> tuple[Path, ...]:
+    """Return the files that the texts name by an adapter's folder, and what those import from there."""
+    folders = {str(each.parent) for each in adapters}
+    named = {path for text in set(texts) for folder in folders for path in _paths(text, folder)}
+    waiting = [file for path in named for file in (_programs_in(path) if path.is_dir() else [path])]
+    found: set[Path] = set()
+    while waiting:
+        file = waiting.pop()
+        # A virtual environment often lies there. The one that runs us is trusted, and no part of the test.
+        installed = sys.prefix != sys.base_prefix and file.is_relative_to(sys.prefix)
+        if file not in found and not installed and os.access(file, os.R_OK) and file.is_file():
+            found.add(file)
+            if file.suffix == ".py":
+                waiting += [*code_files(package_of(file)[0]), *_imported(file)]
+    return tuple(sorted(found))
+
+
+def _paths(text: str, folder: str) -> Iterator[Path]:
+    """Yield the paths in a text that begin with a folder: the longest that exist, as one may have blanks."""
+    for rest in text.split(folder)[1:]:
+        ends = reversed([each.start() for each in END_OF_PATH.finditer(rest[:LONGEST_PATH])])
+        for tail in (rest[:end] for end in ends):
+            if tail[:1] in ("", "/") and os.path.exists(folder + tail):  # noqa: PTH110  unlike Path's, it never raises
+                yield Path(os.path.normpath(folder + tail))
+                break
+
+
+def _programs_in(folder: Path) -> Iterator[Path]:
+    """Yield the executables, modules and packages directly in a folder. Deeper down may be a whole store."""
+    for each in folder.glob("*"):
+        if os.path.isdir(each):  # noqa: PTH112  as above
+            yield each / "__init__.py"
+        elif each.suffix == ".py" or os.access(each, os.X_OK):
+            yield each
+
+
+def _imported(script: Path) -> Iterator[Path]:
+    """Yield the files that a script would import from its own folder."""
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            tree = ast.parse(script.read_bytes())
+    except (SyntaxError, ValueError):  # the server says so when it starts
+        return
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            module = getattr(node, "module", None) or ""
+            for each in node.names:
+                place = script.parent
+                for part in filter(None, f"{module}.{each.name}".split(".")):
+                    yield place / f"{part}.py"
+                    place /= part
+                    yield place / "__init__.py"

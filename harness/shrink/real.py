@@ -1,0 +1,193 @@
+"""Shrinks the fault plan of a run that can't be simulated, by running it again and again.
+
+A real run doesn't repeat exactly, so one pass proves little and one failure may be luck. The search therefore
+has two halves. First it takes any smaller plan that fails: fewer faults, then fewer nodes hit, then shorter
+faults. Then it measures the result on fresh runs, and goes back to a larger plan if fewer than half of them
+fail. Only those fresh runs are reported: the runs that chose a plan would flatter it.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections import Counter
+from time import monotonic
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+
+    from ..faults.plan import Plan, PlannedFault
+
+DEFAULT_TIME = 300.0
+"""Seconds: some thirty runs of a plan with one fault."""
+MEASURED = 5
+"""Runs that tell how often a plan fails."""
+TRIES = 2
+"""Runs that a plan with fewer faults gets to fail in."""
+LEAD_IN, TAIL, SHORTEST = 1.0, 0.5, 0.2
+"""Seconds before the first fault, after the last one, and that a fault lasts at least."""
+WITHOUT_FAULTS = 5.0
+"""Seconds for which the load alone is tried first."""
+
+
+@dataclasses.dataclass(frozen=True)
+class ShrunkPlan:
+    """The smallest plan found, which `failed` in so many `of` the runs that measured it.
+
+    `runs` counts all runs. It is `complete` if every smaller plan was tried.
+    """
+
+    plan: Plan
+    failed: int
+    of: int
+    runs: int
+    complete: bool
+
+
+class PlanShrinker:
+    """One search, within `seconds` or `runs`.
+
+    `fails(plan)` runs a plan and tells whether it showed the violation. `suspects` are the ids of the faults,
+    the likeliest cause first. `recovery` is how long the system may need after a fault, in seconds.
+    """
+
+    def __init__(
+        self,
+        fails: Callable[[Plan], bool],
+        *,
+        suspects: Sequence[str] = (),
+        recovery: float = 0.0,
+        seconds: float | None = None,
+        runs: int | None = None,
+        interrupted: Callable[[], bool] = lambda: False,
+        clock: Callable[[], float] = monotonic,
+    ) -> None:
+        self._fails = fails
+        self._suspects = list(suspects)
+        self._recovery = recovery
+        self._seconds, self._most_runs = seconds, runs
+        self._interrupted = interrupted
+        self._clock = clock
+        self._began = clock()
+        self._runs = 0
+        self._passes: Counter[str] = Counter()
+        self._took: dict[str, float] = {}
+
+    def shrink(self, plan: Plan) -> ShrunkPlan:
+        """Return the smallest plan that fails in at least half of its runs, or else the most reliable one."""
+        found = [plan]
+        results: list[ShrunkPlan] = []
+        while found:
+            complete = self._search(found)
+            smallest = found.pop()
+            failed, runs = self._measure(smallest)
+            if runs or not results:
+                results.append(ShrunkPlan(smallest, failed, runs, 0, complete))
+            if 2 * failed >= runs:
+                break
+            self._passes[repr(smallest)] = TRIES  # it failed by luck: go on without it
+        best = max(results, key=lambda each: min(0.5, each.failed / (each.of or 1)))
+        return dataclasses.replace(best, runs=self._runs)
+
+    def _search(self, found: list[Plan]) -> bool:
+        """Add ever smaller plans that fail; tell whether nothing is left to try."""
+        while True:
+            for candidate, tries, confirmations in self._candidates(found[-1]):
+                if self._passes[repr(candidate)] >= tries or candidate in found:
+                    continue
+                if not self._has_room(candidate, then=found[-1] if len(found) > 1 else None):
+                    return False
+                runs = (self._has_room(candidate) and self._run(candidate) for _ in range(confirmations))
+                if all(runs):
+                    found.append(candidate)
+                    break
+            else:
+                return True
+
+    def _measure(self, plan: Plan) -> tuple[int, int]:
+        """Return in how many of how many runs a plan fails. It stops once most of them can't any more."""
+        failed = runs = 0
+        while runs < MEASURED and 2 * (runs - failed) < MEASURED and self._has_room(plan):
+            outcome = self._run(plan)
+            if self._interrupted() and not outcome:
+                break  # a run that was cut short says nothing
+            failed, runs = failed + outcome, runs + 1
+        return failed, runs
+
+    def _candidates(self, plan: Plan) -> Iterator[tuple[Plan, int, int]]:
+        """Yield smaller plans, each with how often it may pass and how often in a row it has to fail."""
+        for tries in range(1, TRIES + 1):
+            yield from ((each, tries, tries) for each in self._fewer(plan))
+        # A failure gets rarer as its fault gets shorter, so these have to fail twice.
+        yield from ((each, 1, 2) for each in _milder(plan))
+
+    def _fewer(self, plan: Plan) -> Iterator[Plan]:
+        """Yield plans with fewer faults, and with less idle time."""
+        rank = {name: number for number, name in enumerate(self._suspects)}
+        faults = sorted(plan.faults, key=lambda each: rank.get(each.id, len(rank)))
+        if not faults:
+            return
+        choices = [faults[:1], [], faults[:2], faults[: (len(faults) + 1) // 2]]
+        choices += [[each] for each in faults[1:]]
+        choices += [[other for other in faults if other is not each] for each in reversed(faults)]
+        for kept in (*choices, faults):
+            yield compact(plan, kept, self._recovery)
+
+    def _run(self, plan: Plan) -> bool:
+        began = self._clock()
+        failed = self._fails(plan)
+        self._runs += 1
+        self._passes[repr(plan)] += not failed
+        self._took[repr(plan)] = self._clock() - began
+        return failed
+
+    def _has_room(self, plan: Plan, then: Plan | None = None) -> bool:
+        """Tell whether the budget has room for a run of a plan, and for measuring another one afterwards."""
+        if self._interrupted():
+            return False
+        if self._most_runs is not None:
+            kept = 0 if then is None else min(MEASURED, self._most_runs // 2)
+            if self._runs + kept >= self._most_runs:
+                return False
+        if self._seconds is None:
+            return True
+        reserve = 0.0 if then is None else min(MEASURED * self._cost(then), self._seconds / 2)
+        return self._clock() - self._began + self._cost(plan) + reserve <= self._seconds
+
+    def _cost(self, plan: Plan) -> float:
+        return self._took.get(repr(plan), plan.duration + plan.recovery)
+
+
+def compact(plan: Plan, kept: Sequence[PlannedFault], gap: float) -> Plan:
+    """Return a plan with these faults only, which begins soon and idles for `gap` seconds at most."""
+    if not kept:
+        return replace(plan, faults=(), duration=min(plan.duration, WITHOUT_FAULTS), recovery=0.0)
+    if any(each.at is None for each in kept):
+        return replace(plan, faults=tuple(kept))  # nobody knows when a trigger will fire
+    moved: list[PlannedFault] = []
+    saved = end = 0.0
+    for fault in sorted(kept, key=lambda each: each.instant):
+        saved += max(0.0, fault.instant - saved - end - (gap if moved else LEAD_IN))
+        moved.append(replace(fault, at=round(fault.instant - saved, 3)))
+        end = max(end, moved[-1].instant + fault.lasts)
+    return replace(plan, faults=tuple(moved), duration=min(plan.duration, round(end + TAIL, 3)))
+
+
+def _milder(plan: Plan) -> Iterator[Plan]:
+    """Yield plans in which one fault hits one node instead of several, or lasts half as long."""
+    if not plan.faults and plan.duration > 2 * LEAD_IN:
+        yield replace(plan, duration=round(plan.duration / 2, 3))
+    for fault in plan.faults:
+        changed = []
+        if isinstance(fault.target, tuple) and len(fault.target) > 1:
+            changed.append(replace(fault, target=fault.target[:1]))
+        elif isinstance(fault.target, str):
+            quantity, of, whom = fault.target.partition(" of ")
+            if quantity in ("all", "majority", "minority"):
+                changed.append(replace(fault, target=f"one{of}{whom}"))
+        if fault.lasts >= 2 * SHORTEST:
+            changed.append(replace(fault, lasts=round(fault.lasts / 2, 3)))
+        for each in changed:
+            yield compact(plan, [each if other is fault else other for other in plan.faults], plan.duration)

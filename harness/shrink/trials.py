@@ -1,0 +1,157 @@
+"""Trying cases: does this one still show the same kind of violation? In one process or in several.
+
+Candidates are tried in order and the first that fails counts. Several processes try the next ones ahead of
+time; what is accepted, and how many runs are counted, is the same however many there are.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple, Self
+
+from ..errors import HarnessError, UsageError
+from ..replay.replay import check_case
+from ..runner.resolve import resolve
+from ..simulation.check_case import assess
+from ..simulation.simulate import simulate
+from ..support.workers import Pool, WorkerDiedError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
+    from types import TracebackType
+
+    from ..runner.resolve import Resolved
+    from ..runner.spec import RunSpec
+
+
+class BudgetSpentError(Exception):
+    """The runs or the time are used up."""
+
+
+def fails(case: RunSpec, resolved: Resolved, kind: str, finding: str = "") -> bool:
+    """Tell whether a case shows a violation of that kind (and finding); one that can't be run does not."""
+    try:
+        check_case(case, resolved)
+        assessment = assess(resolved, simulate(case, resolved))
+        return kind in assessment.kinds and finding in ("", assessment.finding(resolved.system.name))
+    except (UsageError, HarnessError):
+        return False
+
+
+class Trier:
+    """Tries cases that name the same things as `origin`.
+
+    Args:
+        origin: whose names are resolved; candidates name no others.
+        kind: the violation to look for.
+        finding: the ID that it has to have, if that matters.
+        limit: after how many runs `BudgetSpentError` is raised; None is never.
+        spent: tells whether the time is used up.
+        workers: how many processes try ahead; with 0 this one does it all.
+    """
+
+    def __init__(
+        self,
+        origin: RunSpec,
+        resolved: Resolved,
+        kind: str,
+        finding: str = "",
+        *,
+        limit: int | None,
+        spent: Callable[[], bool],
+        workers: int = 0,
+    ) -> None:
+        self.runs = 0
+        self._resolved = resolved
+        self._wanted = kind, finding
+        self._limit = limit
+        self._spent = spent
+        self._known: dict[str, bool] = {}
+        self._counted: set[str] = set()
+        self._workers = workers
+        self._pool = Pool(_Trials(origin, kind, finding), workers, longest=None)
+        self._working: set[str] = set()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self._pool.__exit__(kind, error, trace)
+
+    def first(self, cases: Iterable[RunSpec]) -> tuple[int, RunSpec] | None:
+        """Return the index of the first case that fails, and the case.
+
+        Raises:
+            BudgetSpentError: runs or time are used up.
+        """
+        for number, (case, key) in enumerate(self._ahead(cases)):
+            if self._spent():
+                raise BudgetSpentError
+            if key not in self._counted:
+                if self._limit is not None and self.runs >= self._limit:
+                    raise BudgetSpentError
+                self.runs += 1
+                self._counted.add(key)
+            if self._answer(case, key):
+                return number, case
+        return None
+
+    def _ahead(self, cases: Iterable[RunSpec]) -> Iterator[tuple[RunSpec, str]]:
+        """Yield cases in order, with their keys, while idle processes begin with the next ones."""
+        waiting: deque[tuple[RunSpec, str]] = deque()
+        source = iter(cases)
+        while True:
+            # One more than there are processes: none is idle while an answer is looked at.
+            while len(waiting) <= self._workers:
+                case = next(source, None)
+                if case is None:
+                    break
+                waiting.append((case, repr(case)))
+            self._collect(wait=False)
+            for case, key in waiting:
+                self._offer(case, key)
+            if not waiting:
+                return
+            yield waiting.popleft()
+
+    def _offer(self, case: RunSpec, key: str) -> None:
+        if key not in self._known and key not in self._working and self._pool.offer(case):
+            self._working.add(key)
+
+    def _answer(self, case: RunSpec, key: str) -> bool:
+        if not self._workers and key not in self._known:
+            self._known[key] = fails(case, self._resolved, *self._wanted)
+        while key not in self._known:
+            self._offer(case, key)
+            self._collect(wait=True)
+        return self._known[key]
+
+    def _collect(self, *, wait: bool) -> None:
+        """Take in the answers that are there; wait for one if there is none.
+
+        Raises:
+            HarnessError: a process died.
+        """
+        try:
+            for case, failed in self._pool.collect(None if wait else 0):
+                key = repr(case)
+                self._working.remove(key)
+                self._known[key] = failed
+        except WorkerDiedError as error:
+            raise HarnessError(
+                "A process that tried smaller cases died; was it killed, or out of memory?"
+            ) from error
+
+
+class _Trials(NamedTuple):
+    """The job of the processes that try ahead."""
+
+    origin: RunSpec
+    kind: str
+    finding: str
+
+    def prepare(self) -> Callable[[RunSpec], bool]:
+        return partial(fails, resolved=resolve(self.origin), kind=self.kind, finding=self.finding)

@@ -1,0 +1,1 @@
+"""One simulated run: executes a case in virtual time, checks it, and tests that it is deterministic."""

@@ -1,0 +1,220 @@
+"""What ran under which workload while which fault was on: rules of the protocol, notes and milestones.
+
+A rule is a public method of the node's class, or of its bases below the contract. A sample of the runs is
+simulated with a generated subclass whose rules count their calls; the faults that are on at that
+moment, by the nemesis's own journal, are what a call is counted under, or `NO_FAULT` when none is. A
+campaign that finds nothing has shown something only about the rules that it reached, so the report
+begins with those that nothing reached.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from functools import wraps
+from inspect import isfunction
+from itertools import takewhile
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.systems.contract import BaseNode
+from splitbrain.systems.external import External
+from splitbrain.systems.library import Library
+from splitbrain.systems.lockstep import Lockstep
+from splitbrain.systems.node import Node
+
+from .simulate import simulate
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable, Sequence
+
+    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.system import NotePattern, System
+
+    from ..runner.resolve import Resolved
+    from ..runner.spec import RunSpec
+    from .simulate import Outcome
+
+NO_FAULT = "no fault"
+"""What is counted under this happened while no planned fault was on."""
+
+
+class Under(NamedTuple):
+    """What a run was doing when something was counted."""
+
+    workload: str
+    fault: str
+
+
+Counts = dict[str, Counter[Under]]
+Table = Mapping[str, Mapping[Under, int]]
+
+
+@dataclass(frozen=True)
+class Coverage:
+    """Calls of rules, and notes, by name and by what was going on, over `runs` runs.
+
+    What happened while several faults were on is counted under each. Every rule and every milestone stands
+    in its table, with nothing if it was never reached.
+    """
+
+    runs: int = 0
+    rules: Table = field(default_factory=dict)
+    notes: Table = field(default_factory=dict)
+    milestones: Table = field(default_factory=dict)
+
+    @property
+    def unreached(self) -> tuple[str, ...]:
+        """The milestones and the rules that no run reached, each sorted."""
+        return tuple(
+            name
+            for table in (self.milestones, self.rules)
+            for name, counts in sorted(table.items())
+            if not any(counts.values())
+        )
+
+    def to_json(self, seen: Collection[str] = ()) -> dict[str, Any]:
+        """Return it as plain data, what nothing reached first; counts are by workload, then by fault.
+
+        `seen` are milestones that any run reached, whether or not it was one of those that were counted.
+        """
+        return {
+            "runs": self.runs,
+            "unreached": [name for name in self.unreached if name not in seen],
+            "milestones": _by_workload(self.milestones),
+            "rules": _by_workload(self.rules),
+            "notes": _by_workload(self.notes),
+        }
+
+
+def _by_workload(table: Table) -> dict[str, dict[str, dict[str, int]]]:
+    found: dict[str, dict[str, dict[str, int]]] = {}
+    for name, counts in sorted(table.items()):
+        found[name] = {}
+        for under, count in sorted(counts.items(), key=lambda each: (each[0].fault != NO_FAULT, each[0])):
+            found[name].setdefault(under.workload, {})[under.fault] = count
+    return found
+
+
+def merge(parts: Iterable[Coverage]) -> Coverage:
+    """Add coverages up."""
+    runs = 0
+    rules: Counts = {}
+    notes: Counts = {}
+    milestones: Counts = {}
+    for part in parts:
+        runs += part.runs
+        for sums, table in ((rules, part.rules), (notes, part.notes), (milestones, part.milestones)):
+            for name, counts in table.items():
+                sums.setdefault(name, Counter()).update(counts)
+    return Coverage(runs, rules, notes, milestones)
+
+
+def milestones_of(system: type[System]) -> Mapping[str, NotePattern]:
+    """Return what a campaign ought to have seen: what the system says, or else its signs of progress."""
+    return system.milestones or {pattern.kind: pattern for pattern in system.progress}
+
+
+def is_initial(note: NodeNote, series: Sequence[NodeNote]) -> bool:
+    """Tell whether a note only states a node's initial state, at its first start or again at a restart.
+
+    Such a note reaches no milestone. `series` are all notes of its node.
+    """
+    at_first = takewhile(lambda each: each.time == series[0].time, series)
+    return any((each.kind, each.fields) == (note.kind, note.fields) for each in at_first) and any(
+        each.kind == "started" and each.time == note.time for each in series
+    )
+
+
+def rules_of(node: type[BaseNode]) -> dict[str, str]:
+    """Return the rules of a node class: the name of the method, and "module.method" to show.
+
+    A bug that overrides a rule is still that rule.
+    """
+    verbs = {*dir(Node)}
+    if issubclass(node, External):
+        verbs.update(dir(Library), dir(Lockstep))
+    rules: dict[str, str] = {}
+    for base in reversed(node.__mro__):
+        if base is BaseNode or not issubclass(base, BaseNode):
+            continue
+        for name, value in vars(base).items():
+            if isfunction(value) and not name.startswith("_") and name not in verbs:
+                rules.setdefault(name, f"{base.__module__.rpartition('.')[2]}.{name}")
+    return rules
+
+
+def measure(case: RunSpec, resolved: Resolved) -> tuple[Outcome, Coverage]:
+    """Simulate a case and count what it reaches."""
+    meter = Meter(resolved.classes, resolved.workload.name)
+    outcome = simulate(case, replace(resolved, classes=meter.classes), said=meter.said)
+    return outcome, meter.coverage(outcome)
+
+
+class Meter:
+    """Counts one run. `classes` are those to simulate, `said` takes the nemesis's journal."""
+
+    def __init__(self, classes: Mapping[str, type[BaseNode]], workload: str) -> None:
+        self._workload = workload
+        self._rules: dict[str, str] = {}
+        self._on: tuple[tuple[str, str], ...] = ()
+        self._tables: dict[tuple[str, ...], Counter[str]] = {}
+        self._table = self._switch()
+        self._changes: list[tuple[int, tuple[str, ...]]] = [(0, ())]
+        self.classes = {role: self._metered(node) for role, node in classes.items()}
+
+    def _metered(self, node: type[BaseNode]) -> type[BaseNode]:
+        rules = rules_of(node)
+        self._rules.update({shown: shown for shown in rules.values()})
+        counted = {name: self._counted(shown, getattr(node, name)) for name, shown in rules.items()}
+        return type(node.__name__, (node,), counted)
+
+    def said(self, line: Mapping[str, Any]) -> None:
+        """Learn that a fault begins or is off."""
+        fault = (line["id"], line["fault"])
+        if line["phase"] == "begin":
+            self._on = (*self._on, fault)
+        elif line["phase"] in ("off", "abandoned"):
+            self._on = tuple(each for each in self._on if each != fault)
+        else:
+            return
+        self._table = self._switch()
+        self._changes.append((line["time"], self._names()))
+
+    def coverage(self, outcome: Outcome) -> Coverage:
+        """Return what was counted, and the notes of the run under the faults of their time."""
+        rules: Counts = {shown: Counter() for shown in self._rules.values()}
+        for faults, table in self._tables.items():
+            for name, calls in table.items():
+                self._add(rules[self._rules[name]], faults, calls)
+        patterns = milestones_of(outcome.system)
+        notes: Counts = {}
+        milestones: Counts = {name: Counter() for name in patterns}
+        times = [time for time, _ in self._changes]
+        for series in outcome.notes.values():
+            for note in series:
+                faults = self._changes[bisect_right(times, note.time) - 1][1]
+                self._add(notes.setdefault(note.kind, Counter()), faults, 1)
+                for name, pattern in patterns.items():
+                    if pattern.matches(note.kind, note.fields) and not is_initial(note, series):
+                        self._add(milestones[name], faults, 1)
+        return Coverage(1, rules, notes, milestones)
+
+    def _add(self, counts: Counter[Under], faults: tuple[str, ...], calls: int) -> None:
+        for fault in faults or (NO_FAULT,):
+            counts[Under(self._workload, fault)] += calls
+
+    def _names(self) -> tuple[str, ...]:
+        return tuple(sorted({name for _, name in self._on}))
+
+    def _switch(self) -> Counter[str]:
+        return self._tables.setdefault(self._names(), Counter())
+
+    def _counted(self, name: str, rule: Callable[..., Any]) -> Callable[..., Any]:
+        @wraps(rule)
+        def counted(*arguments: Any, **options: Any) -> Any:
+            self._table[name] += 1
+            return rule(*arguments, **options)
+
+        return counted

@@ -1,0 +1,338 @@
+"""Is a case's run a function of the case? Run it here and in fresh processes, and compare the traces.
+
+A node that reads the clock, global randomness or an address, iterates over a set when it decides, or keeps
+something in a module or class runs differently elsewhere: then nothing that is found can be repeated or
+shrunk. The other processes have other hash seeds, and run the case twice: the second run has the trace of the
+first only if nothing outlives a run. Digests are compared first; only where they differ are the traces
+themselves, and then the first entry that differs is told, with the line that is likely behind it
+(`suspects.py`, `outside_state.py`). State outside the nodes is told even if the traces are equal: another
+case may read what this one only wrote.
+
+    python -m splitbrain.simulation.determinism
+
+is the other process: it reads a case, and then what is asked of it.
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+import subprocess
+import sys
+from ast import literal_eval
+from dataclasses import dataclass
+from functools import partial
+from itertools import zip_longest
+from typing import TYPE_CHECKING, Any, TextIO
+
+from splitbrain.histories.gc_pause import collection_rare
+from splitbrain.systems.lockstep import Lockstep
+
+from ..errors import HarnessError, UsageError
+from ..runner.resolve import resolve
+from ..runner.spec import RunSpec
+from ..support.terminal import PlainStream
+from ..support.typed_json import from_json, to_json
+from .global_state import Place, changed_by, changing_lines
+from .nondeterminism import watched
+from .simulate import simulate
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+    from types import TracebackType
+    from typing import Self
+
+    from ..backends.sim.trace import Trace
+    from ..runner.resolve import Resolved
+
+HASH_SEEDS = ("1", "2")
+"""The hash seeds of the other processes: two, since a small set may come in the same order under one."""
+NOTHING = "(the trace ended)"
+
+
+@dataclass(frozen=True)
+class Divergence:
+    """Where a run first went another way.
+
+    `step` counts the entries of the trace from 0, `time` is virtual nanoseconds, `here` and `there` are
+    the entries, `hint` says what is likely behind it. The entries are equal if nodes keep state outside
+    themselves and this run didn't show it.
+    """
+
+    step: int
+    time: int
+    node: str
+    here: str
+    there: str
+    hint: str
+
+    def sentence(self) -> str:
+        """Return it as text of a few lines."""
+        if self.here == self.there:
+            return self.hint
+        return (
+            f"The same case ran differently a second time, first at step {self.step}, "
+            f"{self.time / 1e9:.6f} s, on {self.node or 'no node'}:\n"
+            f"  one run:   {self.here}\n  the other: {self.there}\n{self.hint}"
+        )
+
+
+def compare_traces(
+    case: RunSpec,
+    resolved: Resolved | None = None,
+    *,
+    hash_seeds: Sequence[str] = HASH_SEEDS,
+    here: Callable[[], Trace | None] | None = None,
+) -> Divergence | None:
+    """Return the first step in which a case runs differently in another process, None if in none.
+
+    `here` runs it in this process, meanwhile, and returns its trace, which keeps "lines"; None from it ends
+    the comparison.
+
+    Raises:
+        UsageError: the case names what there is not.
+        HarnessError: a node raised before it was first ready, or the other process failed.
+    """
+    resolved = resolved or resolve(case)
+    others = [_Other(case, seed, "digests") for seed in hash_seeds]
+    try:
+        trace = simulate(case, resolved, trace=True, keep="lines").trace if here is None else here()
+        if trace is None:
+            return None
+        digest = trace.digest()
+        for other in others:
+            for run, there in enumerate(other.digests):
+                if there != digest:
+                    hint = partial(_program_hint if has_programs(resolved) else _hint, case, other)
+                    return first_difference(trace.lines, other.ask("lines", run), hint)
+        kept = outside(case) if any(other.places for other in others) else []
+        return Divergence(0, 0, "", "", "", explain_outside(kept)) if kept else None
+    finally:
+        for other in others:
+            other.close()
+
+
+def first_difference(here: Sequence[str], there: Sequence[str], hint: Callable[[], str]) -> Divergence | None:
+    """Return where the lines of a trace differ from those of another one, None if nowhere."""
+    for step, (one, other) in enumerate(zip_longest(here, there, fillvalue=NOTHING)):
+        if one != other:
+            time, _, node, _ = here[min(step, len(here) - 1)].split(" ", 3)
+            return Divergence(step, literal_eval(time), node, one, other, _exception(here, there) + hint())
+    return None
+
+
+def compare_here(case: RunSpec, resolved: Resolved) -> Divergence | None:
+    """Return the first step in which two runs of a case with lockstep programs differ in this process."""
+    one, other = (simulate(case, resolved, trace=True, keep="lines").trace for _ in range(2))
+    assert one is not None
+    assert other is not None
+    if one.digest() == other.digest():
+        return None
+    return first_difference(one.lines, other.lines, _program_hint)
+
+
+def has_programs(resolved: Resolved) -> bool:
+    """Tell whether any node of a run is a lockstep program."""
+    return any(issubclass(each, Lockstep) for each in resolved.classes.values())
+
+
+def _exception(here: Sequence[str], there: Sequence[str]) -> str:
+    """Return a line about the first exception in either trace: it may matter more than the difference."""
+    for line in (*here, *there):
+        _, kind, rest = line.split(" ", 2)
+        if kind == "raised":
+            node, _, _, status = rest.split(" ", 3)
+            return f"In one of the runs {node} {literal_eval(status)}.\n"
+    return ""
+
+
+def _program_hint(*_about: object) -> str:
+    return (
+        "The program is not deterministic. It must take the time from `now` and randomness from `random`, "
+        "not depend on the order of a hash map or of threads, and forget everything at `start` if it is "
+        "reusable. `splitbrain conformance` shows the event that it answers in two ways."
+    )
+
+
+def _hint(case: RunSpec, other: _Other) -> str:
+    """Say what is likely behind a difference."""
+    with _Other(case, other.hash_seed, "digests") as again:
+        repeats = again.digests == other.digests
+    suspects = other.ask("suspects")
+    if suspects and (not repeats or any("hash" in each for each in suspects)):
+        return (
+            f"Likely why: {'; '.join(suspects)}. A node takes the time from `now`, and its randomness from "
+            "the seed of `Started`."
+        )
+    if not repeats:
+        return (
+            "Two fresh processes differ even with the same hash seed: the code reads a clock, the global "
+            "random state, addresses (`id`, a default `repr`), files or the environment."
+        )
+    kept = outside(case, other.hash_seed)
+    if kept:
+        return explain_outside(kept)
+    return (
+        "The difference follows PYTHONHASHSEED: a set (or a dict made from one) is iterated over where "
+        "something is decided; use a list or `sorted`."
+    )
+
+
+def outside(case: RunSpec, hash_seed: str = HASH_SEEDS[0]) -> list[str]:
+    """Say of each place outside its nodes that a run changes which line does so."""
+    with _Other(case, hash_seed, "places") as fresh:
+        places = fresh.hear()
+    if not places:
+        return []
+    with _Other(case, hash_seed, "changes", places) as fresh:
+        return list(fresh.hear())
+
+
+def explain_outside(kept: Sequence[str]) -> str:
+    """Say what is wrong with state outside the nodes."""
+    return (
+        f"State is kept outside the node: {'; '.join(kept)}. Simulated nodes share it and keep it through "
+        "crashes, real ones do neither: keep it in `self`."
+    )
+
+
+class _Other:
+    """A fresh process that is asked about a case, under a hash seed of its own."""
+
+    def __init__(self, case: RunSpec, hash_seed: str, *request: Any) -> None:
+        self.hash_seed = hash_seed
+        self._ran: tuple[list[str], list[Any]] | None = None
+        self._process = subprocess.Popen(
+            [sys.executable, "-m", "splitbrain.simulation.determinism"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+            encoding="utf-8",
+            errors="surrogatepass",
+            env={**os.environ, "PYTHONHASHSEED": hash_seed},
+        )
+        self._say(to_json(case))
+        self._say(request)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.close()
+
+    @property
+    def digests(self) -> list[str]:
+        """The digests of its first run of the case and of its second one, if it was asked for them.
+
+        Raises:
+            HarnessError: it could not run the case.
+        """
+        return self._runs()[0]
+
+    @property
+    def places(self) -> list[Any]:
+        """The places outside the nodes that the first run changed.
+
+        Raises:
+            HarnessError: it could not run the case.
+        """
+        return self._runs()[1]
+
+    def _runs(self) -> tuple[list[str], list[Any]]:
+        if self._ran is None:
+            digests, places = self.hear()
+            self._ran = digests, places
+        return self._ran
+
+    def ask(self, *request: Any) -> list[str]:
+        """Return its answer to a further request.
+
+        Raises:
+            HarnessError: it died.
+        """
+        self._say(request)
+        return list(self.hear())
+
+    def hear(self) -> Any:
+        """Return the next answer.
+
+        Raises:
+            HarnessError: it died, or could not run the case.
+        """
+        assert self._process.stdout is not None
+        line = self._process.stdout.readline()
+        if not line:
+            raise HarnessError("The process that was to repeat a run died of it.")
+        answer = json.loads(line)
+        if "error" in answer:
+            raise HarnessError(f"A run could not be repeated in another process: {answer['error']}")
+        return answer["answer"]
+
+    def close(self) -> None:
+        """End it."""
+        self._process.terminate()  # unlike a kill, it lets the nodes of a run clean up
+        self._process.communicate()
+
+    def _say(self, document: Any) -> None:
+        assert self._process.stdin is not None
+        try:
+            self._process.stdin.write(json.dumps(document) + "\n")
+            self._process.stdin.flush()
+        except BrokenPipeError as error:
+            raise HarnessError("The process that was to repeat a run died before it could.") from error
+
+
+@collection_rare()
+def serve(requests: TextIO, answers: TextIO) -> None:
+    """Take the case of the first line, and answer what each further line asks about it."""
+    for answer in _answers(requests):
+        answers.write(json.dumps(answer) + "\n")
+        answers.flush()
+
+
+def _answers(requests: TextIO) -> Iterator[dict[str, Any]]:
+    try:
+        case = from_json(RunSpec, json.loads(requests.readline()), "the case")
+        resolved = resolve(case)
+        traces: list[Trace] = []
+
+        def run() -> None:
+            simulate(case, resolved)
+
+        def traced() -> None:
+            trace = simulate(case, resolved, trace=True, keep="lines").trace
+            assert trace is not None
+            traces.append(trace)
+
+        for line in requests:
+            request, *arguments = json.loads(line)
+            answer: list[Any]
+            if request == "digests":
+                places = changed_by(traced, resolved.classes.values())
+                traced()
+                answer = [[trace.digest() for trace in traces], places]
+            elif request == "lines":
+                answer = traces[arguments[0]].lines
+            elif request == "suspects":
+                answer = [str(each) for each in watched(run)]
+            elif request == "places":
+                answer = changed_by(run, resolved.classes.values())
+            else:
+                places = [Place(*each) for each in arguments[0]]
+                lines = changing_lines(run, places)
+                answer = [
+                    f"`{each.name}` is changed" + (f" at {lines[each]}" if each in lines else "")
+                    for each in places
+                ]
+            yield {"answer": answer}
+    except (UsageError, HarnessError) as error:
+        yield {"error": str(error)}
+
+
+if __name__ == "__main__":
+    logging.getLogger("splitbrain").setLevel(logging.ERROR)  # the command has given its warnings already
+    protocol, sys.stdout = sys.stdout, PlainStream(sys.stderr)  # a node's prints are no answers
+    serve(sys.stdin, protocol)

@@ -1,0 +1,186 @@
+"""Smaller and plainer versions of a case: pure functions that know what its parts refer to."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from splitbrain.systems.contract import SECOND
+
+from ..backends.sim.overrides import CrashPoint, Override
+from ..runner.spec import Operation, RunSpec
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from ..faults.plan import PlannedFault
+    from .simulate import Outcome
+
+
+def spelled_out(case: RunSpec, outcome: Outcome) -> RunSpec:
+    """Return the case with the operations that a run of it had, instead of a stream of them."""
+    return replace(
+        case,
+        operations=tuple(
+            Operation(
+                line["time"], line["process"] % case.concurrency, line["f"], line.get("key"), line["value"]
+            )
+            for line in outcome.lines
+            if line["type"] == "invoke"
+        ),
+    )
+
+
+def with_operations(case: RunSpec, operations: Sequence[Operation]) -> RunSpec:
+    """Return the case with these operations."""
+    return replace(case, operations=tuple(operations))
+
+
+def with_faults(case: RunSpec, faults: Iterable[PlannedFault]) -> RunSpec:
+    """Return the case with these planned faults, in the order of their instants."""
+    ordered = sorted(faults, key=lambda fault: fault.instant)
+    return replace(case, plan=replace(case.plan, faults=tuple(ordered)))
+
+
+def with_incidents(case: RunSpec, incidents: Sequence[PlannedFault | CrashPoint]) -> RunSpec:
+    """Return the case with these planned faults and crash points."""
+    points = tuple(each for each in incidents if isinstance(each, CrashPoint))
+    faults = [each for each in incidents if not isinstance(each, CrashPoint)]
+    return replace(with_faults(case, faults), crash_points=points)
+
+
+def incidents(case: RunSpec) -> tuple[PlannedFault | CrashPoint, ...]:
+    """Return everything in a case that breaks something: planned faults and crash points."""
+    return (*case.plan.faults, *case.crash_points)
+
+
+def with_overrides(case: RunSpec, overrides: Iterable[Override]) -> RunSpec:
+    """Return the case with these deviations."""
+    return replace(case, overrides=tuple(overrides))
+
+
+def cut_off(case: RunSpec, end: int, *, patient: bool) -> RunSpec:
+    """Return the case without what begins at `end` nanoseconds or later.
+
+    Unless `patient`, nobody waits for the system to serve again either.
+    """
+    seconds = -(-end // 1_000_000) / 1_000
+    plan = replace(
+        case.plan,
+        duration=seconds,
+        recovery=case.plan.recovery if patient else 0.0,
+        faults=tuple(each for each in case.plan.faults if each.instant < seconds),
+    )
+    operations = case.operations
+    if operations is not None and not patient:
+        operations = tuple(each for each in operations if each.at < end)
+    return replace(case, plan=plan, patience=case.patience if patient else 0.0, operations=operations)
+
+
+def without_nodes(case: RunSpec, gone: Sequence[str]) -> RunSpec:
+    """Return the case without these nodes; the others keep their names."""
+    kept = [name for name in case.names if name not in gone]
+    faults = [_without(fault, gone) for fault in case.plan.faults]
+    smaller = replace(
+        case,
+        members=tuple(each for each in case.members if each.name in kept),
+        crash_points=tuple(each for each in case.crash_points if each.node in kept),
+        overrides=tuple(
+            each
+            for each in case.overrides
+            if each.message.source not in gone and each.message.destination not in gone
+        ),
+        environment=replace(
+            case.environment,
+            rates={name: rate for name, rate in case.environment.rates.items() if name in kept},
+        ),
+    )
+    return with_faults(smaller, [fault for fault in faults if fault is not None])
+
+
+def used_threads(case: RunSpec) -> list[int]:
+    """Return the threads that have operations, in order of their numbers."""
+    return sorted({each.thread for each in case.operations or ()})
+
+
+def on_threads(case: RunSpec, numbers: Mapping[int, int]) -> RunSpec:
+    """Return the case with its operations on other threads, and no more threads than that takes."""
+    operations = tuple(
+        replace(each, thread=numbers.get(each.thread, each.thread)) for each in case.operations or ()
+    )
+    concurrency = max((each.thread for each in operations), default=0) + 1
+    return replace(case, operations=operations, concurrency=concurrency)
+
+
+def _without(fault: PlannedFault, gone: Sequence[str]) -> PlannedFault | None:
+    """Return a fault without some nodes; None if nothing is left of it."""
+    target = fault.target
+    if isinstance(target, tuple):
+        target = tuple(name for name in target if name not in gone)
+        if not target:
+            return None
+    if fault.when is not None and fault.when.node in gone:
+        return None
+    parameters = dict(fault.parameters)
+    if "groups" in parameters:
+        groups = [[name for name in group if name not in gone] for group in parameters["groups"]]
+        parameters["groups"] = [group for group in groups if group]
+    if "links" in parameters:
+        parameters["links"] = [link for link in parameters["links"] if not set(link).intersection(gone)]
+    if any(parameters.get(name) == [] for name in ("groups", "links")):
+        return None
+    return replace(fault, target=target, parameters=parameters)
+
+
+def plain_values(case: RunSpec) -> RunSpec:
+    """Return the case with its keys and written values renumbered in the order of their appearance.
+
+    Only plain values are: what is inside a transaction or an object means something to the system.
+    """
+    keys: dict[str, Any] = {}
+    values: dict[str, Any] = {}
+    operations = []
+    for each in case.operations or ():
+        key = each.key
+        if isinstance(key, str | int):
+            key = keys.setdefault(repr(key), f"k{len(keys)}" if isinstance(key, str) else len(keys))
+        value = each.value
+        pair = each.f == "cas" and isinstance(value, list | tuple)
+        value = [_plain(one, values) for one in value] if pair else _plain(value, values)
+        operations.append(replace(each, key=key, value=value))
+    return with_operations(case, operations)
+
+
+def _plain(value: Any, values: dict[str, Any]) -> Any:
+    if isinstance(value, bool) or not isinstance(value, int | str):
+        return value
+    number = len(values) + 1
+    return values.setdefault(repr(value), number if isinstance(value, int) else f"v{number} ")
+
+
+def moments(case: RunSpec) -> list[int]:
+    """Return the times at which operations and timed faults begin, each once, in order."""
+    times = {each.at for each in case.operations or ()}
+    times.update(round(each.instant * SECOND) for each in case.plan.faults)
+    return sorted(times)
+
+
+def moved_up(case: RunSpec, start: int, by: int) -> RunSpec:
+    """Return the case with everything from `start` on (nanoseconds) entry `by` earlier."""
+
+    def moved(time: int) -> int:
+        return time - by if time >= start else time
+
+    def earlier(fault: PlannedFault) -> PlannedFault:
+        if round(fault.instant * SECOND) < start:
+            return fault
+        seconds = round(fault.instant - by / SECOND, 6)
+        if fault.when is None:
+            return replace(fault, at=seconds)
+        return replace(fault, when=replace(fault.when, after=seconds))
+
+    duration = max(round(case.plan.duration - by / SECOND, 6), 0.001)
+    shorter = replace(case, plan=replace(case.plan, duration=duration))
+    shorter = with_faults(shorter, [earlier(fault) for fault in case.plan.faults])
+    return with_operations(shorter, [replace(each, at=moved(each.at)) for each in case.operations or ()])

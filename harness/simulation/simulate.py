@@ -1,0 +1,334 @@
+"""From a case to what happened: the runner's own interpreter, nemesis and loop over a simulated world."""
+
+from __future__ import annotations
+
+import random
+from contextlib import closing, contextmanager, nullcontext
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.histories.gc_pause import collection_rare
+from splitbrain.systems.contract import SECOND
+from splitbrain.systems.external import External
+from splitbrain.systems.program import Program
+
+from ..backends.external_nodes import prepare_nodes
+from ..backends.sim.cluster import SimulatedCluster
+from ..backends.sim.compiled import chooser
+from ..backends.sim.trace import Trace, waits
+from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
+from ..errors import UsageError
+from ..faults.nemesis import Nemesis
+from ..generators import Answer, Context, Event, Generator, Invocation, Pending, stagger
+from ..runner.healthy_spans import Reach
+from ..runner.interpreter import Interpreter
+from ..runner.loop import drive
+from ..runner.spec import is_quick, settled_at
+from ..servers.checks import check_simulable
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+
+    from splitbrain.systems.contract import Member
+    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.system import System
+
+    from ..backends.base import NodeExited
+    from ..backends.sim.overrides import CrashPoint, Override
+    from ..backends.sim.trace import Keep
+    from ..faults.occurrence import FaultRecord
+    from ..generators import Liftable
+    from ..runner.loop import Watcher
+    from ..runner.resolve import Resolved
+    from ..runner.spec import Operation, RunSpec
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """What happened in a simulated run; lines and notes as the files of a run directory have them."""
+
+    system: type[System]
+    members: Sequence[Member]
+    lines: Sequence[Mapping[str, Any]]
+    faults: Sequence[Mapping[str, Any]]
+    notes: Mapping[str, Sequence[NodeNote]]
+    records: Sequence[FaultRecord]
+    exits: Sequence[NodeExited]
+    remarks: Sequence[str]
+    reach: Sequence[Reach]
+    ended: int
+    healed: int
+    steps: int
+    cut_short: bool = False
+    trace: Trace | None = None
+    recorded: Sequence[Override] | None = None
+    census: Mapping[tuple[str, str], int] | None = None
+    struck: Mapping[CrashPoint, int] = field(default_factory=dict)
+    """When each crash point was met, of those that were."""
+    waits: Sequence[str] = ()
+    quick: bool = True
+    """Whether network and disks, faults apart, were too quick and sound to excuse a silence."""
+    settled: int | None = None
+    """If they were not: from when on they were, if ever."""
+
+
+class Lines:
+    """A journal in memory."""
+
+    def __init__(self) -> None:
+        self.lines: list[Mapping[str, Any]] = []
+
+    def append(self, line: Mapping[str, Any]) -> int:
+        """Keep a line; return its position."""
+        self.lines.append(line)
+        return len(self.lines) - 1
+
+
+@collection_rare()
+def simulate(
+    case: RunSpec,
+    resolved: Resolved,
+    *,
+    trace: bool = False,
+    keep: Keep = "all",
+    record: bool = False,
+    census: bool = False,
+    prepare: Callable[[SimulatedCluster], object] | None = None,
+    interrupted: Callable[[], bool] | None = None,
+    watch: Watcher | None = None,
+    said: Callable[[Mapping[str, Any]], object] | None = None,
+    enough: Callable[[Lines, Mapping[str, Sequence[NodeNote]]], bool] | None = None,
+) -> Outcome:
+    """Run a case.
+
+    With `trace` the trace is kept (`keep` says how much), with `record` the schedule as deviations, with
+    `census` the number of effects by label. `prepare` gets the cluster before its nodes start, and `said`
+    each line of the nemesis's journal when it is written. With `enough` the run ends at a node's first crash,
+    or when that says so of the history and the notes so far; it is asked a few times a virtual second.
+
+    Raises:
+        HarnessError: a node raised before it was first ready, or the harness failed.
+        StuckError: a step did not end.
+        UsageError: a node is a Maelstrom program, or its library or lockstep program can't run.
+    """
+    if any(issubclass(each, Program) for each in resolved.classes.values()):
+        raise UsageError(
+            f"{resolved.system.name} is a program, which can't be simulated: run it --on local. If it "
+            "speaks the lockstep protocol and not Maelstrom's, name it as PATH:lockstep."
+        )
+    check_simulable(resolved.system)
+    system, members = resolved.system, resolved.members(case)
+    served, settings = system.served_by(members), {**system.settings, **case.settings}
+    use = chooser()
+    world = SimulatedCluster(
+        members,
+        resolved.classes,
+        seed=case.seed,
+        environment=case.environment,
+        overrides=case.overrides,
+        crash_points=case.crash_points,
+        watch=resolved.leader_notes,
+        trace=use(Trace)(keep) if trace else None,
+        record=record,
+        census=census,
+    )
+    history, faults = Lines(), Lines()
+    with _supervised(world, resolved):
+        if prepare is not None:
+            prepare(world)
+        world.open()
+
+        interpreter = use(Interpreter)(
+            _operations(case, resolved),
+            concurrency=case.concurrency,
+            nodes=served,
+            client=lambda name, preferred: system.client(name, served, preferred, settings),
+            journal=history,
+            timeout=round(case.operation_timeout * SECOND),
+            seed=case.seed,
+        )
+        nemesis = Nemesis(
+            case.plan,
+            resolved.faults,
+            world,
+            cluster=resolved.cluster(case),
+            leaders=system.leaders,
+            journal=faults.append if said is None else _both(faults.append, said),
+            record=interpreter.record_nemesis,
+            clock_bound=system.clock_bound,
+        )
+        seen_served = Served(history.lines)
+        given, seen = interrupted or _never, watch or _unwatched
+        if enough is not None:
+            given, seen = _until(enough, history, world, given, seen)
+        course = use(drive)(
+            world,
+            interpreter,
+            nemesis,
+            duration=round(case.plan.duration * SECOND),
+            recovery=round(case.plan.recovery * SECOND),
+            final=_final(case, resolved),
+            interrupted=given,
+            watch=seen,
+            patience=round(case.patience * SECOND),
+            served=seen_served,
+            fail_fast=enough is not None,
+        )
+    return Outcome(
+        system=system,
+        members=members,
+        lines=history.lines,
+        faults=faults.lines,
+        notes=world.notes,
+        records=nemesis.records,
+        exits=course.exits,
+        remarks=[*course.remarks, *interpreter.remarks],
+        reach=[Reach(*each) for each in world.reach],
+        ended=course.ended,
+        cut_short=course.interrupted,
+        healed=seen_served.since,
+        steps=world.processes.steps,
+        trace=world.trace,
+        recorded=world.schedule.recorded,
+        census=world.census,
+        struck=world.processes.struck,
+        quick=is_quick(case),
+        settled=settled_at(case),
+        waits=() if world.trace is None else waits(world.trace.entries, world.notes, resolved.leader_notes),
+    )
+
+
+@contextmanager
+def _supervised(world: SimulatedCluster, resolved: Resolved) -> Iterator[None]:
+    """Stop a step that does not end, and clean up after the nodes however the run ends."""
+    prepare_nodes(resolved.classes.values())
+    external = any(issubclass(each, External) for each in resolved.classes.values())
+    with unwinding_on_termination() if external else nullcontext(), closing(world), watching_steps():
+        yield
+
+
+class Served:
+    """Tells whether an operation that began after the heal was ok."""
+
+    def __init__(self, lines: Sequence[Mapping[str, Any]]) -> None:
+        self._lines = lines
+        self._position = -1
+        self._open: set[int] = set()
+        self.since = 0
+
+    def __call__(self, now: int) -> bool:
+        """Look at the lines since the last look; the first look is the heal."""
+        if self._position < 0:
+            self._position, self.since = len(self._lines), now
+        for line in self._lines[self._position :]:
+            if line["type"] == "invoke":
+                self._open.add(line["process"])
+            elif line["type"] == "ok" and line["process"] in self._open:
+                return True
+        self._position = len(self._lines)
+        return False
+
+
+def _operations(case: RunSpec, resolved: Resolved) -> Liftable:
+    if case.operations is not None:
+        return script(case.operations, case.concurrency)
+    random_stream = random.Random(f"{case.seed}/workload")
+    workload = resolved.workload()
+    stream = workload.generator(workload.settle(case.workload_options), random_stream)
+    return stagger(1 / case.rate, stream, random_stream) if case.rate else stream
+
+
+def _final(case: RunSpec, resolved: Resolved) -> Liftable:
+    if case.operations is not None:
+        return _rest_of(case)
+    workload = resolved.workload()
+    return workload.final_generator(
+        workload.settle(case.workload_options), random.Random(f"{case.seed}/final")
+    )
+
+
+def _rest_of(case: RunSpec) -> Liftable:
+    """Return the operations of a script that begin when all is quiet, as a workload's last ones do."""
+    if all(each.at <= case.plan.duration * SECOND for each in case.operations or ()):
+        return None  # nobody waits for what can't come
+
+    def rest(context: Context) -> Liftable:
+        later = [each for each in case.operations or () if each.at > context.time]
+        return script(later, case.concurrency) if later else None
+
+    return rest
+
+
+def _both(
+    keep: Callable[[Mapping[str, Any]], object], say: Callable[[Mapping[str, Any]], object]
+) -> Callable[[Mapping[str, Any]], object]:
+    def journal(line: Mapping[str, Any]) -> None:
+        keep(line)
+        say(line)
+
+    return journal
+
+
+def _until(
+    enough: Callable[[Lines, Mapping[str, Sequence[NodeNote]]], bool],
+    history: Lines,
+    world: SimulatedCluster,
+    interrupted: Callable[[], bool],
+    watch: Watcher,
+) -> tuple[Callable[[], bool], Watcher]:
+    """Return what to ask and whom to tell, so that the run ends when there was enough."""
+    stopped = False
+
+    def seen(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
+        nonlocal stopped
+        watch(phase, now, interpreter, nemesis)
+        stopped = stopped or enough(history, world.notes)
+
+    return lambda: stopped or interrupted(), seen
+
+
+def _never() -> bool:
+    return False
+
+
+def _unwatched(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
+    """Nobody watches a run that takes milliseconds."""
+    del phase, now, interpreter, nemesis
+
+
+@dataclass(frozen=True, slots=True)
+class Script(Generator):
+    """What each thread still has to do, in order; each begins at its time, or when its thread is free."""
+
+    threads: tuple[tuple[Operation, ...], ...]
+
+    def op(self, context: Context) -> Answer:
+        """Return the first operation that is due on a free thread."""
+        soonest: int | None = None
+        left = False
+        for thread, operations in enumerate(self.threads):
+            if not operations:
+                continue
+            left = True
+            if not context.free >> thread & 1:
+                continue
+            first = operations[0]
+            if first.at <= context.time:
+                threads = (*self.threads[:thread], operations[1:], *self.threads[thread + 1 :])
+                process = context.processes[thread]
+                return Invocation(first.f, first.key, first.value, process, context.time), Script(threads)
+            soonest = first.at if soonest is None else min(soonest, first.at)
+        return (Pending(soonest), self) if left else (None, self)
+
+    def update(self, context: Context, event: Event) -> Generator:
+        """Learn nothing."""
+        del context, event
+        return self
+
+
+def script(operations: Iterable[Operation], concurrency: int) -> Script:
+    """Return the generator of these operations."""
+    ordered = sorted(operations, key=lambda each: each.at)
+    return Script(
+        tuple(tuple(each for each in ordered if each.thread == thread) for thread in range(concurrency))
+    )

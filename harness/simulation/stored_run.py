@@ -1,0 +1,173 @@
+"""`splitbrain run SYSTEM --on sim`: one simulated run, judged from the files it leaves, like a real one."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+from typing import TYPE_CHECKING, Any
+
+import orjson
+from msgspec.structs import replace
+
+from splitbrain.histories import Journal
+from splitbrain.histories.gc_pause import collection_rare
+
+from ..backends.sim.environment import EVEN, Disk, Environment, Network
+from ..replay.file import write_replay
+from ..replay.replay import recorded
+from ..runner.healthy_spans import Reach
+from ..runner.judge import judge_and_keep
+from ..runner.live_check import Examiner
+from ..runner.prepare import prepare_again
+from ..runner.record import Outcome as RunOutcome
+from ..runner.record import finish
+from ..runner.run import begin_record, interrupts
+from ..search.needs import needs_of
+from .check_case import CHECK_TIMEOUT, assess
+from .determinism import HASH_SEEDS, compare_traces
+from .simulate import simulate
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+    from datetime import datetime
+    from pathlib import Path
+
+    from splitbrain.systems.promise import NodeNote
+
+    from ..backends.sim.trace import Trace
+    from ..runner.loop import Watcher
+    from ..runner.prepare import Prepared
+    from ..runner.spec import RunSpec
+    from ..store.directory import RunDirectory
+    from ..verdict import Verdict
+    from .determinism import Divergence
+    from .simulate import Lines, Outcome
+
+REPLAY = "replay.json"
+"""The replay file in the run directory of a simulated run that was drawn."""
+
+USUAL = Environment(
+    Network(latency=300_000, spread=1_200_000, tail=0.01, tail_latency=8_000_000),
+    Disk(sync=200_000, spread=800_000),
+)
+"""A network and disks of the sort that a rack has: a round trip takes some two milliseconds."""
+
+
+@collection_rare()
+def execute_simulated(
+    prepared: Prepared, store: Path, started: datetime, watch: Watcher, *, fail_fast: bool = False
+) -> tuple[Verdict, RunDirectory]:
+    """Simulate a prepared run in a new run directory under `store` and judge it.
+
+    With `fail_fast` the first violation ends it; its trace is then compared with no other's.
+
+    Raises:
+        UsageError: the store can't be written.
+        HarnessError: a node raised before it was first ready, or the harness failed.
+    """
+    resolved = prepared.resolved
+    case = prepared.spec
+    if case.environment == EVEN and case.operations is None:
+        case = replace(case, environment=USUAL)
+    directory, written = begin_record(dataclasses.replace(prepared, spec=case), store, started)
+    with interrupts() as interrupted:
+        outcomes: list[Outcome] = []
+
+        found: list[str] = []
+
+        def here() -> Trace | None:
+            outcomes.append(
+                simulate(
+                    case,
+                    resolved,
+                    trace=True,
+                    keep="lines",
+                    interrupted=interrupted,
+                    watch=watch,
+                    enough=_violation_detected(prepared, found) if fail_fast else None,
+                )
+            )
+            return None if outcomes[0].cut_short else outcomes[0].trace
+
+        divergence = compare_traces(case, resolved, hash_seeds=HASH_SEEDS[:1], here=here)
+    stopped = [*found, *(f"{each.node} ended by itself" for each in outcomes[0].exits if fail_fast)]
+    write_files(directory, outcomes[0])
+    outcome = as_recorded(outcomes[0], stopped=stopped[0] if stopped else None, divergence=divergence)
+    finish(directory, written, outcome)
+    return judge_and_keep(directory), directory
+
+
+def keep_case(case: RunSpec, store: Path, started: datetime) -> tuple[Verdict, RunDirectory]:
+    """Simulate a drawn case once more, and keep it as a run directory with a replay file in it.
+
+    Raises:
+        UsageError: the store can't be written.
+    """
+    replayed, outcome = recorded(case)
+    prepared = prepare_again(replayed.case)
+    needs = needs_of(case, prepared.resolved, outcome, assess(prepared.resolved, outcome))
+    directory, written = begin_record(prepared, store, started)
+    write_replay(directory.path / REPLAY, replayed)
+    write_files(directory, outcome)
+    finish(directory, written, replace(as_recorded(outcome, stopped=None, divergence=None), needs=needs))
+    return judge_and_keep(directory), directory
+
+
+def _violation_detected(prepared: Prepared, found: list[str]) -> Callable[[Lines, Mapping[str, Any]], bool]:
+    """Return what looks for a violation in what has happened so far, and puts its summary into `found`."""
+    resolved = prepared.resolved
+    examiner, taken = Examiner(resolved, resolved.members(prepared.spec), timeout=CHECK_TIMEOUT), 0
+
+    def enough(history: Lines, notes: Mapping[str, Any]) -> bool:
+        nonlocal taken
+        examiner.add(history.lines[taken:])
+        taken = len(history.lines)
+        violation = examiner.look(lambda: notes)
+        found.extend([] if violation is None else [violation])
+        return violation is not None
+
+    return enough
+
+
+def write_files(directory: RunDirectory, outcome: Outcome) -> None:
+    """Write what happened as a real run leaves it: history, faults, notes."""
+    for path, lines in ((directory.history, outcome.lines), (directory.faults, outcome.faults)):
+        journal = Journal(path)
+        try:
+            for line in lines:
+                journal.append(line)
+        finally:
+            journal.close()
+    for node, notes in outcome.notes.items():
+        folder = directory.nodes / node
+        folder.mkdir(parents=True, exist_ok=True)
+        (folder / "notes.jsonl").write_bytes(b"".join(map(_line_of, notes)))
+
+
+def _line_of(note: NodeNote) -> bytes:
+    line = {"time": note.time, "kind": note.kind, "fields": note.fields}
+    if note.again:
+        line["again"] = True
+    try:
+        return orjson.dumps(line) + b"\n"
+    except TypeError:  # a number above 64 bits, a lone surrogate, or deep nesting
+        return json.dumps(line).encode() + b"\n"
+
+
+def as_recorded(outcome: Outcome, *, stopped: str | None, divergence: Divergence | None) -> RunOutcome:
+    """Return how a simulated run went, as its record has it."""
+    return RunOutcome(
+        ended=outcome.ended,
+        interrupted=outcome.cut_short,
+        stopped=stopped,
+        faults=tuple(outcome.records),
+        exits=tuple(outcome.exits),
+        remarks=tuple(outcome.remarks),
+        reach=tuple(
+            Reach(each.time, sorted(each.silent), sorted(each.impaired), sorted(each.strained))
+            for each in outcome.reach
+        ),
+        waits=tuple(outcome.waits),
+        trace=None if outcome.trace is None else outcome.trace.digest(),
+        divergence=None if divergence is None else divergence.sentence(),
+    )

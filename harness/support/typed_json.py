@@ -1,0 +1,207 @@
+"""Documents with a schema: typed classes to JSON and back, with errors that people understand.
+
+The classes are msgspec's `Struct`; what a field may hold is its annotation. Unknown fields are refused, so
+that a misspelt one isn't silently ignored.
+"""
+
+from __future__ import annotations
+
+import codecs
+import json
+import re
+import unicodedata
+from typing import TYPE_CHECKING, Annotated, Any, TypeVar
+
+import msgspec
+
+from .. import limits
+from ..errors import UsageError
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from ..limits import Limit
+
+T = TypeVar("T")
+
+Count = Annotated[int, msgspec.Meta(ge=0)]
+Positive = Annotated[int, msgspec.Meta(ge=1)]
+Seconds = Annotated[float, msgspec.Meta(ge=0)]
+Share = Annotated[float, msgspec.Meta(ge=0, le=1)]
+
+LARGEST = 1e100
+"""No number in a file of settings is larger, so that no product of a few of them overflows."""
+
+_WORDS = {
+    "str": "a text",
+    "int": "a whole number",
+    "float": "a number",
+    "finite": "a finite number",
+    "bool": "true or false",
+    "array": "a list",
+    "object": "an object",
+    "null": "null",
+}
+_PLACE = re.compile(r"^(?P<what>.*?)(?: - at `\$\.?(?P<place>[^`]*)`)?$", re.DOTALL)
+_BOUNDED = re.compile(r"^Expected `(\w+)` (of length )?(>=|<=|>|<) ([-\d.e+]+)$")
+_BOUNDS = {">=": "of at least", "<=": "of at most", ">": "above", "<": "below"}
+_TYPED = re.compile(r"^Expected `([\w| ]+)`, got `(\w+)`$")
+_LENGTH = re.compile(r"^Expected `array` of (?:at least |at most )?length ([\d a-z]+), got (\d+)$")
+_UNKNOWN = re.compile(r"^Invalid enum value (.*)$")
+_FIELD = re.compile(r"^Object (missing required|contains unknown) field `(.*)`$", re.DOTALL)
+_STEP = re.compile(r"\[(\d+)\]|([\w-]+)")
+_TOML_PLACE = re.compile(r" \(at (?:line (\d+), column (\d+)|end of document)\)$")
+_KEY = r"""[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+"""
+_LONG_KEY = re.compile(rf"(?m)(?:^|[\[{{,])(?:{_KEY}\.){{{limits.NESTING.most}}}")
+
+
+class MisfitError(UsageError):
+    """A document of another form than it must have. `path` leads to what is wrong, `sentence` says what."""
+
+    def __init__(self, what: str, message: str) -> None:
+        """Take what names the document, and what msgspec says of it."""
+        self.sentence = f"{_explained(message)}."
+        super().__init__(f"{what}: {self.sentence}")
+        found = _PLACE.match(message)
+        assert found is not None
+        steps = _STEP.findall(found["place"] or "")
+        self.path: tuple[str | int, ...] = tuple(int(number) if number else name for number, name in steps)
+        named = _FIELD.match(found["what"])
+        self.unknown_field = named is not None and named[1].startswith("contains")
+        if named and self.unknown_field:
+            self.path = (*self.path, named[2])
+
+
+def from_json(kind: type[T], document: Any, what: str) -> T:
+    """Build a value of a class from its JSON form; `what` names the document in errors.
+
+    Raises:
+        MisfitError: it doesn't fit; the sentence names the field and what it must be.
+    """
+    try:
+        return msgspec.convert(document, kind)
+    except (msgspec.ValidationError, RecursionError) as error:
+        raise MisfitError(what, str(error)) from error
+    except UnicodeEncodeError as error:
+        raise MisfitError(what, f"{error.object!a} is not valid Unicode") from error
+
+
+def to_json(value: Any) -> Any:
+    """Return the JSON form of a value."""
+    return msgspec.to_builtins(value)
+
+
+def load_text(path: Path, what: str, limit: Limit = limits.SETTINGS) -> str:
+    """Return the text of a file as editors save it: UTF-8 or UTF-16, with any line ends.
+
+    Raises:
+        UsageError: it can't be read, is no text, or is too large; `what` names it in the sentence.
+    """
+    try:
+        with path.open("rb") as file:
+            data = bytearray()
+            while len(data) <= limit.most and (more := file.read(limits.MEGABYTE)):
+                data += more
+    except (OSError, ValueError) as error:
+        raise UsageError(
+            f"{what} {path} can't be read: {getattr(error, 'strerror', None) or error}."
+        ) from error
+    if len(data) > limit.most:
+        raise UsageError(f"{what} {path} is too large: {limit.exceeded()}.")
+    encoding = "utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
+    try:
+        return data.decode(encoding).replace("\r\n", "\n").replace("\r", "\n")
+    except UnicodeDecodeError as error:
+        line = error.object.count(b"\n", 0, error.start) + 1
+        raise UsageError(
+            f"{what} {path} can't be read: line {line} is not UTF-8; save it as UTF-8."
+        ) from error
+
+
+def load_json(path: Path, what: str) -> Any:
+    """Return the JSON document in a file; `what` names it in errors.
+
+    Raises:
+        UsageError: it can't be read, or is no JSON.
+    """
+    text = load_text(path, what, limits.DOCUMENT)
+    try:
+        return json.loads(text)
+    except RecursionError as error:
+        raise UsageError(f"{what} {path} is nested too deeply: {limits.NESTING.exceeded()}.") from error
+    except ValueError as error:
+        raise UsageError(f"{what} {path} is not JSON: {_without_advice(error)}.") from error
+
+
+def parse_toml(text: str, path: Path) -> dict[str, Any]:
+    """Return the TOML document in the text of a file.
+
+    Raises:
+        UsageError: it is no TOML; the sentence begins with file, line and column.
+    """
+    import tomllib  # noqa: PLC0415  most commands read no TOML
+
+    if _LONG_KEY.search(text):  # the parser needs quadratic time and memory for it
+        raise UsageError(f"{path} is nested too deeply: {limits.NESTING.exceeded()}.")
+    try:
+        return tomllib.loads(text)
+    except RecursionError as error:
+        raise UsageError(f"{path} is nested too deeply: {limits.NESTING.exceeded()}.") from error
+    except ValueError as error:
+        at = _TOML_PLACE.search(str(error))
+        end = text.count("\n") + 1, len(text) - text.rfind("\n")
+        line, column = (at[1], at[2]) if at and at[1] else end
+        place = f"{path}:{line}:{column}" if at else path
+        found = text.split("\n")[int(line) - 1][int(column) - 1 :][:1] if at else ""
+        # A no-break space or a curly quote, pasted from a page, looks right to the eye.
+        odd = "" if found.isascii() else f" (it has the character {unicodedata.name(found, ascii(found))})"
+        raise UsageError(f"{place}: {_TOML_PLACE.sub('', _without_advice(error))}{odd}.") from error
+
+
+def _without_advice(error: ValueError) -> str:
+    """Return a parser's complaint, except for Python's advice to programmers on long numbers."""
+    return limits.DIGITS.exceeded() if "set_int_max_str_digits" in str(error) else str(error)
+
+
+def check_values(document: Any, what: str) -> None:
+    """Refuse what parsers let through and no setting can mean, such as infinity, NaN and deep nesting.
+
+    Raises:
+        MisfitError: the document has such a value; the sentence names the field.
+    """
+    waiting = [("", document, 0)]
+    while waiting:
+        place, value, depth = waiting.pop()
+        if depth > limits.NESTING.most:
+            raise MisfitError(what, f"it is nested too deeply: {limits.NESTING.exceeded()}")
+        if isinstance(value, dict):
+            waiting += [(f"{place}.{key}", each, depth + 1) for key, each in value.items()]
+        elif isinstance(value, list):
+            waiting += [(f"{place}[{index}]", each, depth + 1) for index, each in enumerate(value)]
+        elif isinstance(value, str) and "\0" in value:
+            raise MisfitError(what, f"it has a null character - at `${place}`")
+        elif isinstance(value, int | float) and not abs(value) < LARGEST:
+            raise MisfitError(what, f"Expected `finite` < {LARGEST} - at `${place}`")
+
+
+def _explained(message: str) -> str:
+    """Say in plain English what msgspec says: "`faults[0].for` must be a number of at least 0"."""
+    found = _PLACE.match(message)
+    assert found is not None
+    what, place = found["what"], found["place"]
+    field = f"`{place}`" if place else "it"
+    if bounded := _BOUNDED.match(what):
+        bound = f"{_BOUNDS[bounded[3]]} {float(bounded[4]):,.12g}{' values' if bounded[2] else ''}"
+        return f"{field} must be {_WORDS.get(bounded[1], bounded[1])} {bound}"
+    if typed := _TYPED.match(what):
+        wanted = " or ".join(_WORDS.get(each.strip(), each.strip()) for each in typed[1].split("|"))
+        got = "one with a decimal point" if typed[2] == "float" and "int" in typed[1] else None
+        return f"{field} must be {wanted}, not {got or _WORDS.get(typed[2], typed[2])}"
+    if length := _LENGTH.match(what):
+        return f"{field} must be a list of {length[1]} values, not of {length[2]}"
+    if unknown := _UNKNOWN.match(what):
+        return f"{field} has the unknown value {unknown[1]}"
+    if named := _FIELD.match(what):
+        verb = "needs" if named[1].startswith("missing") else "has no field"
+        return f"{field} {verb} `{named[2]}`"
+    return f"{field}: {what}" if place else what

@@ -1,0 +1,267 @@
+"""The worker pool: one process for each core, and results as they come.
+
+A worker takes a handful of tasks at a time and sends each result when it has it. So the parent always knows
+which task a worker was at when it died, and for how long it has been at it. By default workers are started
+afresh, so that each has its own hash seed and a result depends on its task alone. Workers ignore interrupts;
+the parent ends them.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import gc
+import multiprocessing
+import os
+import signal
+import traceback
+from collections import deque
+from itertools import islice
+from multiprocessing import connection
+from time import monotonic
+from typing import TYPE_CHECKING, Any, Literal, Protocol
+
+from ..errors import HarnessError
+from .terminal import filter_output
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Generator, Iterable, Iterator
+    from multiprocessing.connection import Connection
+    from multiprocessing.process import BaseProcess
+    from types import TracebackType
+    from typing import Self
+
+HANDFUL = 8
+"""Numbers that a worker gets at a time."""
+
+LONGEST_TASK = 300.0
+"""Seconds after which a task that has not ended is taken for one that never will."""
+
+SILENCE = 5.0
+"""Seconds without a result after which the caller may want to say something."""
+
+
+class Job(Protocol):
+    """What a worker does: plain data that can be pickled."""
+
+    def prepare(self) -> Callable[[Any], Any]:
+        """Build, in the worker, what all tasks share; return the function from a task to its result."""
+        ...
+
+
+def results(job: Job, numbers: Iterable[int], jobs: int) -> Generator[tuple[int, Any], None, None]:
+    """Yield (number, result) as they come; closing the iterator ends the workers.
+
+    With one job everything runs in this process, in order.
+
+    Raises:
+        HarnessError: a task failed, its worker died, or it does not end; the sentence names the number.
+    """
+    if jobs == 1:
+        task = job.prepare()
+        for number in numbers:
+            yield number, task(number)
+        return
+    with Pool(job, jobs) as pool:
+        yield from pool.results(numbers)
+
+
+class Pool:
+    """Workers that stay while one series of tasks after the other is given to them.
+
+    Args:
+        job: what the workers do.
+        jobs: how many there are.
+        lost: makes the result of a task that failed, from the task and a sentence. A worker that died, or
+            whose task does not end, is then replaced. Without it, such a task raises.
+        start: "fork" copies this process, so the job need not be pickled and nothing is imported again.
+        handful: tasks that a worker gets at a time.
+        longest: seconds that a task may take; None is no limit.
+    """
+
+    def __init__(
+        self,
+        job: Job,
+        jobs: int,
+        *,
+        lost: Callable[[int, str], Any] | None = None,
+        start: Literal["spawn", "fork"] = "spawn",
+        handful: int = HANDFUL,
+        longest: float | None = LONGEST_TASK,
+    ) -> None:
+        self._job, self._lost, self._start = job, lost, start
+        self._handful, self._longest = handful, longest
+        self._workers: list[_Worker] = []
+        for _ in range(jobs):
+            self._workers.append(self._new_worker())
+
+    def _new_worker(self) -> _Worker:
+        return _Worker(self._start, self._job, [worker.pipe for worker in self._workers])
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        """End the workers, whatever they are at."""
+        for worker in self._workers:
+            worker.end()
+
+    def results(
+        self, numbers: Iterable[int], waiting: Callable[[], None] | None = None
+    ) -> Iterator[tuple[int, Any]]:
+        """Yield (number, result) as they come. `waiting` is called after each `SILENCE`.
+
+        Raises:
+            HarnessError: a task was lost, and there is no `lost`.
+        """
+        rest, heard = iter(numbers), monotonic()
+        while True:
+            for worker in self._workers:
+                if not worker.open:
+                    worker.give(list(islice(rest, self._handful)))
+            if not any(worker.open for worker in self._workers):
+                return
+            for result in self.collect(1.0):
+                yield result
+                heard = monotonic()
+            if waiting is not None and monotonic() - heard > SILENCE:
+                waiting()
+                heard = monotonic()
+
+    def offer(self, task: Any) -> bool:
+        """Give one task to an idle worker, if there is one."""
+        idle = next((worker for worker in self._workers if not worker.open), None)
+        if idle is not None:
+            idle.give([task])
+        return idle is not None
+
+    def collect(self, timeout: float | None) -> Iterator[tuple[Any, Any]]:
+        """Yield (task, result) from each worker that has one, after waiting for the first.
+
+        Raises:
+            HarnessError: a task was lost, and there is no `lost`.
+        """
+        busy = {worker.pipe: worker for worker in self._workers if worker.open}
+        ready = connection.wait(list(busy), timeout) if busy else []
+        for pipe, worker in busy.items():
+            if pipe in ready:
+                yield self._take(worker)
+            elif self._longest is not None and monotonic() - worker.since > self._longest:
+                yield self._replace(worker, worker.late(self._longest))
+
+    def _take(self, worker: _Worker) -> tuple[int, Any]:
+        number = worker.open[0]
+        try:
+            return worker.take()
+        except WorkerDiedError as error:
+            return self._replace(worker, error)
+        except HarnessError as error:
+            if self._lost is None:
+                raise
+            return number, self._lost(number, str(error))
+
+    def _replace(self, worker: _Worker, error: HarnessError) -> tuple[int, Any]:
+        """Give up the task that a worker is at, and let another process do the rest of what it had."""
+        if self._lost is None:
+            raise error
+        number = worker.open.popleft()
+        worker.end()
+        self._workers.remove(worker)
+        self._workers.append(self._new_worker())
+        self._workers[-1].give([*worker.open])
+        return number, self._lost(number, str(error))
+
+
+def cores() -> int:
+    """Return how many processes this one may use at once."""
+    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+
+
+class WorkerDiedError(HarnessError):
+    """A process ended while it was at a task."""
+
+
+class _Worker:
+    """A process, the pipe to it, and the numbers that it has yet to answer for."""
+
+    def __init__(self, start: str, job: Job, others: list[Connection]) -> None:
+        context: Any = multiprocessing.get_context(start)
+        self.pipe: Connection
+        self.pipe, there = context.Pipe()
+        inherited = [*others, self.pipe] if start == "fork" else []
+        self.process: BaseProcess = context.Process(target=_work, args=(there, job, inherited), daemon=True)
+        self.process.start()
+        there.close()
+        self.open: deque[Any] = deque()
+        self.since = monotonic()
+
+    def give(self, handful: list[Any]) -> None:
+        """Hand out these tasks."""
+        self.open.extend(handful)
+        self.since = monotonic()
+        if handful:
+            with contextlib.suppress(BrokenPipeError):  # it died, which shows when it is read from
+                self.pipe.send(handful)
+
+    def take(self) -> tuple[int, Any]:
+        """Receive a result.
+
+        Raises:
+            WorkerDiedError: the worker died.
+            HarnessError: its task failed.
+        """
+        try:
+            failure, result = self.pipe.recv()
+        except (EOFError, ConnectionResetError) as error:
+            self.process.join(timeout=5.0)
+            raise WorkerDiedError(
+                f"The process that was to run number {self.open[0]} died (exit code {self.process.exitcode})."
+            ) from error
+        number = self.open.popleft()
+        self.since = monotonic()
+        if failure is not None:
+            raise HarnessError(f"Number {number} could not be run: {failure}")
+        return number, result
+
+    def late(self, longest: float) -> HarnessError:
+        """Return the error that tells of a task which does not end."""
+        return HarnessError(
+            f"Number {self.open[0]} has not ended after {longest:g} s of real time: "
+            "a node that sets a timer of no delay for ever, perhaps."
+        )
+
+    def end(self) -> None:
+        """End the process, whatever it is at."""
+        self.pipe.close()
+        self.process.terminate()
+        self.process.join()
+
+
+def _work(pipe: Connection, job: Job, inherited: list[Connection]) -> None:
+    """Serve the parent until it closes the pipe."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    filter_output()
+    for each in inherited:
+        each.close()  # the parent's ends: while they are open here, no worker notices that it is gone
+    task: Callable[[Any], Any] | None = None
+    # A run makes objects by the hundred thousand and hardly a cycle: collecting meanwhile finds nothing.
+    gc.disable()
+    with contextlib.suppress(EOFError, BrokenPipeError, ConnectionResetError):
+        while True:
+            numbers = pipe.recv()
+            gc.collect()
+            for number in numbers:
+                try:
+                    if task is None:
+                        task = job.prepare()
+                        gc.freeze()
+                    result = task(number)
+                except HarnessError as error:
+                    pipe.send((str(error), None))
+                except Exception as error:  # noqa: BLE001  whatever it is, the parent must hear of it
+                    trace = "".join(traceback.format_exception(error)[-4:])
+                    pipe.send((f"{type(error).__name__}: {error}.\n{trace}", None))
+                else:
+                    pipe.send((None, result))

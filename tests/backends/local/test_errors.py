@@ -1,0 +1,50 @@
+"""A node that the machine ended is no violation: it is reported with a sentence that says what happened."""
+
+from __future__ import annotations
+
+import os
+import signal
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from splitbrain.backends.base import Kill, NodeExited, NodeUp, Restart
+from splitbrain.runner.loop import _Run
+
+pytestmark = pytest.mark.cluster
+
+
+@pytest.mark.parametrize(
+    ("number", "who"),
+    [
+        (signal.SIGKILL, "the system does that when memory runs out; free some, or run fewer nodes"),
+        (signal.SIGTERM, "somebody else on this machine did"),
+    ],
+)
+def test_a_node_that_nobody_here_killed_has_no_bug(one, number, who):
+    os.kill(one.once(NodeUp).pid, number)
+    assert one.once(NodeExited).error == f"n1 ended by {number.name}, which no fault sent: {who}."
+
+
+@pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
+def test_a_node_whose_notes_can_not_be_written_has_no_bug(one):
+    one.do(Kill("n1"))
+    notes = one.cluster._directory / "n1/notes.jsonl"
+    notes.unlink()
+    notes.symlink_to("/dev/full")
+    assert "No space left on device" in one.attempt(Restart("n1")).error
+    assert one.once(NodeExited).error == (
+        "Trouble on this machine ended n1: "
+        "The notes of n1 can't be written: No space left on device; make room and run again."
+    )
+
+
+def test_trouble_of_the_machine_is_a_remark_about_the_run_and_no_crash():
+    nemesis = SimpleNamespace(deliver=lambda _event, _now: None)
+    run = _Run(SimpleNamespace(now=lambda: 0), None, nemesis, lambda: False, None, fail_fast=True)
+    crash = NodeExited("n2", "exit status 1", "")
+    run._deliver(NodeExited("n1", "exit status 1", "", "the disk is full"))
+    assert not run.cut_short
+    run._deliver(crash)
+    assert (run.remarks, run.exits) == (["the disk is full"], [crash])

@@ -1,0 +1,156 @@
+"""Campaigns: what counts, when they end, and what they may claim."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from splitbrain.search.explore import (
+    Finding,
+    RunSummary,
+    SearchResult,
+    Tally,
+    Task,
+    explore,
+    plan_campaign,
+    repeats,
+)
+from splitbrain.search.extent import LEAST_RUNS
+from splitbrain.search.generate.space import Limits, Vocabulary
+from splitbrain.search.verdict import judge, verdict_of
+
+DOUBTFUL, UNFAITHFUL = (Path(__file__).with_name(f"{name}.py") for name in ("doubtful", "unfaithful"))
+
+
+@pytest.fixture(scope="module")
+def kv():
+    return plan_campaign("kv", (), Limits(), sample=4)
+
+
+@pytest.fixture(scope="module")
+def broken():
+    return plan_campaign("kv", ("ack-before-sync",), Limits(), sample=4)
+
+
+def test_a_campaign_runs_the_seeds_that_it_was_given(kv):
+    met = []
+    campaign = explore(kv, first=100, seeds=12, progress=lambda tally: met.append(tally.runs))
+    assert met == list(range(1, 13))
+    assert (campaign.first, campaign.runs) == (100, 12)
+    assert campaign.virtual > 12 * 10**9
+    assert campaign.steps > 0
+    assert campaign.coverage.runs == 3
+
+
+def test_a_search_for_a_seeded_bug_goes_on_past_what_doesn_t_convict_it(broken):
+    tally = Tally(broken, 0)
+    tally.add(RunSummary(0, 1, 1, {"LIVE": "nobody was served"}))
+    assert not tally.successful
+    tally.add(RunSummary(1, 1, 1, {"LIN": "a write was lost"}))
+    assert tally.successful
+
+
+def test_it_ends_at_the_first_violation(broken):
+    campaign = explore(broken, seeds=300)
+    (found,) = campaign.findings
+    assert campaign.runs == found.seed + 1 < 300
+    assert found.kinds == ("LIN",)
+    assert judge(campaign) == (False, f"1 of {campaign.runs} runs broke a promise: LIN.")
+
+
+def test_it_goes_on_if_it_is_to(broken):
+    campaign = explore(broken, seeds=60, keep_going=True)
+    assert campaign.runs == 60
+    assert len(campaign.findings) > 1
+    assert [each.seed for each in campaign.findings] == sorted(each.seed for each in campaign.findings)
+    (grouped,) = verdict_of(campaign, {campaign.findings[0].seed: "found.json"})["violations"]
+    assert grouped["runs"] == len(campaign.findings)
+    assert grouped["seeds"][0] == campaign.findings[0].seed
+    assert grouped["replay"] == "splitbrain replay found.json"
+
+
+def test_the_same_seeds_of_the_sane_system_show_nothing(kv):
+    campaign = explore(kv, seeds=LEAST_RUNS)
+    assert campaign.runs == LEAST_RUNS
+    assert not campaign.findings
+    assert judge(campaign) == (True, f"No violation in {LEAST_RUNS} runs.")
+    assert judge(replace(campaign, runs=LEAST_RUNS - 1))[0] == "unknown"
+
+
+def test_a_few_runs_prove_nothing(kv):
+    valid, reason = judge(explore(kv, seeds=5))
+    assert valid == "unknown"
+    assert reason.startswith("No violation in 5 runs, which are too few")
+
+
+def test_a_seeded_bug_that_was_not_found_is_no_pass(broken):
+    campaign = SearchResult(broken, 0, runs=10_000, milestones={"write": 10_000})
+    valid, reason = judge(campaign)
+    assert valid == "unknown"
+    assert "The seeded bug ack-before-sync was not found in 10000 runs" in reason
+
+
+def test_a_run_that_broke_several_promises_counts_under_each(broken):
+    both = Finding(3, {"LIN": "a stale read", "CRASH": "n1 ended"})
+    campaign = SearchResult(broken, 0, runs=9, findings=(both, Finding(5, {"CRASH": "n2 ended"})))
+    rows = {each["kind"]: each for each in verdict_of(campaign, {})["violations"]}
+    assert {kind: row["runs"] for kind, row in rows.items()} == {"LIN": 1, "CRASH": 2}
+    assert rows["LIN"]["summary"] == "a stale read"
+    assert rows["CRASH"]["summary"] == "n1 ended"
+    assert judge(campaign) == (False, "2 of 9 runs broke a promise: LIN, CRASH.")
+
+
+def test_runs_that_decided_nothing_are_named(kv):
+    campaign = SearchResult(kv, 0, runs=200, undecided={7: "out of time", 9: "out of memory"})
+    undecided = verdict_of(campaign, {7: "kept.json"})["undecided"]
+    assert undecided["runs"] == 2
+    assert undecided["seeds"][0] == {"seed": 7, "reason": "out of time", "file": "kept.json"}
+
+
+def test_a_system_whose_runs_differ_elsewhere_is_not_searched():
+    task = Task(f"{UNFAITHFUL}:UnfaithfulSystem", ("module",), Limits(), Vocabulary(), sample=0)
+    divergence = repeats(task, 1)
+    assert "`VALUES` is changed at unfaithful.py line" in divergence.hint
+    valid, reason = judge(SearchResult(task, 1, divergence=divergence.sentence()))
+    assert valid == "unknown"
+    assert reason.startswith("Runs can't be repeated")
+
+
+def test_a_violation_that_does_not_come_back_convicts_nobody():
+    task = Task(f"{DOUBTFUL}:ForgetfulSystem", (), Limits(), Vocabulary(), sample=0)
+    campaign = explore(task, seeds=4)
+    assert not campaign.findings
+    assert campaign.unrepeated
+    valid, reason = judge(campaign)
+    assert valid == "unknown"
+    assert "not deterministic" in reason
+
+
+def test_a_campaign_that_missed_a_milestone_is_no_pass():
+    task = Task(f"{DOUBTFUL}:DreamingSystem", (), Limits(), Vocabulary(), sample=0)
+    campaign = explore(task, seeds=4)
+    assert campaign.milestones["write"] == 4
+    assert judge(replace(campaign, runs=LEAST_RUNS)) == ("unknown", "No run saw an eclipse.")
+
+
+def test_one_that_the_user_restricted_may_miss_it():
+    task = Task(f"{DOUBTFUL}:DreamingSystem", (), Limits(faults=("kill",)), Vocabulary(), sample=0)
+    campaign = explore(task, seeds=4)
+    assert campaign.missed == ("eclipse",)
+    assert judge(replace(campaign, runs=LEAST_RUNS))[0] is True
+
+
+def test_an_interrupt_ends_it_with_what_there_is(kv):
+    def interrupt(tally):
+        if tally.runs == 5:
+            raise KeyboardInterrupt
+
+    campaign = explore(kv, seeds=100, progress=interrupt)
+    assert campaign.runs == 5
+    assert campaign.interrupted
+    assert judge(campaign)[0] == "unknown"
+
+
+def test_it_ends_when_its_time_is_up(kv):
+    campaign = explore(kv, seconds=1e-9)
+    assert campaign.runs == 1

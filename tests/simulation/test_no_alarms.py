@@ -1,0 +1,37 @@
+"""The unmutated systems under whatever a seed draws: any violation is a mistake of ours, or of theirs."""
+
+from __future__ import annotations
+
+import pytest
+
+from splitbrain.plugins.registry import names
+from splitbrain.search.explore import explore, plan_campaign
+from splitbrain.search.generate.space import Limits
+from splitbrain.support.workers import cores
+
+
+def run(system, first, seeds):
+    return explore(
+        plan_campaign(system, (), Limits()), first=first, seeds=seeds, jobs=cores(), keep_going=True
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(400)
+@pytest.mark.parametrize(("system", "seeds"), [("raft", 200), ("kv", 150), ("two-phase-commit", 30)])
+def test_hundreds_of_seeds_raise_no_alarm_and_see_every_milestone(system, seeds):
+    campaign = run(system, 0, seeds)
+    assert campaign.findings == ()
+    assert campaign.unrepeated == ()
+    assert campaign.runs == seeds
+    assert campaign.missed == ()
+    # Where each sync takes half a second, no transaction is prepared in time.
+    assert len(campaign.undecided) < seeds // 3
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("system", names("systems"))
+def test_ten_thousand_seeds_of_each_system_raise_no_alarm(system):
+    campaign = run(system, 1_000_000, 10_000)
+    assert campaign.findings == ()
+    assert campaign.unrepeated == ()
