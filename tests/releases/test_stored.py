@@ -60,7 +60,7 @@ def test_each_run_is_listed_with_the_verdict_that_it_ended_with(release, tmp_pat
 @pytest.mark.parametrize("seed", [1011, 1012])
 def test_a_run_of_servers_is_judged_again(seed, tmp_path, command):
     [run] = unpacked("01f1afb", tmp_path).glob(f"store/*/*-{seed}")
-    assert command("check", run, "--allow")[0] == 0
+    assert command("check", run, "--allow", run)[0] == 0
 
 
 @pytest.mark.slow
