@@ -2,9 +2,7 @@
 
     python benchmarks/lines.py [--time 10] [--only seeded|new] [SYSTEM ...]
 
-Only this script knows which code is wrong; the ranking sees executions and verdicts. It was fitted on the
-seeded bugs, so the new ones are the measure, until somebody tunes it on them too. To be reached: 80 %. It
-takes some eight minutes.
+Only this script knows which code is wrong; the ranking sees executions and verdicts.
 
 new_bugs/replays has the first failure of those new bugs that `splitbrain explore` found within about
 a minute, after `splitbrain shrink` had 25 s or 400 runs. Several are still large.
@@ -64,7 +62,7 @@ def main() -> int:
     asked = parser.parse_args()
     tried, named = Counter[str](), Counter[str]()
     print(f"{machine()}\n")
-    print(f"| replay | rank of the changed method | places | alterations | seconds |\n{'|---' * 5}|")
+    print(f"| replay | rank of the changed method | places | seconds |\n{'|---' * 4}|")
     for part in [asked.only] if asked.only else SAMPLES:
         for file in sorted(SAMPLES[part].glob("*.json")):
             case = read_replay(file).case
@@ -74,7 +72,7 @@ def main() -> int:
                 continue
             began = process_time()
             located = locate(case, seconds=asked.time)
-            effort = f"{len(located.places)} | {located.tried} | {process_time() - began:.1f}"
+            effort = f"{len(located.places)} | {process_time() - began:.1f}"
             rank = next(
                 (at for at, each in enumerate(located.places, 1) if is_changed(each.code, case)), None
             )

@@ -13,7 +13,6 @@ from pathlib import Path
 from types import CodeType, FunctionType
 from typing import TYPE_CHECKING
 
-from ..diagnosis.cause.probes import nested_code, place_of
 from .operators import changes_of
 
 if TYPE_CHECKING:
@@ -51,7 +50,7 @@ class Mutant:
         # The whole module is compiled, so that `super()` and private names mean what they did.
         module = compile(ast.fix_missing_locations(tree), self.file, "exec", dont_inherit=True)
         self.function.__code__ = next(
-            each for each in nested_code(module) if place_of(each) == place_of(original)
+            each for each in _nested_code(module) if _place_of(each) == _place_of(original)
         )
         try:
             yield
@@ -95,7 +94,7 @@ def _changes(tree: ast.Module, code: CodeType) -> list[Change]:
     for node in ast.walk(tree):
         if isinstance(node, ast.FunctionDef):
             first = node.decorator_list[0] if node.decorator_list else node
-            if (node.name, first.lineno) == place_of(code):
+            if (node.name, first.lineno) == _place_of(code):
                 return changes_of(node)
     return []
 
@@ -108,3 +107,16 @@ class _Replace(ast.NodeTransformer):
         if node is self._change.old:
             return ast.copy_location(self._change.new, node)
         return self.generic_visit(node)
+
+
+def _place_of(code: CodeType) -> tuple[str, int]:
+    """Return what identifies a function within its file."""
+    return code.co_name, code.co_firstlineno
+
+
+def _nested_code(code: CodeType) -> Iterator[CodeType]:
+    """Yield all code that is defined within some code, at any depth."""
+    for each in code.co_consts:
+        if isinstance(each, CodeType):
+            yield each
+            yield from _nested_code(each)

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.systems.contract import SECOND, Note, Reply
 
 from ..diagnosis.cause.executed import RAISED
-from ..diagnosis.cause.trials import ALWAYS
 from .narrative.events import read_events
 from .narrative.messages import seconds
 from .narrative.operations import answering
@@ -26,12 +25,10 @@ if TYPE_CHECKING:
 
     from ..diagnosis.cause.executed import HandledEvent, Origin
     from ..diagnosis.cause.locate import Located, Place
-    from ..diagnosis.cause.remedies import Remedy
     from .narrative.events import RunEvents
 
 MOST_EVENTS = 6
 MOST_PLACES = 5
-LONGEST_TEXT = 60
 
 
 class Deciding(NamedTuple):
@@ -65,9 +62,9 @@ def located_to_json(located: Located) -> dict[str, Any]:
             for each in deciding(located)
         ],
         "neighbours": {"failing": located.failing, "passing": located.passing},
-        "alterations": {"tried": located.tried, "complete": located.complete},
+        "alterations": {"tried": 0, "complete": True},  # 01f1afb altered code, and scripts may read this
         "places": [
-            {**_as_json(each.code, each.line), "evidence": _evidence(each, located.steps)}
+            {**_as_json(each.code, each.contrast.line), "evidence": _evidence(each)}
             for each in located.places[:MOST_PLACES]
         ],
     }
@@ -137,46 +134,25 @@ def _events(found: Sequence[Deciding], width: int) -> list[str]:
 
 def _places(located: Located, width: int) -> list[str]:
     basis = f"{located.failing:,} failing and {plural(located.passing, 'passing run')} near this one"
-    if located.tried:
-        basis += f", and {plural(located.tried, 'run')} with a small change to the code"
-    more = "Shrink the run first, or allow more time with --timeout."
     if not located.places:
-        enough = located.passing and located.complete
-        return wrap(f"No line stands out among {basis}. {'' if enough else more}".strip(), width)
-    lines = wrap(f"Where to look, judging by {basis}. The changes are clues, not fixes:", width)
+        advice = "" if located.passing else " Shrink the run first, or allow more time with --timeout."
+        return wrap(f"No line stands out among {basis}.{advice}", width)
+    lines = wrap(f"Where to look, judging by {basis}:", width)
     for number, each in enumerate(located.places[:MOST_PLACES], start=1):
-        source = linecache.getline(each.code.co_filename, each.line).strip()
+        source = linecache.getline(each.code.co_filename, each.contrast.line).strip()
         lines += [
-            printable(f"{number:>4}. {each.code.co_qualname}, {_file(each.code)}:{each.line}"),
+            printable(f"{number:>4}. {each.code.co_qualname}, {_file(each.code)}:{each.contrast.line}"),
             shorten(f"      | {printable(source)}", width),
-            *(f"      {line}" for line in wrap(printable(_evidence(each, located.steps)), width - 6)),
+            *(f"      {line}" for line in wrap(printable(_evidence(each)), width - 6)),
         ]
-    if not located.complete:
-        lines += wrap(f"There was no time to try every change. {more}", width)
     return lines
 
 
-def _evidence(place: Place, steps: Sequence[HandledEvent]) -> str:
-    if place.remedy is not None:
-        return _remedy(place.remedy, steps)
-    assert place.contrast is not None
-    seen = place.contrast
-    what = {"": "ran", RAISED: "raised an exception"}.get(seen.result, f"returned {seen.result}")
-    often = f" {seen.times} times or more" if seen.times > 1 else ""
-    return f"It {what}{often} in {plural(seen.failing, 'failing run')} and {seen.passing:,} passing."
-
-
-def _remedy(remedy: Remedy, steps: Sequence[HandledEvent]) -> str:
-    trial, step = remedy.trial, steps[remedy.first - 1]
-    when = ""
-    if trial.steps != ALWAYS:
-        at = seconds(step.time).strip()
-        when = f" on {step.node} at {at}" if len(trial.steps) == 1 else f" from {at} on"
-    site = trial.site._replace(text=shorten(trial.site.text, LONGEST_TEXT))
-    sentence = f"The violation is avoided if {trial.alteration.in_words(site)}{when}."
-    if remedy.cured is not None and remedy.cured[0]:
-        sentence += f" So it is in {remedy.cured[0]} of {plural(remedy.cured[1], 'other failing run')}."
-    return sentence
+def _evidence(place: Place) -> str:
+    contrast = place.contrast
+    what = {"": "ran", RAISED: "raised an exception"}.get(contrast.result, f"returned {contrast.result}")
+    often = f" {contrast.times} times or more" if contrast.times > 1 else ""
+    return f"It {what}{often} in {plural(contrast.failing, 'failing run')} and {contrast.passing:,} passing."
 
 
 def _as_json(code: CodeType, line: int) -> dict[str, Any]:

@@ -39,21 +39,13 @@ class Spectrum:
     def __init__(self, failure: Sequence[HandledEvent]) -> None:
         self._observed = _observations(failure)
         self._failing, self._passing = Counter(self._observed), Counter[tuple["Visit", int]]()
-        self._paths = Counter(step.path for step in failure)
-        self._passing_paths = Counter[tuple["Visit", ...]]()
         self.failing, self.passing = 1, 0
 
     def add(self, steps: Sequence[HandledEvent], *, failed: bool) -> None:
         """Count one more run."""
         (self._failing if failed else self._passing).update(_observations(steps))
-        if not failed:
-            self._passing_paths.update(step.path for step in steps)
         self.failing += failed
         self.passing += not failed
-
-    def commonness(self, step: HandledEvent) -> float:
-        """Return how many steps take the same path through the code: in the failure and in a passing run."""
-        return self._paths[step.path] + self._passing_paths[step.path] / max(1, self.passing)
 
     def contrasts(self) -> dict[CodeType, Contrast]:
         """Return the most telling line of each function; of equals, the one that ran first.
