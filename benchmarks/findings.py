@@ -7,7 +7,7 @@
 `collect` writes a line for each failure, and goes on where it was cut short; `--seconds` are those of a
 processor that one bug may take. Rare bugs would take hours, so `fill` adds what is missing from runs near
 each bug's replay file; these are more alike than drawn ones. `group` counts how many failures are in a
-finding that is mostly of their own bug, and the same for symptoms alone. Splitting everything would score
+finding that is mostly of their own bug. Splitting everything would score
 100 %, so it also gives that figure without the failure's own vote, and the findings that a bug is split into.
 """
 
@@ -27,7 +27,6 @@ from kept import keep, read
 from machine import machine, peak_memory_mb
 from splitbrain.diagnosis.bisect.trials import near
 from splitbrain.errors import UsageError
-from splitbrain.findings.fingerprint import symptom_of
 from splitbrain.plugins import registry
 from splitbrain.replay.file import read_replay
 from splitbrain.replay.replay import check_case
@@ -35,7 +34,6 @@ from splitbrain.runner.resolve import resolve
 from splitbrain.search.explore import Task
 from splitbrain.search.generate.cases import draw, surveyed
 from splitbrain.search.generate.space import Limits
-from splitbrain.search.needs import finding_of
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 
@@ -57,7 +55,7 @@ def bugs() -> list[tuple[str, str]]:
 def finding_in(case: RunSpec, resolved: Resolved) -> str:
     """Run a case and return the ID of its finding, if it fails."""
     outcome = simulate(case, resolved)
-    return finding_of(case, resolved, outcome, assess(resolved, outcome))
+    return assess(resolved, outcome).finding(resolved.system.name)
 
 
 def failures_of(bug: tuple[str, str], failures: int, seconds: float) -> list[dict[str, Any]]:
@@ -116,11 +114,11 @@ def fill(path: Path, failures: int, seconds: float, jobs: int) -> None:
                 keep(path, each)
 
 
-def figures(failures: list[dict[str, Any]], by: str) -> tuple[float, str]:
+def figures(failures: list[dict[str, Any]]) -> tuple[float, str]:
     """Return the per cent of failures in a finding that is mostly of their own bug, and a row of figures."""
     findings: dict[str, Counter[str]] = defaultdict(Counter)
     for each in failures:
-        findings[each[by]][each["bug"]] += 1
+        findings[each["finding"]][each["bug"]] += 1
     own = 100 * sum(max(counts.values()) for counts in findings.values()) / len(failures)
     joined = sum(
         count
@@ -134,21 +132,21 @@ def figures(failures: list[dict[str, Any]], by: str) -> tuple[float, str]:
 
 def group(path: Path) -> bool:
     """Print how the failures fall into findings; tell whether enough are in one of their own bug."""
-    failures = [{**each, "symptom": symptom_of(each["finding"])} for each in read(path) if "finding" in each]
+    failures = [each for each in read(path) if "finding" in each]
     samples = {"all": failures, "from seeds": [each for each in failures if "seed" in each]}
     print(f"{machine()}\n")
-    print(f"| failures | bugs | by | own bug | without itself | findings | of a bug |\n{'|---' * 7}|")
+    print(f"| failures | bugs | own bug | without itself | findings | of a bug |\n{'|---' * 6}|")
     for name, sample in samples.items():
         seen = len({(each["system"], each["bug"]) for each in sample})
-        for by in ("symptom", "finding") if sample else ():
-            print(f"| {name}: {len(sample):,} | {seen} | {by} | {figures(sample, by)[1]} |")
+        if sample:
+            print(f"| {name}: {len(sample):,} | {seen} | {figures(sample)[1]} |")
     print("\n| finding | bugs, and their failures in it |\n|---|---|")
     for name in sorted({each["finding"] for each in failures}):
         counts = Counter(each["bug"] for each in failures if each["finding"] == name)
         if len(counts) > 1:
             print(f"| {name} | {', '.join(f'{bug} {count}' for bug, count in counts.most_common())} |")
     print(f"\npeak memory {peak_memory_mb():.0f} MB")
-    return figures(failures, "finding")[0] >= WANTED
+    return figures(failures)[0] >= WANTED
 
 
 def main() -> int:

@@ -8,7 +8,7 @@ from zlib import crc32
 
 from msgspec.structs import replace
 
-from ..findings.fingerprint import fingerprint, parts_of, with_needs
+from ..findings.fingerprint import fingerprint
 from ..search.explore import summarise
 from ..search.generate.cases import draw, surveyed
 from ..simulation.coverage import milestones_of
@@ -47,7 +47,6 @@ def simulate_one(test: Test, run: Run, store: Path) -> Run:
         return replace(run, verdict="invalid")
     verdict, directory = keep_case(case, store, datetime.fromisoformat(run.started))
     found = fingerprint(run.system, verdict.to_json()["violations"])
-    finding = with_needs(found.id, parts_of(summary.finding)[1])
     return replace(
-        run, verdict="invalid", findings=(finding,), reason=found.sentence, where=str(directory.path)
+        run, verdict="invalid", findings=(found.id,), reason=found.sentence, where=str(directory.path)
     )

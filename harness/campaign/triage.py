@@ -11,8 +11,8 @@ from collections import defaultdict
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
-from ..findings.catalog import WANTING, findings, moves_in
-from ..findings.fingerprint import symptom_of
+from ..compat.findings import current_id
+from ..findings.catalog import WANTING, findings, moves
 from ..findings.marks import Remark, read_remarks
 from ..report.findings import as_document, state_of
 from ..store.index import Index
@@ -87,12 +87,12 @@ def what_was_found(
     index = Index(campaign.store)
     try:
         index.refresh(time.time_ns())
-        known, moved = findings(index, today), moves_in(index, remarks)
+        known, moved = findings(index, today), moves(remarks)
     finally:
         index.close()
     groups: dict[str, list[Run]] = defaultdict(list)
     for run in failing:
-        (shape,) = run.findings
+        (shape,) = map(current_id, run.findings)
         groups[moved.get(run.where or "") or moved.get(shape, shape)].append(run)
     found = []
     for each in known:
@@ -137,9 +137,11 @@ def _expected(finding: Finding, runs: Sequence[Run], known: Sequence[Known], tod
 
 def _said(finding: Finding, runs: Sequence[Run], known: Sequence[Known]) -> list[Known]:
     """Return the plan's entries on a finding; none if it shows a kind of violation that is news."""
-    names = {symptom_of(finding.id), finding.id, *finding.also}
-    own = {each for run in runs for each in run.findings}
-    if named := [each for each in known if each.finding in names or {each.finding} == own]:
+    names = {finding.id, *finding.also}
+    own = {current_id(each) for run in runs for each in run.findings}
+    if named := [
+        each for each in known if (name := current_id(each.finding or "")) in names or {name} == own
+    ]:
         return named
     by_kind = {each.kind: each for each in known if each.system == finding.system}
     kinds = {kind for run in runs for kind in run.kinds}

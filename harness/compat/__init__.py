@@ -11,7 +11,7 @@ Programs:
 Stored files are migrated when they are read, and never rewritten:
 
     versions       refuses what a newer splitbrain wrote
-    runs, verdicts, certificates, replays, plans     one module for each format
+    runs, verdicts, certificates, replays, plans, findings     one module for each format
 
 Nothing else in splitbrain knows the old forms. `tests/releases` holds every release to its record.
 """

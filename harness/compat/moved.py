@@ -117,7 +117,6 @@ _MOVED_MODULES = {
     "explore.extent": "search.extent",
     "explore.generate.rhythms": "search.generate.periodic_plans",
     "explore.guided": "search.guided",
-    "explore.needs": "search.needs",
     "explore.outside_state": "simulation.global_state",
     "explore.reproduce_run": "search.reproduce_run",
     "explore.shrink.edits": "simulation.edits",

@@ -1,26 +1,21 @@
-"""The findings of a store: failures that look alike, counted, with what people said about them.
+"""The catalog of a store's findings: failures grouped by fingerprint, counted, with their marks.
 
-A finding is not kept anywhere. It follows from the index, which knows the shape of each failure, from
-journals of runs that left no directory, and from `findings.toml` (`remarks.py`). So it is right after a
-prune, a copy or an edit.
-
-The variants of a symptom (`findings/fingerprint.py`) are findings of their own. They are counted as one,
-under the symptom's ID, if that ID is in use: somebody said something of it, or a run has it because nobody
-knows what it needs. A variant of which something was said stays apart.
+Findings are not stored. They are derived from the index, from the journals of runs that left no directory,
+and from `findings.toml` (`marks.py`), so they stay right after a store is pruned, copied or edited.
 """
 
 from __future__ import annotations
 
 import datetime as dt
 import json
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from itertools import count
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ..compat.findings import current_id
 from ..errors import UsageError
 from ..plugins.revisions import is_part_of
 from ..store.index import Index
-from .fingerprint import symptom_of
 from .marks import Remark, change_remark, read_remarks
 
 if TYPE_CHECKING:
@@ -30,8 +25,8 @@ if TYPE_CHECKING:
 SMALLEST = "findings"
 """The folder of a store with the smallest replay file of each finding that was shrunk."""
 STATES = ("new", "returned", "overdue", "known", "fixed", "seeded")
-"""Those that want somebody first. `overdue`: it was known until a day that is over. `seeded`: seen only
-with a seeded bug, so nobody needs to be told."""
+"""Those that need attention come first. `overdue`: known until a day that has passed. `seeded`: seen only
+with a seeded bug."""
 WANTING = STATES[:3]
 
 REPLAY = "replay.json"
@@ -50,8 +45,7 @@ MOVED = (
     """,
     "CREATE INDEX temp.found_by_path ON found (path)",
 )
-"""`found` has the failures, each with the finding to which it belongs by what people said."""
-SEEN = "SELECT finding FROM runs WHERE finding <> '' UNION SELECT finding FROM others"
+"""`found` has the failures, each with the finding to which it belongs after merges and splits."""
 COUNT = """
 SELECT finding, bugs, revision, count(*) AS runs, min(started) AS first, max(started) AS last
 FROM found GROUP BY finding, bugs, revision
@@ -78,7 +72,7 @@ LEFT JOIN found ON found.path = other.path WHERE one.path = ?
 
 
 class Sighting(NamedTuple):
-    """When a finding was seen, and in which revision of its system ("" where nobody knows)."""
+    """When a finding was seen, and in which revision of its system ("" if unknown)."""
 
     at: str
     revision: str
@@ -110,7 +104,7 @@ class Finding:
     """How many of the real runs with the same seed and plan showed it, and how many there were. None: the
     replay is simulated, and shows it each time."""
     also: tuple[str, ...] = field(default=())
-    """Other shapes that were said to be the same."""
+    """The IDs of findings that were merged into this one."""
 
     @property
     def per_1000(self) -> float:
@@ -124,14 +118,14 @@ class Finding:
 
 
 def findings(index: Index, today: dt.date) -> list[Finding]:
-    """Return the findings of a store, first those that want somebody, then the most frequent.
+    """Return the findings of a store, first those that need attention, then the most frequent.
 
     Raises:
         UsageError: `findings.toml` can't be understood.
     """
     remarks = read_remarks(index.store)
     ask = index.ask
-    moved = _move(index, remarks)
+    _regroup(index, remarks)
     newest = {row["finding"]: row for row in ask("SELECT *, max(started) FROM found GROUP BY finding")}
     easiest = {row["finding"]: row for row in ask(EASIEST)}
     totals: dict[tuple[str, str], int] = {}
@@ -148,7 +142,6 @@ def findings(index: Index, today: dt.date) -> list[Finding]:
         # What a seeded bug shows says nothing of the system as it is.
         own = [row for row in counted if not row["bugs"]] or counted
         also = tuple(sorted(each for each, said in remarks.items() if said.same_as == name))
-        variants = [each for each, to in moved.items() if to == name and symptom_of(each) != each]
         one, other = min(own, key=lambda row: row["first"]), max(own, key=lambda row: row["last"])
         found.append(
             Finding(
@@ -164,7 +157,7 @@ def findings(index: Index, today: dt.date) -> list[Finding]:
                 first=Sighting(one["first"], one["revision"]),
                 last=Sighting(other["last"], other["revision"]),
                 bugs=tuple(sorted({bug for row in own for bug in row["bugs"].split()})),
-                **_replay(index.store, (name, *also, *variants), easiest[name], index),
+                **_replay(index.store, (name, *also), easiest[name], index),
                 also=also,
             )
         )
@@ -174,40 +167,18 @@ def findings(index: Index, today: dt.date) -> list[Finding]:
 def find(found: Sequence[Finding], name: str) -> Finding:
     """Return the finding with an ID, or the only one whose ID has that in it.
 
-    The ID of a symptom stands for all its variants: the result has that ID, and the replay of the first.
-
     Raises:
         UsageError: there is none, or there are several.
     """
-    alike = (
-        [each for each in found if name in (each.id, *each.also)]
-        or [each for each in found if any(name in one for one in (each.id, *each.also))]
-        or [each for each in found if symptom_of(name) in (each.id, *each.also)]
-    )
-    if alike:
-        symptom = symptom_of(alike[0].id)
-        if all(symptom_of(each.id) == symptom != each.id for each in alike) and (
-            alike[1:] or name == symptom
-        ):
-            return _whole(symptom, alike)
+    name = current_id(name)
+    exact = [each for each in found if name in (each.id, *each.also)]
+    if alike := exact or [each for each in found if any(name in one for one in (each.id, *each.also))]:
         first = min(alike, key=lambda each: len(each.id))
         if all(each.id.startswith(first.id) for each in alike):  # others were split off it
             return first
         raise UsageError(f"{name!r} may be {' or '.join(each.id for each in alike)}; write more of it.")
     known = ", ".join(each.id for each in found[:5]) or "none at all"
     raise UsageError(f"There is no finding {name!r}; `splitbrain findings` lists them: {known}.")
-
-
-def _whole(symptom: str, variants: Sequence[Finding]) -> Finding:
-    return replace(
-        variants[0],
-        id=symptom,
-        runs=sum(each.runs for each in variants),
-        first=min(each.first for each in variants),
-        last=max(each.last for each in variants),
-        bugs=tuple(sorted({bug for each in variants for bug in each.bugs})),
-        also=tuple(sorted(name for each in variants for name in (each.id, *each.also))),
-    )
 
 
 def look_up(store: Path, name: str, now: dt.datetime) -> Finding:
@@ -225,7 +196,7 @@ def look_up(store: Path, name: str, now: dt.datetime) -> Finding:
 
 
 def runs_of(index: Index, finding: Finding, limit: int = -1) -> list[dict[str, Any]]:
-    """Return the newest runs that show a finding. What `findings` was told of the store still holds."""
+    """Return the newest runs that show a finding. Call `findings` on the index first."""
     return index.ask(
         "SELECT runs.* FROM found JOIN runs USING (path) "
         "WHERE found.finding IN (SELECT value FROM json_each(?)) "
@@ -269,29 +240,16 @@ def split_off(index: Index, found: Sequence[Finding], name: str, what: Sequence[
 
 
 def moves(remarks: Mapping[str, Remark]) -> dict[str, str]:
-    """Return what people said belongs to another finding than it seems to: runs by path, and findings."""
+    """Return the finding to which each merged finding (by ID) and each split run (by path) was moved."""
     moved = {path: remark.same_as or name for name, remark in remarks.items() for path in remark.runs}
     return moved | {name: remark.same_as for name, remark in remarks.items() if remark.same_as}
 
 
-def moves_in(index: Index, remarks: Mapping[str, Remark]) -> dict[str, str]:
-    """Return the same, and the variants that are counted under their symptom."""
-    moved = moves(remarks)
-    seen = {row["finding"] for row in index.ask(SEEN)}
-    named = {*remarks, *moved.values()}
-    for each in seen - named:
-        symptom = symptom_of(each)
-        if symptom != each and (symptom in seen or symptom in named):
-            moved[each] = moved.get(symptom, symptom)
-    return moved
-
-
-def _move(index: Index, remarks: Mapping[str, Remark]) -> dict[str, str]:
-    """Tell the index what belongs to another finding than it seems to, and return that."""
-    moved = moves_in(index, remarks)
+def _regroup(index: Index, remarks: Mapping[str, Remark]) -> None:
+    """Apply the merges and splits of `findings.toml` to the index's temporary table `found`."""
+    moved = json.dumps(moves(remarks))
     for statement in MOVED:
-        index.ask(statement, {"moved": json.dumps(moved)} if ":moved" in statement else ())
-    return moved
+        index.ask(statement, {"moved": moved} if ":moved" in statement else ())
 
 
 def _state(remark: Remark, seen: Sequence[Mapping[str, Any]], today: dt.date, store: Path) -> str:
@@ -303,7 +261,7 @@ def _state(remark: Remark, seen: Sequence[Mapping[str, Any]], today: dt.date, st
 
 
 def _again(remark: Remark, row: Mapping[str, Any], store: Path) -> bool:
-    """Tell whether a finding was seen in code with its fix; where nobody knows, whether it was seen since."""
+    """Tell whether a finding was seen in code with its fix; without a revision, whether it was seen since."""
     known = is_part_of(remark.fixed_by, row["revision"], store) if row["revision"] else None
     if known is not None:
         return known
@@ -314,8 +272,8 @@ def _again(remark: Remark, row: Mapping[str, Any], store: Path) -> bool:
 
 
 def _replay(store: Path, names: Sequence[str], easiest: Mapping[str, Any], index: Index) -> dict[str, Any]:
-    """Return what shows a finding again, and how surely."""
-    shrunk = [path for name in names if (path := store / SMALLEST / f"{name}.json").is_file()]
+    """Return the best replay of a finding, and how often it reproduced."""
+    shrunk = [path for path in (store / SMALLEST).glob("*.json") if current_id(path.stem) in names]
     if shrunk:
         return {"replay": min(shrunk, key=lambda path: path.stat().st_size), "repeated": None}
     run = store / easiest["path"]

@@ -1,17 +1,13 @@
-"""What a failure looks like once names and values are forgotten: failures that look alike are one finding.
+"""Fingerprints of failures: the evidence of a violation without its names and values.
 
-A bug shows in many runs, each with other keys, values, processes and nodes. What stays is its shape:
+Failures with the same fingerprint are one finding. What a fingerprint keeps depends on the violation:
 
-    a witness of a history    why one call comes before another, where that runs in a circle; whether a value
-                              is there twice that was written once
-    notes that contradict     the kinds of the notes, in the order in which the violation cites them
-    a crash                   the error, and the functions of the system's own code that it came through
+    in a history    the kinds of edges in its cycle, or that a value written once appears twice
+    in notes        the kinds of the notes, in the order in which the violation cites them
+    a crash         the exception, and the innermost functions of the system's own code
 
-A run may break several promises by one mistake: a lost vote elects two leaders, who lose a write, which a
-client misses. It belongs to one finding, that of the violation which is nearest to the cause.
-
-That makes the ID of a *symptom*. The ID of a simulated failure goes on with the kinds of faults that it needs
-(`explore/needs.py`): `raft-lc-3f9a2c-crash` is a *variant* of `raft-lc-3f9a2c`.
+One bug may break several promises in a run: a lost vote elects two leaders, which lose a write, which a
+client misses. The run belongs to the finding of the violation that is nearest to the cause.
 """
 
 from __future__ import annotations
@@ -27,22 +23,12 @@ if TYPE_CHECKING:
 
 FRAME = re.compile(r'File "(?P<file>[^"]+)", line \d+, in (?P<function>\S+)')
 NOT_OWN = re.compile(r"/lib/python3[^/]*/|/splitbrain/(?!systems/\w+/)|/systems/runtime/|^<frozen ")
-"""Files that a crash of anybody's system comes through."""
+"""Files in a traceback that are not the system's own."""
 REPEATED = "repeated"
 FIRST = ("BALLOT", "ES", "LM", "LC")
-"""Broken promises of nodes that lead to others, the earliest first."""
+"""Kinds of violation that cause others, the earliest first."""
 FRAMES = 3
 """Innermost functions that tell one crash from another; callers further out differ by chance."""
-FAMILIES = {
-    "crash": ("kill", "power-cut", "blackout", "lost-sync", "bit-rot", "wiped-disk"),
-    "network": ("partition", "slow", "lossy", "duplicate", "reorder"),
-    "pause": ("pause",),
-    "clock": ("clock-skew", "clock-jump"),
-    "other": (),
-}
-"""The kinds of faults that IDs tell apart, in the order in which they name them."""
-NO_FAULT = "none"
-VARIANT = re.compile(rf"(.+-[0-9a-f]{{6}})-((?:-?(?:{'|'.join([*FAMILIES, NO_FAULT])}))+)")
 
 
 @dataclass(frozen=True)
@@ -59,7 +45,7 @@ class Fingerprint:
 
 
 NOTHING = Fingerprint("", "", "", "")
-"""Of a run that found nothing."""
+"""The fingerprint of a run without a violation."""
 
 
 def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerprint:
@@ -69,22 +55,6 @@ def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerp
     digest = sha256(f"{system}\n{kind}\n{shape}".encode()).hexdigest()[:6]
     name = re.sub(r"[^a-z0-9]+", "-", f"{system}-{kind}".lower()).strip("-")
     return Fingerprint(f"{name}-{digest}", kind, shape, str(violation.get("summary", "")))
-
-
-def with_needs(symptom: str, needs: str) -> str:
-    """Return the ID of a symptom's variant, or that of the symptom if it is not known what it needs."""
-    return f"{symptom}-{needs}" if symptom and needs else symptom
-
-
-def parts_of(finding: str) -> tuple[str, str]:
-    """Return the symptom and the needs in an ID."""
-    found = VARIANT.fullmatch(finding)
-    return (found[1], found[2]) if found else (finding, "")
-
-
-def symptom_of(finding: str) -> str:
-    """Return an ID without the faults that it needs."""
-    return parts_of(finding)[0]
 
 
 def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
@@ -121,7 +91,7 @@ def shape_of(violation: Mapping[str, Any]) -> str:
 
 
 def _repeats(evidence: Mapping[str, Any]) -> bool:
-    """Tell whether what no order explains holds a value twice that was written once."""
+    """Tell whether the result that can't be linearized holds a value twice that was written once."""
     operations = evidence.get("operations", ())
     stuck = evidence.get("stuck")
     found = next((each.get("result") for each in operations if each["position"] == stuck), None)

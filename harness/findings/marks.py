@@ -1,4 +1,4 @@
-"""What people said about findings: `findings.toml` in the store.
+"""Marks on findings (known, fixed, merged, split), kept in the store's `findings.toml`.
 
 `splitbrain findings` writes it, and so may you:
 
@@ -18,7 +18,7 @@
     [raft-lc-3f9a2c-2]              # two causes, one shape
     runs = ["raft/2026-12-24T02-03-04-7"]
 
-Whatever else is told of a finding follows from its runs.
+Everything else about a finding is derived from its runs.
 """
 
 from __future__ import annotations
@@ -28,7 +28,9 @@ import tomllib
 from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct, to_builtins
+from msgspec.structs import asdict, replace
 
+from ..compat.findings import current_id
 from ..compat.versions import version_of
 from ..errors import UsageError
 from ..support.typed_json import from_json
@@ -43,7 +45,7 @@ REMARKS = "findings.toml"
 class Remark(
     Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True, rename="kebab"
 ):
-    """What was said about one finding."""
+    """The marks on one finding."""
 
     known_until: dt.date | None = None
     why: str = ""
@@ -56,7 +58,7 @@ class Remark(
 
 
 def read_remarks(store: Path) -> dict[str, Remark]:
-    """Return what was said, by finding.
+    """Return the marks, by finding.
 
     Raises:
         UsageError: the file can't be read, or says what can't be understood; the sentence tells where.
@@ -77,23 +79,48 @@ def read_remarks(store: Path) -> dict[str, Remark]:
                 f"{path}, {name}: `same-as` is {remark.same_as}, which is itself the same as another; "
                 "name that one."
             )
-    return remarks
+    return _by_current_id(remarks)
+
+
+def _by_current_id(remarks: dict[str, Remark]) -> dict[str, Remark]:
+    """Combine the marks of old IDs that are one finding today.
+
+    A mark on today's ID counts first. Then comes a known one: the finding is not fixed while a part is open.
+    """
+    combined: dict[str, Remark] = {}
+    for name in sorted(remarks, key=lambda name: (current_id(name) != name, not remarks[name].known_until)):
+        finding, remark = current_id(name), remarks[name]
+        first = combined.get(finding, remark)
+        same_as = current_id(first.same_as)
+        runs = tuple(dict.fromkeys((*first.runs, *remark.runs)))
+        combined[finding] = replace(first, same_as="" if same_as == finding else same_as, runs=runs)
+    # Merges of old IDs may now form a chain or a cycle. Point each at the end of its chain.
+    for finding, remark in combined.items():
+        chain = [finding]
+        while (target := combined.get(chain[-1], Remark()).same_as) and target not in chain:
+            chain.append(target)
+        end = min(chain[chain.index(target) :]) if target else chain[-1]
+        combined[finding] = replace(remark, same_as="" if end == finding else end)
+    return combined
 
 
 def change_remark(store: Path, finding: str, **said: Any) -> None:
-    """Write down what was said of a finding; None takes it back. All else in the file stays as it is.
+    """Set marks on a finding; None removes one. The rest of the file stays as it is.
 
     Raises:
         UsageError: the file can't be read or written.
     """
     import tomlkit  # noqa: PLC0415  only for changes
 
-    read_remarks(store)
+    marked = read_remarks(store).get(finding, Remark())
     path = store / REMARKS
     try:
         document = tomlkit.parse(
             path.read_text(encoding="utf-8") if path.exists() else f"version = {VERSION}\n"
         )
+        for old in [each for each in document if current_id(each) == finding != each]:
+            del document[old]
+            said = asdict(marked) | said
         entry = document.setdefault(finding, tomlkit.table())
         for name, value in said.items():
             key = name.replace("_", "-")

@@ -72,7 +72,7 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     divergence: str | None = None
     """How a repetition of a simulated run differed from it."""
     needs: str = ""
-    """The kinds of faults that a simulated failure needs, if that was tried."""
+    """Only 01f1afb wrote this: the kinds of faults that a simulated failure needed."""
     files: Mapping[str, FileRecord] = {}
 
     @property

@@ -30,7 +30,6 @@ from ..support.workers import results
 from .extent import Extent, State, states_of
 from .generate.cases import PILOTS, draw, surveyed
 from .generate.space import Limits, Space, open_space
-from .needs import finding_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -340,7 +339,7 @@ def summarise(
         ended=outcome.ended,
         steps=outcome.steps,
         broken={each.kind: each.summary for each in reversed(assessment.violations)},
-        finding=finding_of(case, resolved, outcome, assessment),
+        finding=assessment.finding(resolved.system.name),
         repeated=repeated,
         undecided=undecided(assessment),
         milestones=reached(outcome, patterns),

@@ -22,8 +22,7 @@ from ..runner.prepare import prepare_again
 from ..runner.record import Outcome as RunOutcome
 from ..runner.record import finish
 from ..runner.run import begin_record, interrupts
-from ..search.needs import needs_of
-from .check_case import CHECK_TIMEOUT, assess
+from .check_case import CHECK_TIMEOUT
 from .determinism import HASH_SEEDS, compare_traces
 from .simulate import simulate
 
@@ -105,11 +104,10 @@ def keep_case(case: RunSpec, store: Path, started: datetime) -> tuple[Verdict, R
     """
     replayed, outcome = recorded(case)
     prepared = prepare_again(replayed.case)
-    needs = needs_of(case, prepared.resolved, outcome, assess(prepared.resolved, outcome))
     directory, written = begin_record(prepared, store, started)
     write_replay(directory.path / REPLAY, replayed)
     write_files(directory, outcome)
-    finish(directory, written, replace(as_recorded(outcome, stopped=None, divergence=None), needs=needs))
+    finish(directory, written, as_recorded(outcome, stopped=None, divergence=None))
     return judge_and_keep(directory), directory
 
 

@@ -66,6 +66,7 @@ CREATE INDEX by_verdict ON runs (verdict, system, started);
 CREATE INDEX by_system ON runs (system, started);
 CREATE INDEX by_seed ON runs (seed);
 CREATE INDEX undecided ON runs (path) WHERE operations IS NULL;
+-- A finding is the ID of a fingerprint.
 CREATE INDEX by_finding ON runs (finding) WHERE finding <> '';
 CREATE TABLE faults (
     run INTEGER, fault TEXT, moment TEXT, times INTEGER, PRIMARY KEY (run, fault, moment)

@@ -12,7 +12,7 @@ from msgspec.json import Decoder, encode
 
 from ..compat.runs import is_old_run
 from ..errors import UsageError
-from ..findings.fingerprint import NOTHING, fingerprint, with_needs
+from ..findings.fingerprint import NOTHING, fingerprint
 from ..support.adversary_actions import FAULTS_OF_ACTION
 
 if TYPE_CHECKING:
@@ -62,7 +62,6 @@ class _Fault(Struct):
 
 class _Outcome(Struct):
     faults: list[_Fault] = []
-    needs: str = ""
 
 
 class _Record(Struct):
@@ -150,7 +149,7 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
     found = fingerprint(directory.path.parent.name, violations) if violations else NOTHING
     return {
         **row,
-        "finding": with_needs(found.id, record.outcome.needs if record.outcome else ""),
+        "finding": found.id,
         "cause": found.kind,
         "shape": found.shape,
         "sentence": found.sentence,

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING
 from msgspec import DecodeError, Struct
 from msgspec.json import Decoder, encode
 
+from ..compat.findings import current_id
 from ..errors import UsageError
 
 if TYPE_CHECKING:
@@ -110,7 +111,7 @@ def _read(path: Path, source: str, begin: int, database: sqlite3.Connection) -> 
             for fault in ("", *run.faults):
                 tried[run.system, fault] += run.runs
             for finding in run.findings or ("",):
-                key = (run.system, " ".join(run.bugs), finding, run.revision)
+                key = (run.system, " ".join(run.bugs), current_id(finding), run.revision)
                 counts[key] += run.runs
                 first, last = spans.get(key, (run.started, run.started))
                 spans[key] = min(first, run.started), max(last, run.started)

@@ -9,7 +9,7 @@ import pytest
 from splitbrain.campaign.execute import open_campaign
 from splitbrain.campaign.journal import Journal, Run
 from splitbrain.campaign.summary import summarise
-from splitbrain.findings.fingerprint import fingerprint, with_needs
+from splitbrain.findings.fingerprint import fingerprint
 from splitbrain.findings.marks import change_remark
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page
@@ -59,7 +59,7 @@ def keep(store, name, violations, needs):
     return {
         "verdict": "invalid",
         "kinds": tuple(each["kind"] for each in violations),
-        "findings": (with_needs(fingerprint("raft", violations).id, needs),),
+        "findings": ("-".join(filter(None, (fingerprint("raft", violations).id, needs))),),
         "where": name,
     }
 
@@ -95,8 +95,8 @@ def test_what_is_known_is_expected_until_its_day_and_excuses_nothing_else(conclu
     assert conclude(run, plan=KNOWN.format(what=what, until=until))["exit_code"] == code
 
 
-@pytest.mark.parametrize(("known", "code"), [(LOST_ID, 0), (f"{LOST_ID}-crash", 0), (f"{LOST_ID}-none", 1)])
-def test_a_plan_may_know_a_symptom_or_one_variant(conclude, known, code):
+@pytest.mark.parametrize(("known", "code"), [(LOST_ID, 0), (f"{LOST_ID}-crash", 0), (f"{STALE_ID}-crash", 1)])
+def test_a_plan_may_know_a_finding_by_an_old_id(conclude, known, code):
     plan = KNOWN.format(what=f'finding = "{known}"', until="2026-11-21")
     assert conclude(LOST, plan=plan, needs="crash")["exit_code"] == code
 

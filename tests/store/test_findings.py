@@ -231,7 +231,7 @@ def test_a_finding_knows_its_runs_the_newest_first(store):
 
 @pytest.fixture
 def symptom(store):
-    """The ID of a symptom of which the store has two variants."""
+    """The ID of a finding that 01f1afb listed as two, by the faults that they needed."""
     store.run("raft/01", STALE, needs="crash")
     store.run("raft/02", STALE, needs="crash")
     store.run("raft/03", STALE, needs="network-pause")
@@ -242,34 +242,28 @@ def counted(store):
     return {each.id: (each.runs, each.state) for each in store.findings()}
 
 
-def test_failures_that_need_other_faults_are_other_findings(store, symptom):
-    change_remark(store.path, f"{symptom}-crash", known_until=TODAY)
-    assert counted(store) == {f"{symptom}-crash": (2, "known"), f"{symptom}-network-pause": (1, "new")}
+def test_an_old_id_finds_the_finding_and_its_shrunk_replay(store, symptom):
+    shrunk = store.path / "findings" / f"{symptom}-crash.json"
+    shrunk.parent.mkdir()
+    shrunk.write_text("{}")
+    found = find(store.findings(), f"{symptom}-network-pause")
+    assert (found.id, found.runs, found.replay) == (symptom, 3, shrunk)
 
 
-@pytest.mark.parametrize("part", [slice(None), slice(5, 8)])
-def test_the_id_of_a_symptom_stands_for_all_its_variants(store, symptom, part):
-    whole = find(store.findings(), symptom[part])
-    assert (whole.id, whole.runs) == (symptom, 3)
-    assert len(store.ask(lambda index: runs_of(index, find(findings(index, TODAY), symptom)))) == 3
-    assert find(store.findings(), f"{symptom}-crash").runs == 2
-
-
-def test_a_mark_on_a_symptom_covers_its_variants_unless_they_have_their_own(store, symptom):
-    change_remark(store.path, symptom, known_until=TODAY)
+def test_of_the_marks_on_old_ids_a_known_one_counts_and_a_new_mark_replaces_them(store, symptom):
+    marks = store.path / "findings.toml"
+    marks.write_text(f'[{symptom}-crash]\nfixed-by = "abc"\n[{symptom}-none]\nknown-until = {TODAY}\n')
     assert counted(store) == {symptom: (3, "known")}
-    assert find(store.findings(), f"{symptom}-crash").id == symptom
-    change_remark(store.path, f"{symptom}-crash", fixed_by="abc")
-    assert counted(store) == {symptom: (1, "known"), f"{symptom}-crash": (2, "returned")}
+    change_remark(store.path, symptom, why="ticket")
+    assert counted(store) == {symptom: (3, "known")}
+    change_remark(store.path, symptom, known_until=None)
+    assert counted(store) == {symptom: (3, "new")}
 
 
-def test_variants_follow_their_symptom_into_a_merge(store, symptom):
+def test_merges_of_old_ids_hold_even_where_they_now_form_a_cycle(store, symptom):
     store.run("raft/04", TWO_LEADERS, needs="none")
     other = fingerprint("raft", [TWO_LEADERS]).id
-    change_remark(store.path, symptom, same_as=other)
-    assert counted(store) == {other: (4, "new")}
-
-
-def test_a_run_whose_needs_are_unknown_keeps_its_symptom_in_one_finding(store, symptom):
-    store.run("raft/04", STALE, on="local")
-    assert counted(store) == {symptom: (4, "new")}
+    (store.path / "findings.toml").write_text(
+        f'[{symptom}-crash]\nsame-as = "{other}-none"\n[{other}-pause]\nsame-as = "{symptom}-network"\n'
+    )
+    assert list(counted(store).values()) == [(4, "new")]

@@ -16,7 +16,6 @@ from time import monotonic
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import HarnessError, UsageError
-from ...findings.fingerprint import symptom_of
 from ...support.workers import cores, results
 from .trials import Recording, is_drawn
 
@@ -102,7 +101,7 @@ def find_commit(
     search = _Search(
         trials,
         suspects,
-        {*map(symptom_of, wanted)},  # which faults it needs may differ between revisions
+        set(wanted),
         seconds=seconds,
         jobs=jobs or cores(),
         interrupted=interrupted,
