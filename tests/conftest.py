@@ -7,7 +7,9 @@ this repository.
 import gc
 import os
 import signal
+import threading
 import time
+from contextlib import contextmanager
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -15,12 +17,16 @@ from hypothesis import HealthCheck, settings
 CORPUS = "corpus"
 
 TRIES = 3
-MISSED_BY_CHANCE = {
+STALL_SECONDS = 0.2
+"""A delay of a runnable thread that counts as a stall: longer than the election timeouts of the systems."""
+TIMING_CHECKS = {
     *("operations-completed", "operations-overlapped", "protocol-moved", "seeded-bug-found"),
     *("faults-took-effect", "triggers-fired", "attempted-during-faults"),
     *("served-during-faults", "served-after-faults", "served-while-healthy"),
 }
-"""The sanity checks that a real run fails if the machine stalls, or if its processes interleave unluckily."""
+"""The sanity checks that a real run can fail because the machine stalled."""
+RETRIES = []
+"""Why runs were repeated since the last report of a test."""
 
 # By default Hypothesis fails an example that takes 200 ms, and draws other examples each time.
 UNTIMED = {"deadline": None, "suppress_health_check": [HealthCheck.too_slow]}
@@ -50,26 +56,70 @@ def wait_until():
     return wait
 
 
+@contextmanager
+def stall_meter():
+    """Yield a list whose only item is the longest time for which a runnable thread got no processor."""
+    longest, over = [0.0], threading.Event()
+
+    def measure():
+        while True:
+            began, computed = time.monotonic(), time.thread_time()
+            done = over.wait(0.1)
+            while time.thread_time() < computed + 0.005:  # the scheduler favours a thread that only sleeps
+                pass
+            longest[0] = max(longest[0], time.monotonic() - began - 0.105)
+            if done:
+                return
+
+    thread = threading.Thread(target=measure)
+    thread.start()
+    try:
+        yield longest
+    finally:
+        over.set()
+        thread.join()
+
+
 @pytest.fixture(scope="session")
 def conclusive():
-    """Call `run` again while its verdict is unknown only because too little happened; return the last result.
+    """Call `run` again if its verdict is unknown and the machine stalled meanwhile; return the last result.
 
-    A violation or an error of the harness is never tried again.
+    A seeded bug shows only in some interleavings, so a run that has no other flaw than missing it is repeated
+    too. A violation or an error of the harness never is. Every repetition is listed in pytest's summary.
     """
 
     def repeat(run, verdict_of=lambda ended: ended.verdict):
         for _ in range(TRIES - 1):
-            ended = run()
-            if not _missed_by_chance(verdict_of(ended)):
+            with stall_meter() as stall:
+                ended = run()
+            reason = _reason_to_retry(verdict_of(ended), stall[0])
+            if not reason:
                 return ended
+            RETRIES.append(reason)
         return run()
 
     return repeat
 
 
-def _missed_by_chance(verdict):
+def _reason_to_retry(verdict, stall):
     failed = {each["gate"] for each in verdict.get("gates", ()) if not each["held"]}
-    return bool(failed) and failed <= MISSED_BY_CHANCE and verdict["valid"] == "unknown"
+    if not failed or verdict["valid"] != "unknown":
+        return ""
+    if failed <= TIMING_CHECKS and stall >= STALL_SECONDS:
+        return f"the machine stalled for {stall:.1f} s, and {', '.join(sorted(failed))} failed"
+    return "the seeded bug did not show" if failed == {"seeded-bug-found"} else ""
+
+
+def pytest_terminal_summary(terminalreporter):
+    retries = [
+        f"{report.nodeid}: {reason}"
+        for reports in terminalreporter.stats.values()
+        for report in reports
+        for reason in getattr(report, "retries", ())
+    ]
+    terminalreporter.write_sep("-", f"real runs repeated: {len(retries)}")
+    for line in retries:
+        terminalreporter.write_line(line)
 
 
 def pytest_collection_modifyitems(items):
@@ -85,6 +135,7 @@ def pytest_collection_finish():
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item, call):
     report = yield
+    report.retries, RETRIES[:] = list(RETRIES), []
     return _required(report)
 
 

@@ -1,8 +1,7 @@
-"""Each seeded bug is convicted on real processes under the plan that was made for it.
+"""Each seeded bug is detected under the plan that was made for it, on real processes and in simulation.
 
-Real processes interleave as they like, so a bug has three tries; how often one is enough is
-measured by benchmarks/matrix.py. Each run stops at its first violation. The same command has to convict in
-simulation too: both worlds promise the same.
+A bug shows only in some interleavings, so it has three seeds; benchmarks/matrix.py measures how often one is
+enough. Each run stops at its first violation.
 """
 
 import pytest
@@ -16,11 +15,11 @@ BY_DAY = [
     ("raft", "unconfirmed-read"),
     ("two-phase-commit", "prepare-in-memory"),
 ]
-"""kv's ack-before-sync is convicted by the test of --fail-fast in test_runs.py."""
+"""kv's ack-before-sync is detected by the test of --fail-fast in test_runs.py."""
 
 
 def others():
-    """Return the other bugs that processes can show: tests/replays convicts them in milliseconds by day."""
+    """Return the other bugs that processes can show: tests/replays detects them in milliseconds by day."""
     for name in registry.names("systems"):
         for bug in registry.find("systems", name).value.bugs:
             if bug.plan and bug.options.get("on") != "sim" and (name, bug.name) not in BY_DAY:
@@ -33,14 +32,12 @@ def others():
     [*BY_DAY, *others()],
 )
 @pytest.mark.parametrize("on", ["local", "sim"])
-def test_the_bug_is_convicted_as_documented(system, bug, on, splitbrain):
+def test_the_bug_is_detected_as_documented(system, bug, on, splitbrain, conclusive):
     described = registry.find("systems", system).value
     wanted = next(set(each.verdicts) for each in described.bugs if each.name == bug)
-    ends = []
-    for seed in (1, 2, 3):
-        ended = splitbrain("run", system, "--bug", bug, "--on", on, "--seed", seed, "--fail-fast")
-        ends.append((ended.code, ended.kinds))
-        if ended.code == 1:
-            break
-    assert ends[-1][0] == 1, ends
-    assert ends[-1][1] & wanted, ends
+    seeds = iter((1, 2, 3))
+    ended = conclusive(
+        lambda: splitbrain("run", system, "--bug", bug, "--on", on, "--seed", next(seeds), "--fail-fast")
+    )
+    assert ended.code == 1, ended.out + ended.err
+    assert ended.kinds & wanted
