@@ -25,10 +25,10 @@ from typing import TYPE_CHECKING, Any
 
 from kept import keep, read
 from machine import machine, peak_memory_mb
-from splitbrain.diagnosis.bisect.trials import near
 from splitbrain.errors import UsageError
 from splitbrain.plugins import registry
 from splitbrain.replay.file import read_replay
+from splitbrain.replay.neighbours import near
 from splitbrain.replay.replay import check_case
 from splitbrain.runner.resolve import resolve
 from splitbrain.search.explore import Task

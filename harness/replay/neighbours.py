@@ -7,26 +7,40 @@ recording: a fix may be a longer timeout, and the forced run would be one that t
 from __future__ import annotations
 
 from itertools import accumulate
+from random import Random
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
+from ..simulation.edits import with_faults
 from .scenario import NODE, crash_name, override_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
-    from random import Random
 
     from ..faults.plan import PlannedFault
     from ..runner.spec import RunSpec
     from .scenario import ScenarioEvent
 
 ORDERING_GAP_NANOSECONDS = 1_000
-"""Nanoseconds that keep two instants in their order."""
-LONGEST = 3
-"""A neighbour takes at most so many times as long as the recorded case, and a second."""
+"""The least time between two instants, which keeps their order."""
+MAX_DURATION_FACTOR = 3
+"""A neighbour lasts at most this many times as long as the recorded case, plus a second."""
+RESEED_PROBABILITY, DROP_FAULT_PROBABILITY, MAX_CHANGES = 0.25, 0.05, 6
+
+
+def near(case: RunSpec, number: int) -> RunSpec:
+    """Return the `number`-th random neighbour of a case. The cluster may be unable to run it."""
+    random, around = Random(number), Neighbourhood(case)
+    variation = around.recorded
+    if random.random() < RESEED_PROBABILITY:
+        variation = around.reseeded(variation, random)
+    for _ in range(random.randint(1, MAX_CHANGES)):
+        variation = around.varied(variation, random)
+    case = around.case(variation)
+    return with_faults(case, [each for each in case.plan.faults if random.random() >= DROP_FAULT_PROBABILITY])
 
 
 class Variation(NamedTuple):
@@ -36,7 +50,7 @@ class Variation(NamedTuple):
     """Of each node's own random draws."""
     times: tuple[int, ...]
     lengths: tuple[float, ...]
-    """Factors for how long each fault that waits for an effect, each crash and each deviation takes."""
+    """Factors for how long each fault that waits for an effect, each crash and each override takes."""
     shifts: tuple[int, ...]
     """Added to the ordinal by which each of these names its effect or message."""
     seed_offset: int = 0
@@ -168,7 +182,7 @@ class Neighbourhood:
 
     def _at(self, variation: Variation, times: Iterable[int]) -> Variation:
         """Return the variation with these times, kept in their order and within bounds."""
-        latest = LONGEST * self._instants[-1] + SECOND
+        latest = MAX_DURATION_FACTOR * self._instants[-1] + SECOND
         bounded = (min(max(0, each), latest) for each in times)
         return variation._replace(
             times=tuple(accumulate(bounded, lambda last, each: max(each, last + ORDERING_GAP_NANOSECONDS)))

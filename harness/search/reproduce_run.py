@@ -1,9 +1,7 @@
-"""From a real run that failed to a simulated one: the same bug, but now it can be repeated and shrunk.
+"""Searches simulation for the violation of a failed real run, so that it can be repeated and shrunk.
 
-The run's system, size, workload and fault plan are the centre of a search. Simulation can't know how
-messages interleaved on real processes, so every try keeps the gist of the plan and draws the rest anew:
-when exactly faults begin and how long they last, now and then one of them left out, how fast the whole goes,
-how dense the load is, what network and disks are like. What counts is the kind of violation.
+How messages interleaved on real processes is unknown. So each try runs a neighbour of the run's fault plan,
+with a random load, network and disks. A try succeeds if it shows the same kind of violation.
 """
 
 from __future__ import annotations
@@ -18,6 +16,7 @@ from msgspec.structs import replace
 
 from ..backends.sim.environment import Disk, Environment, Network
 from ..errors import UsageError
+from ..replay.neighbours import near
 from ..replay.replay import check_case
 from ..runner.record import read_record
 from ..runner.resolve import resolve
@@ -31,7 +30,6 @@ from .generate.distributions import draws
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ..faults.plan import Plan, PlannedFault
     from ..runner.spec import RunSpec
     from ..store.directory import RunDirectory
     from .generate.distributions import Draws
@@ -40,10 +38,6 @@ MICROSECOND = 1_000
 THINNEST, DENSEST = 8.0, 80.0
 """Operations a second: a simulated run needs far fewer than a real one to meet a window."""
 MOST_THREADS = 12
-KEPT = 0.9
-"""How often each fault of the plan takes part in a try."""
-SHORTEST = 0.005
-"""Seconds that a fault lasts at least."""
 
 
 @dataclass(frozen=True)
@@ -147,34 +141,16 @@ def search(
 
 def variation(base: RunSpec, number: int) -> RunSpec:
     """Return the try of a number; number 0 is the case itself under a thinner load."""
-    load, plan = draws(base.seed, "try", number, "load"), draws(base.seed, "try", number, "plan")
+    load = draws(base.seed, "try", number, "load")
     densest = min(DENSEST, base.rate) if base.rate else DENSEST
-    return replace(
+    case = replace(
         base,
         seed=base.seed + number,
-        plan=base.plan if number == 0 else _plan(base.plan, plan),
         rate=round(load.spread(min(THINNEST, densest), densest), 2),
         concurrency=load.randint(min(2, base.concurrency), min(MOST_THREADS, max(2, base.concurrency))),
         environment=USUAL if number == 0 else _environment(draws(base.seed, "try", number, "conditions")),
     )
-
-
-def _plan(plan: Plan, these: Draws) -> Plan:
-    """Return the plan at another pace, each fault moved a little and some left out."""
-    pace = these.uniform(0.35, 1.0)
-    duration = round(plan.duration * pace, 3)
-    moved = [_moved(fault, these, pace) for fault in plan.faults if these.sometimes(KEPT)]
-    faults = sorted((each for each in moved if each.instant < duration), key=lambda each: each.instant)
-    return replace(plan, seed=these.getrandbits(31), duration=duration, faults=tuple(faults))
-
-
-def _moved(fault: PlannedFault, these: Draws, pace: float) -> PlannedFault:
-    instant = round(max(0.0, fault.instant * pace + these.gauss(0.0, 0.1)), 4)
-    lasts = round(max(SHORTEST, fault.lasts * pace * these.uniform(0.6, 1.5)), 4)
-    if fault.when is None:
-        return replace(fault, at=instant, lasts=lasts)
-    skip = max(0, fault.when.skip + these.choice([-2, -1, 0, 0, 0, 1, 2]))
-    return replace(fault, when=replace(fault.when, after=instant, skip=skip), lasts=lasts)
+    return near(case, number) if number else case
 
 
 def _environment(these: Draws) -> Environment:

@@ -15,34 +15,27 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from splitbrain.systems.contract import SECOND
-
 from ...backends.external_nodes import prepare_nodes
 from ...errors import HarnessError, UsageError
+from ...replay.neighbours import near
 from ...replay.replay import check_case, record
 from ...runner.resolve import resolve
 from ...search.generate.cases import draw, surveyed
-from ...search.generate.distributions import draws
 from ...search.generate.space import Limits
 from ...simulation.check_case import assess
-from ...simulation.edits import with_faults, with_operations
 from ...simulation.simulate import simulate
 from ..cause.futures import natural
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ...faults.plan import PlannedFault
     from ...replay.file import Replay
     from ...runner.spec import RunSpec
-    from ...search.generate.distributions import Draws
     from ...search.generate.space import Space
     from .tree import Tree
 
-LEAST, MOST = 0.0003, 0.3
-"""Seconds by which things move: each variation has a scale of its own between these."""
-LONGER = 1.0
-"""Seconds that a variation goes on for: what shows later should have the time."""
+EXTRA_SECONDS = 1.0
+"""How much longer than the replay a nearby run lasts, since another revision may fail later."""
 
 
 class Shown(NamedTuple):
@@ -93,7 +86,14 @@ class Trials:
         """Return the case of a number."""
         if is_drawn(number):
             return draw(self.space(), number)
-        return near(self.case, number) if number else self.case
+        if number == 0:
+            return self.case
+        case = replace(
+            self.case, plan=replace(self.case.plan, duration=self.case.plan.duration + EXTRA_SECONDS)
+        )
+        if number % 4 == 0:  # the exact latencies of a shrunk replay may suit one revision only
+            case = replace(case, environment=natural(case.environment), overrides=())
+        return near(case, number)
 
     def space(self) -> Space:
         """Return what is drawn from: all runs of the system under the workload of the replay."""
@@ -116,39 +116,3 @@ class Recording:
 def is_drawn(number: int) -> bool:
     """Tell whether the run of a number has nothing to do with the replay."""
     return number % 2 == 1
-
-
-def near(case: RunSpec, number: int) -> RunSpec:
-    """Return the case with everything moved a little."""
-    these = draws(number, "variation")
-    scale, kept = these.spread(LEAST, MOST), these.choice([1.0, 1.0, 0.9])
-    environment = natural(case.environment) if these.sometimes(0.5) else case.environment
-    faults = [_moved(fault, these, scale) for fault in case.plan.faults if these.sometimes(kept)]
-    points = (replace(each, ordinal=_near(each.ordinal, these)) for each in case.crash_points)
-    varied = replace(
-        case,
-        seed=case.seed + number if these.sometimes(0.5) else case.seed,
-        environment=environment,
-        overrides=case.overrides if these.sometimes(0.5) else (),
-        crash_points=tuple(dict.fromkeys(points)),
-        plan=replace(case.plan, duration=case.plan.duration + LONGER),
-    )
-    if case.operations is not None:
-        operations = (
-            replace(each, at=max(0, each.at + round(these.gauss(0.0, scale) * SECOND)))
-            for each in case.operations
-            if these.sometimes(kept)
-        )
-        varied = with_operations(varied, sorted(operations, key=lambda each: each.at))
-    return with_faults(varied, faults)
-
-
-def _moved(fault: PlannedFault, these: Draws, scale: float) -> PlannedFault:
-    lasts = fault.lasts * these.uniform(0.6, 1.5) if these.sometimes(0.5) else fault.lasts
-    if fault.when is None:
-        return replace(fault, at=max(0.0, fault.instant + these.gauss(0.0, scale)), lasts=lasts)
-    return replace(fault, when=replace(fault.when, skip=_near(fault.when.skip, these)), lasts=lasts)
-
-
-def _near(ordinal: int, these: Draws) -> int:
-    return max(0, ordinal + these.choice([-1, 0, 0, 0, 1]))

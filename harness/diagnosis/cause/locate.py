@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass
-from itertools import islice, starmap
+from itertools import count, islice, starmap
 from random import Random
 from time import process_time
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import HarnessError, UsageError
-from ...replay.neighbours import Neighbourhood
+from ...replay.neighbours import near
 from ...replay.replay import check_case
 from ...runner.resolve import resolve
 from ...simulation.check_case import assess
@@ -122,21 +122,15 @@ class _Search:
 
 def _neighbours(case: RunSpec) -> Iterator[RunSpec]:
     """Yield in turn the case without one of its parts, which mostly passes, and the case at other times."""
-    random, around = Random(0), Neighbourhood(case)
     parts = ((with_incidents, incidents(case)), (with_overrides, case.overrides))
     removals = [
         (edit, each, at)
         for edit, each in (*parts, (with_operations, case.operations or ()))
         for at in range(len(each))
     ]
-    random.shuffle(removals)
-    while True:
+    Random(0).shuffle(removals)
+    for number in count():
         if removals:
             edit, each, at = removals.pop()
             yield edit(case, (*each[:at], *each[at + 1 :]))
-        variation = around.recorded
-        if random.random() < 0.25:
-            variation = around.reseeded(variation, random)
-        for _ in range(random.randint(1, 6)):
-            variation = around.varied(variation, random)
-        yield around.case(variation)
+        yield near(case, number)
