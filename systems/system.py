@@ -127,6 +127,11 @@ class System:
         return cls.promises
 
     @classmethod
+    def tolerated(cls) -> tuple[str, ...]:
+        """Return all faults that the system claims to survive."""
+        return cls.tolerates
+
+    @classmethod
     def obstacle(cls, fault: str, abilities: Collection[str], on: str) -> str:  # noqa: ARG003  for subclasses
         """Say why a fault would not reach the nodes on a backend; nothing if it would."""
         return ""

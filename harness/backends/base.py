@@ -169,6 +169,7 @@ class SetDisk:
 class SpoilDisk:
     """Spoil the disk of a node that is down: `how` is "bit-rot" (one record), "truncate" or "wipe" (all).
 
+    "replace" gives a server that was removed from its cluster an empty disk, which is no damage.
     Outcome: {"records": how many were there, "spoiled": how many are gone or unreadable}.
     """
 
@@ -202,6 +203,32 @@ class Harass:
     bodies: tuple[Mapping[str, Any], ...] = ()
 
 
+@dataclass(frozen=True)
+class Maintain:
+    """Start a maintenance task of a server's adapter under the name of a fault, or `stop` it.
+
+    It is called until it succeeds, and then again after each `every` seconds. Outcome of stopping:
+    {"successes": n}, and of the last success {"on": node, "attempts": n, "result": what it returned}.
+    """
+
+    node: str
+    fault: str
+    task: str
+    every: float | None = None
+    stop: bool = False
+
+
+@dataclass(frozen=True)
+class ChangeMembers:
+    """Have the other servers "remove" or "add" a node, or "await" that it serves again.
+
+    Outcome: {"on": the node that was asked, "attempts": n, "result": what the adapter returned}.
+    """
+
+    node: str
+    step: str
+
+
 Action: TypeAlias = (
     SetLinks
     | ClearLinks
@@ -220,6 +247,8 @@ Action: TypeAlias = (
     | SpoilDisk
     | Request
     | Harass
+    | Maintain
+    | ChangeMembers
 )
 
 

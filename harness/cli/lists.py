@@ -47,7 +47,7 @@ def systems(systems: tuple[str, ...], *, json_output: bool) -> None:
                 "settings": as_typed(system.settings),
                 "workloads": ", ".join(system.workloads),
                 "promises": ", ".join(_promise(system, each) for each in system.promises),
-                "tolerates": ", ".join(system.tolerates),
+                "tolerates": ", ".join(system.tolerated()),
                 "bugs": ", ".join(bug.name for bug in system.bugs),
             }
         )

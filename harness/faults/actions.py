@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from splitbrain.systems.contract import SECOND
 
-from ..backends.base import Harass, LinkCounters, Probe, Request
+from ..backends.base import Harass, LinkCounters, Maintain, Probe, Request
 
 if TYPE_CHECKING:
     from ..backends.base import Action, ActionDone, Backend
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 LIMIT = 30 * SECOND
 """An action that is not complete after this long is given up, with an error."""
 
-UNORDERED = (Probe, LinkCounters, Request, Harass)
+UNORDERED = (Probe, LinkCounters, Request, Harass, Maintain)
 """Actions that change no node, so that none has to wait for them."""
 
 Done: TypeAlias = Callable[[Mapping[str, Any], str | None, int], None]

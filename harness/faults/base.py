@@ -172,7 +172,7 @@ BY_ALL = ("hostile-clients",)
 
 def not_promised(system: type[System], faults: Collection[str]) -> str:
     """Return a sentence on the faults that a system doesn't promise to survive, "" if there are none."""
-    beyond = sorted(set(faults).difference(registry.references(system, system.tolerates), BY_ALL))
+    beyond = sorted(set(faults).difference(registry.references(system, system.tolerated()), BY_ALL))
     beyond = [name for name in beyond if name != "blackout" or "power-cut" not in system.tolerates]
     if not beyond:
         return ""

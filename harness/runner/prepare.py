@@ -10,7 +10,6 @@ from __future__ import annotations
 import contextlib
 import random
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -23,6 +22,7 @@ from ..backends.capabilities import NOT_EVERYWHERE, SIM
 from ..backends.external_nodes import prepare_nodes
 from ..errors import UsageError
 from ..faults.base import check_usable
+from ..faults.lookup import find_fault
 from ..faults.plan import Plan, read_plan, validate_plan
 from ..faults.random_plan import SLACK_GAP, draw_plan
 from ..faults.targets import Cluster
@@ -39,7 +39,7 @@ from .servers import check_servers, check_system, usual_backend
 from .spec import RunSpec, check_limits, places
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from splitbrain.systems.system import Bug, System
 
@@ -293,15 +293,15 @@ def _faults(options: RunOptions, system: type[System], on: str, nodes: int) -> d
     those, whatever it does tolerate.
     """
     if options.faults is not None:
-        return _named(registry.find, options.faults)
+        return _named(system, options.faults)
     usual = [name for name in USUAL_FAULTS if name in system.tolerates][:MOST_KINDS] or system.tolerates
     names = system.defaults.get("faults", usual)
-    found = _named(partial(registry.find, beside=system), names)
+    found = _named(system, names, beside=system)
     return {name: fault for name, fault in found.items() if _possible(fault, system, on, nodes)}
 
 
-def _named(find: Callable[[str, str], registry.Plugin], names: Sequence[str]) -> dict[str, Fault]:
-    found = {name: find("faults", name) for name in names}
+def _named(system: type[System], names: Sequence[str], beside: type | None = None) -> dict[str, Fault]:
+    found = {name: find_fault(system, name, beside=beside) for name in names}
     return {each.reference if each.file else name: each.make() for name, each in found.items()}
 
 
@@ -378,7 +378,7 @@ def _read_plan(path: Path, system: type[System]) -> Plan:
     plan = read_plan(path, system.name)
     faults = []
     for entry in plan.faults:
-        found = registry.find("faults", entry.fault, beside=path)
+        found = find_fault(system, entry.fault, beside=path)
         faults.append(replace(entry, fault=found.reference) if found.file else entry)
     return replace(plan, faults=tuple(faults))
 

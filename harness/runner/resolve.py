@@ -12,6 +12,7 @@ from splitbrain.histories import build_history
 from splitbrain.systems.system import node_classes
 
 from ..errors import UsageError
+from ..faults.lookup import find_fault
 from ..faults.targets import Cluster
 from ..plugins import registry
 from .message_samples import sample_messages
@@ -86,9 +87,7 @@ def resolve(spec: RunSpec) -> Resolved:
     # A run may name any workload; only the system's own come with it.
     own = spec.workload in registry.references(system, system.workloads)
     workload = registry.find("workloads", spec.workload, beside=system if own else None).value
-    faults = {
-        name: registry.find("faults", name).make() for name in {each.fault for each in spec.plan.faults}
-    }
+    faults = {name: find_fault(system, name).make() for name in {each.fault for each in spec.plan.faults}}
     system = system.for_run(workload, spec.settings)
     return resolve_parts(system, spec.bugs, workload, faults, spec.promises, settings=spec.settings)
 

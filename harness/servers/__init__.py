@@ -1,7 +1,7 @@
 """Test an unmodified server with its own client library: subclass `Servers`. See docs/servers.md."""
 
-from .adapter import Aborted, Failed, ServerNode, Servers
+from .adapter import Aborted, Failed, ServerNode, Servers, maintenance
 
 Node = ServerNode  # its name in 0.2.0
 
-__all__ = ["Aborted", "Failed", "Node", "ServerNode", "Servers"]
+__all__ = ["Aborted", "Failed", "Node", "ServerNode", "Servers", "maintenance"]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar, Literal, NamedTuple, TypeVar, overload
 
 from splitbrain.systems import contract
 from splitbrain.systems.contract import Client, Complete, Invoke, Received, Send
@@ -11,7 +11,7 @@ from splitbrain.systems.system import Leader, System
 from splitbrain.systems.topology import Role
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
     from pathlib import PurePosixPath
 
     from splitbrain.systems.contract import ClientEffect, ClientEvent, Effect, Event, Member, Now
@@ -20,6 +20,8 @@ LEADS = "leads"
 """The kind of the notes that record what `Servers.leads` returned."""
 GAVE_UP = "server-gave-up"
 """The kind of the note that a server exited because its disk was damaged."""
+LEFT = "server-left"
+"""The kind of the note that a server exited while it was no member of the cluster."""
 
 
 class Failed(Exception):  # noqa: N818  the field's word for this outcome
@@ -48,6 +50,37 @@ class ServerNode:
     """False when it is restarted."""
     cluster: Sequence[ServerNode] = field(default=(), repr=False, compare=False)
     """All nodes, this one included."""
+
+
+class MaintenanceTask(NamedTuple):
+    """A method of an adapter that `@maintenance` made a fault."""
+
+    method: str
+    summary: str
+    on_leader: bool
+
+
+Method = TypeVar("Method", bound="Callable[..., Any]")
+
+
+@overload
+def maintenance(method: Method, /) -> Method: ...
+@overload
+def maintenance(*, on: Literal["any", "leader"]) -> Callable[[Method], Method]: ...
+def maintenance(method: Any = None, /, *, on: str = "any") -> Any:
+    """Make a method `name(self, db)` of an adapter a fault of that name, with `-` for `_`.
+
+    It is called with a new connection to the fault's target, or with `on="leader"` to the leader. It is
+    repeated while it raises or returns False. What it returns is kept as the fault's evidence.
+    """
+    if on not in ("any", "leader") or not (method is None or callable(method)):
+        raise ValueError('write @maintenance or @maintenance(on="leader")')
+
+    def mark(function: Any) -> Any:
+        function.maintenance_on = on
+        return function
+
+    return mark if method is None else mark(method)
 
 
 class Unmodified(contract.BaseNode):
@@ -95,6 +128,8 @@ class Servers(System):
     startup: ClassVar[float] = 30.0
     """Seconds that a port may take to open, and then the cluster to serve."""
 
+    maintenance_tasks: ClassVar[Mapping[str, MaintenanceTask]] = {}
+    """The methods marked with `@maintenance`, by the name of their fault."""
     client = Handover
     workloads: ClassVar[tuple[str, ...]] = ("register",)
     tolerates: ClassVar[tuple[str, ...]] = ("partition", "kill", "pause")
@@ -116,6 +151,14 @@ class Servers(System):
         cls.roles = {role: Role(Unmodified, count) for role, count in counts.items()}
         if cls.leads is not Servers.leads:
             cls.leaders = {"leader": Leader(LEADS, {"leads": True}, rank_by="term")}
+        cls.membership = cls.remove_node is not Servers.remove_node
+        cls.maintenance_tasks = {
+            name.replace("_", "-"): MaintenanceTask(
+                name, (method.__doc__ or name).strip().split("\n")[0], method.maintenance_on == "leader"
+            )
+            for name in dir(cls)
+            if hasattr(method := getattr(cls, name, cls), "maintenance_on")
+        }
 
     # On the controller.
 
@@ -156,11 +199,25 @@ class Servers(System):
     def leads(self, db: Any) -> Any:
         """Return the term, or True, if this node believes that it leads. Faults can then aim at it."""
 
+    def remove_node(self, db: Any, node: ServerNode) -> Any:
+        """Remove a node from the cluster, through another one. It must do no harm if it is repeated."""
+
+    def add_node(self, db: Any, node: ServerNode) -> Any:
+        """Add a node again, before it is started with an empty folder. It may be repeated as well."""
+
     # For the harness.
+
+    @classmethod
+    def tolerated(cls) -> tuple[str, ...]:
+        """Return `tolerates` and what the adapter has methods for: a server has to survive its own upkeep."""
+        own = (*cls.maintenance_tasks, *(["membership"] if cls.membership else []))
+        return tuple(dict.fromkeys((*cls.tolerates, *own)))
 
     @classmethod
     def obstacle(cls, fault: str, abilities: Collection[str], on: str) -> str:
         """Say why a fault would not reach a server; nothing if it would."""
+        if fault == "membership" and not cls.membership:
+            return "its adapter has no methods remove_node(self, db, node) and add_node(self, db, node)"
         if fault == "hostile-clients":
             return "its clients speak only splitbrain's own protocol"
         if {"duplicate", "reorder"}.intersection(abilities):

@@ -54,10 +54,22 @@ def check_attributes(system: type[Servers]) -> None:
     for name in ("path", "tolerates", "promises"):
         if isinstance(value := getattr(system, name), str):
             raise UsageError(f"{where}: `{name}` is a tuple; write ({value!r},).")
+    _check_extras(system, where)
     for name in system.defaults.keys() - {*DEFAULTS, "nodes", "workload", "settings"}:
         raise UsageError(
             f"{where}: `defaults` has no {name!r}{meant(name, DEFAULTS)}; it has {', '.join(DEFAULTS)}."
         )
+
+
+def _check_extras(system: type[Servers], where: str) -> None:
+    for task in system.maintenance_tasks.values():
+        if task.on_leader and not system.leaders:
+            raise UsageError(f"{where}: {task.method} is done on the leader, so it needs a method `leads`.")
+    for name, values in vars(system).get("variations", {}).items():  # inherited ones may have lost a setting
+        if name not in system.settings:
+            raise UsageError(f"{where}: `variations` has {name!r}{meant(name, system.settings)}, no setting.")
+        if not isinstance(values, list | tuple) or not values:
+            raise UsageError(f"{where}: the variations of {name} are a list of values, not {values!r}.")
 
 
 def check_methods(system: type[Servers], workload: str, functions: Iterable[str]) -> None:

@@ -6,6 +6,7 @@ hangs, or holds the interpreter lock, can't delay the controller. JSON lines on 
     {"deployment": {...}, "served": [node], "path": sys.path, "sessions": descriptor}     first
     {"form": true}                                  -> {"formed": true} or {"unformed": {sentence, mistake}}
     and once the cluster is formed, from time to time: {"leads": node, "term": number or null}
+    {"ticket": n, "action": name, ...}              -> {"done": {ticket, outcome, error}}
 
 Each session has a socket of its own, so that an operation wakes one thread and no other. The controller
 passes it, with the name of the node, over the descriptor `sessions`, and closes it to end the session.
@@ -27,13 +28,16 @@ from contextlib import suppress
 from threading import Lock, Thread
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import Complete
+
 from ..plugins import registry
 from .adapter import Servers
+from .administration import Administrator, NotDoneError
 from .launch import Deployment, blame, error_text
 from .sessions import MISTAKES, Caller, Session
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Sequence
+    from collections.abc import Callable, Collection, Iterable, Sequence
 
 POLL = 0.2
 """Seconds between two questions to a node whether it leads."""
@@ -59,6 +63,7 @@ class SessionPool:
         self._adapter = deployment.adapter(system)
         self._nodes = {node.name: node for node in deployment.cluster(system)}
         self._served = [self._nodes[name] for name in served]
+        self._administrator = Administrator(self._adapter, self._nodes, self._served)
         self._output = os.fdopen(output, "wb")
         self._lock = Lock()
 
@@ -75,6 +80,18 @@ class SessionPool:
             os.set_inheritable(descriptors[0], False)
             Thread(target=self._serve, args=(node.decode(), descriptors[0]), daemon=True).start()
 
+    def administer(self, orders: Iterable[bytes]) -> None:
+        """Carry out each administrative action on a thread of its own."""
+        for line in orders:
+            Thread(target=self._administer, args=(json.loads(line),), daemon=True).start()
+
+    def _administer(self, order: dict[str, Any]) -> None:
+        try:
+            outcome, error = self._administrator.perform(order), None
+        except NotDoneError as failure:
+            outcome, error = {}, str(failure)
+        self._say({"done": {"ticket": order["ticket"], "outcome": outcome, "error": error}})
+
     def _say(self, message: dict[str, Any]) -> None:
         with self._lock:
             self._output.write(f"{_encode(message)}\n".encode())
@@ -82,12 +99,16 @@ class SessionPool:
 
     def _serve(self, node: str, descriptor: int) -> None:
         call = Caller(self._adapter.timeout)
-        session = Session(self._adapter, self._nodes[node], call)
+        route, preferred = self._administrator.route, self._nodes[node]
+        session = Session(self._adapter, route(preferred), call)
         with suppress(OSError), socket.socket(fileno=descriptor) as link, link.makefile("rb") as lines:
             link.setblocking(True)  # an adapter may have set a default timeout
             for line in lines:
                 operation = json.loads(line)
-                result = session.perform(operation["f"], operation["key"], operation["value"])
+                if route(preferred) == session.node:
+                    result = session.perform(operation["f"], operation["key"], operation["value"])
+                else:  # a process keeps its connection for life, and only an unknown outcome ends it
+                    result = Complete("info", error="the session ends, to follow a membership change")
                 try:
                     reply = _encode({"result": result})
                 except (TypeError, ValueError, RecursionError):
@@ -172,6 +193,7 @@ class SessionPool:
             except BaseException:  # noqa: BLE001  a node that doesn't answer isn't known to lead
                 term = None
                 session.disconnect()
+            self._administrator.terms[node] = term
             self._say({"leads": node, "term": term})
             time.sleep(POLL)
 
@@ -231,6 +253,7 @@ def main() -> None:
         sessions = SessionPool(deployment, first["served"], output)
         orders.readline()
         sessions.form()
+        Thread(target=sessions.administer, args=(orders,), daemon=True).start()
         sessions.accept(listener)
     except BaseException as error:  # noqa: BLE001  the controller shows the end of the log
         sys.stderr.write(f"{error_text(error)}\n")

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from pathlib import Path
 
+    from ..backends.base import ChangeMembers, Maintain
     from .launch import Deployment
 
 LOG = "clients.log"
@@ -69,6 +70,10 @@ class Clients:
     def form(self) -> None:
         """Say that all ports are open."""
         self._pipe.write({"form": True})
+
+    def administer(self, ticket: int, action: Maintain | ChangeMembers) -> None:
+        """Begin an action. `heard` gets {"done": ...} when it is complete."""
+        self._pipe.write({"ticket": ticket, "action": type(action).__name__, **asdict(action)})
 
     def send(self, client: str, node: str, operation: Mapping[str, Any]) -> None:
         """Pass an operation to a session, which is opened if it is new."""

@@ -12,14 +12,18 @@ from splitbrain.systems.runtime.notes_file import NotesFile
 
 from ..backends.base import (
     CLIENTS,
+    ActionDone,
     Arm,
+    ChangeMembers,
     Harass,
     HostLost,
+    Maintain,
     NodeExited,
     NodeGaveUp,
     NodeNoted,
     Probe,
     Request,
+    SpoilDisk,
 )
 from ..backends.hosts.cluster import HostsCluster
 from ..backends.hosts.remote import Host
@@ -27,7 +31,7 @@ from ..backends.hosts.transport import CommandTransport
 from ..backends.process_cluster import OPEN_SECONDS, with_log
 from ..errors import UndecidedError, UsageError
 from ..plugins.registry import Shipment
-from .adapter import GAVE_UP, LEADS
+from .adapter import GAVE_UP, LEADS, LEFT
 from .clients import Clients
 from .launch import describe
 
@@ -82,6 +86,10 @@ class ServerCluster(HostsCluster):
         self._clients = Clients(self._selector, self._directory, self._events.append)
         self._formed: Mapping[str, Any] | None = None
         self._terms: dict[str, int | None] = {}
+        self._changes: dict[int, ChangeMembers] = {}
+        self._leaving: set[str] = set()
+        """Nodes whose removal was asked for, and which have not served since."""
+        self._removed: set[str] = set()
         self._notes: list[tuple[str, int, Note]] = []
 
     def open(self) -> None:
@@ -158,8 +166,34 @@ class ServerCluster(HostsCluster):
             if self._terms.get(node) != term:
                 self._terms[node] = term
                 self._notes.append((node, self._clock(), Note(LEADS, fields)))
+        elif "done" in message:
+            self._administered(ActionDone(**message["done"]))
         else:
             self._formed = message.get("unformed", {})
+
+    def _order(
+        self,
+        ticket: int,
+        action: Action,
+        commands: Mapping[str, Mapping[str, Any]],
+        outcome: Mapping[str, Any] | None = None,
+    ) -> None:
+        if not isinstance(action, Maintain | ChangeMembers):
+            super()._order(ticket, action, commands, outcome)
+            return
+        if isinstance(action, ChangeMembers):
+            self._changes[ticket] = action
+            self._leaving.add(action.node)
+        self._clients.administer(ticket, action)
+
+    def _administered(self, done: ActionDone) -> None:
+        change = self._changes.pop(done.ticket, None)
+        if change is not None and change.step == "remove" and done.error is None:
+            self._removed.add(change.node)
+        elif change is not None and change.step == "await":
+            self._removed.discard(change.node)
+            self._leaving.discard(change.node)
+        self._events.append(done)
 
     def _clients_ended(self) -> None:
         why = with_log("the client process ended.", self._clients.last_words()).removesuffix(".")
@@ -190,6 +224,10 @@ class ServerCluster(HostsCluster):
             self._notes.append((node, self._clock(), Note(GAVE_UP, {"status": status})))
             self._events.append(NodeGaveUp(node))
             return
+        elif "exited" in message and (node := message["exited"]["node"]) in self._leaving:
+            # A server may stop when it is removed. If it stops while it joins, the fault fails to end.
+            self._notes.append((node, self._clock(), Note(LEFT, {"status": message["exited"]["status"]})))
+            return
         elif "refused" in message and message["refused"]["sentence"].startswith(f"{host} "):
             self._refusal = message["refused"]
             return
@@ -198,6 +236,8 @@ class ServerCluster(HostsCluster):
     def _problem(self, action: Action) -> str | None:
         if isinstance(action, Arm | Request | Harass):
             return f"{type(action).__name__} works only with nodes that speak splitbrain's own protocol."
+        if isinstance(action, SpoilDisk) and action.how == "replace" and action.node not in self._removed:
+            return f"The folder of {action.node} was not emptied, because its removal was not confirmed."
         if isinstance(action, Probe) and CLIENTS in (action.source, action.destination):
             return "The links of a server's clients carry no probes."
         return super()._problem(action)

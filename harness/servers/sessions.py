@@ -74,16 +74,19 @@ def _run_loop(loop: asyncio.AbstractEventLoop) -> None:
 class Session:
     """One connection to a node, made when it is first needed."""
 
-    def __init__(self, adapter: Servers, node: ServerNode, call: Caller) -> None:
+    def __init__(
+        self, adapter: Servers, node: ServerNode, call: Caller, timeout: float | None = None
+    ) -> None:
         self.node = node
         self._adapter = adapter
         self._call = call
+        self._timeout = timeout or adapter.timeout
         self._db = UNCONNECTED
 
     def db(self) -> Any:
         """Return the connection. Raises whatever the adapter's `connect` raises."""
         if self._db is UNCONNECTED:
-            self._db = self._call(self._adapter.connect, self.node, self._adapter.timeout)
+            self._db = self._call(self._adapter.connect, self.node, self._timeout)
         return self._db
 
     def disconnect(self) -> None:

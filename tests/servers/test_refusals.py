@@ -81,7 +81,7 @@ def test_a_missing_client_library_is_named_with_its_package(tmp_path):
         ({"faults": ("duplicate",)}, "duplicate would not reach pair"),
         ({"faults": ("hostile-clients",)}, "hostile-clients would not reach pair"),
         ({"faults": ("partition",), "on": "local"}, "use --on netns"),
-        ({"faults": ("membership",)}, "does not support membership"),
+        ({"faults": ("membership",)}, "has no methods remove_node"),
         ({"on": "sim"}, "can't be simulated"),
         ({"hosts": (read_host("only"),)}, "there are 1 for 2 nodes"),
     ],

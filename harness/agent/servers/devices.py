@@ -69,8 +69,8 @@ class ServerDevices(NodeDevices):
     def spoil(self, how: str, seed: int) -> dict[str, Any]:
         """Flip a bit in a file of a dead server, truncate one, or delete them all. `records` counts files."""
         files = self._files()
-        self.damaged = True
-        if how == "wipe":
+        self.damaged = how != "replace"
+        if how in ("wipe", "replace"):
             for entry in self._folder.iterdir():
                 if entry.is_dir() and not entry.is_symlink():
                     shutil.rmtree(entry)

@@ -41,9 +41,7 @@ class Membership(Fault):
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
         """Check that there is one target, and whom to ask."""
-        several = isinstance(entry.target, tuple) and len(entry.target) > 1
-        if several or str(entry.target).partition(" of ")[0] in GROUP_TARGETS:
-            raise UsageError(f"{entry.id}: membership changes one server at a time; name one as the target.")
+        check_one_target(entry)
         if not cluster.leaders:
             raise UsageError(f"{entry.id}: membership asks the leader, and the system has none.")
 
@@ -58,6 +56,13 @@ class Membership(Fault):
             took_effect=Evidence(answered("begin")),
             has_ended=Evidence(answered("end")),
         )
+
+
+def check_one_target(entry: PlannedFault) -> None:
+    """Raise `UsageError` if a membership change aims at several servers."""
+    several = isinstance(entry.target, tuple) and len(entry.target) > 1
+    if several or str(entry.target).partition(" of ")[0] in GROUP_TARGETS:
+        raise UsageError(f"{entry.id}: membership changes one server at a time; name one as the target.")
 
 
 def _change(leader: str, kind: str, server: str) -> Ask:

@@ -1,12 +1,12 @@
 """etcd, through its JSON gateway. With `--setting serializable=true` reads can be stale."""
 
-from __future__ import annotations
-
+import random
 from typing import Any
 
 import etcd3gw
 
-from splitbrain.servers import ServerNode, Servers
+from splitbrain.servers import ServerNode, Servers, maintenance
+from splitbrain.servers.lean_http import LeanSession
 
 
 class Etcd(Servers):
@@ -14,39 +14,61 @@ class Etcd(Servers):
 
     port = 2379
     packages = {"etcd": "etcd-server"}
-    settings = {"serializable": False}
-    tolerates = ("partition", "kill", "pause", "power-cut", "slow", "lossy")
+    settings = {"serializable": False, "snapshot_count": 100_000}
+    variations = {"snapshot_count": (100,)}
+    tolerates = ("partition", "kill", "pause", "power-cut", "slow", "lossy", "slow-disk", "full-disk")
 
     def start(self, node: ServerNode) -> list[object]:
-        """Return the command of a member."""
-        peers = {each.name: f"http://{each.address}:2380" for each in node.cluster}
-        url = f"http://{node.address}:{node.port}"
+        peer, url = f"http://{node.address}:2380", f"http://{node.address}:{node.port}"
         return [
-            *("etcd", "--name", node.name, "--data-dir", node.folder),
-            *("--listen-peer-urls", peers[node.name], "--initial-advertise-peer-urls", peers[node.name]),
-            *("--listen-client-urls", url, "--advertise-client-urls", url),
-            *("--initial-cluster", ",".join(f"{name}={peer}" for name, peer in peers.items())),
-            *("--heartbeat-interval", 50, "--election-timeout", 500, "--pre-vote"),
-        ]
+            "etcd", "--name", node.name, "--data-dir", node.folder, "--listen-client-urls", url,
+            "--advertise-client-urls", url, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+            "--initial-cluster", ",".join(f"{each.name}=http://{each.address}:2380" for each in node.cluster),
+            "--initial-cluster-state", "new" if node.first_incarnation else "existing", "--pre-vote",
+            "--heartbeat-interval", 50, "--election-timeout", 500,
+            "--snapshot-count", self.settings.get("snapshot_count", 100_000),
+        ]  # fmt: skip
 
     def connect(self, node: ServerNode, timeout: float) -> Any:
-        """Return a client of one member."""
-        return etcd3gw.client(node.address, node.port, timeout=timeout, api_path="/v3/")
+        db = etcd3gw.client(node.address, node.port, timeout=timeout, api_path="/v3/")
+        db.session = LeanSession(node.address, node.port, timeout)
+        return db
 
     def read(self, db: Any, key: str) -> int | None:
-        """Read a register."""
         found = db.get(key, serializable=self.settings["serializable"])
         return int(found[0]) if found else None
 
     def write(self, db: Any, key: str, value: int) -> None:
-        """Write a register."""
         db.put(key, str(value))
 
     def cas(self, db: Any, key: str, old: int, new: int) -> bool:
-        """Compare and set."""
         return bool(db.replace(key, str(old), str(new)))
 
     def leads(self, db: Any) -> int | None:
-        """Return the term if this member believes that it leads."""
         status = db.status()
         return int(status["raftTerm"]) if status.get("leader") == status["header"]["member_id"] else None
+
+    @maintenance
+    def compact(self, db: Any) -> Any:
+        return db.post(db.get_url("kv/compaction"), json={"revision": db.status()["header"]["revision"]})
+
+    @maintenance
+    def defragment(self, db: Any) -> Any:
+        return db.post(db.get_url("maintenance/defragment"), json={})
+
+    @maintenance(on="leader")
+    def move_leader(self, db: Any) -> Any:
+        others = [each["ID"] for each in db.members() if each["ID"] != db.status()["header"]["member_id"]]
+        return db.post(
+            db.get_url("maintenance/transfer-leadership"), json={"targetID": random.choice(others)}
+        )
+
+    def remove_node(self, db: Any, node: ServerNode) -> None:
+        db.get("any")  # a linearizable read, after which this member's list is current
+        for each in db.members():
+            if each["peerURLs"] == [f"http://{node.address}:2380"]:
+                db.post(db.get_url("cluster/member/remove"), json={"ID": each["ID"]})
+
+    def add_node(self, db: Any, node: ServerNode) -> None:
+        if (urls := [f"http://{node.address}:2380"]) not in [each["peerURLs"] for each in db.members()]:
+            db.post(db.get_url("cluster/member/add"), json={"peerURLs": urls})

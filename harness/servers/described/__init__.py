@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ...errors import UsageError
 from .. import ServerNode, Servers
+from ..adapter import maintenance
 from .calls import Session, UnclearAnswerError
-from .form import OPERATIONS, Call, Server, read_description
+from .form import MAINTENANCE, OPERATIONS, Call, Server, read_description
 from .templates import DATA, arguments, fill
 
 if TYPE_CHECKING:
@@ -27,7 +28,7 @@ WORKLOADS = {
 """What a file can run, by the operations that it has."""
 ATTRIBUTES = (
     *("port", "name", "summary", "nodes", "settings", "defaults", "packages", "path", "user"),
-    *("workloads", "promises", "tolerates", "recovery", "startup"),
+    *("workloads", "promises", "tolerates", "recovery", "startup", "variations"),
 )
 """Fields of the file that are class attributes of `Servers` under the same name."""
 
@@ -61,8 +62,10 @@ class Described(Servers):
 
     def client_words(self, node: ServerNode) -> list[str]:
         """Return the arguments and input of the operations that are commands, without keys and values."""
-        variables = {**self._variables(node), **dict.fromkeys(DATA, "")}
-        commands = [[*arguments(each.run), each.stdin] for each in self.calls.values() if each.run]
+        given = (*DATA, *OPERATIONS["add-node"].arguments)
+        variables = {**self._variables(node), **dict.fromkeys(given, "")}
+        calls = (*self.calls.values(), *self.server.maintenance.values())
+        commands = [[*arguments(each.run), each.stdin] for each in calls if each.run]
         return [fill(word, variables) for words in commands for word in words]
 
     def _command(self, command: str | list[str], node: ServerNode) -> list[str]:
@@ -109,6 +112,11 @@ def load_module(path: Path) -> ModuleType:
     methods = {name.replace("-", "_"): _method(name, call) for name, call in calls.items()}
     if "dequeue" in methods:
         methods["final_dequeue"] = methods["dequeue"]
+    for name, task in server.maintenance.items():
+        method = name.replace("-", "_")
+        if not re.fullmatch(r"[a-z][a-z0-9-]*", name) or name in OPERATIONS or hasattr(Described, method):
+            raise UsageError(f"{path}: [maintenance.{name}] needs another name, such as flush-log.")
+        methods[method] = maintenance(on=task.on)(_method(name, task))
     attributes = {
         "__module__": module.__name__,
         "name": re.sub(r"\W+", "-", path.stem).strip("-") or "server",
@@ -126,8 +134,11 @@ def load_module(path: Path) -> ModuleType:
 
 def _method(name: str, call: Call) -> Callable[..., Any]:
     def perform(_self: Described, db: Session, *data: Any) -> Any:
+        names = OPERATIONS.get(name, MAINTENANCE).arguments
+        if name in ("remove-node", "add-node"):
+            data = tuple(getattr(data[0], each.removeprefix("node.")) for each in names)
         try:
-            return db.perform(call, **dict(zip(OPERATIONS[name].arguments, data, strict=True)))
+            return db.perform(call, **dict(zip(names, data, strict=True)))
         except UnclearAnswerError:
             if name == "leads":
                 return None

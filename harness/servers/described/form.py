@@ -63,6 +63,12 @@ class Call(Struct, frozen=True, forbid_unknown_fields=True):
         }
 
 
+class Task(Call, frozen=True, forbid_unknown_fields=True):
+    """A table [maintenance.NAME]: a call that is a fault, done `on` any node or on the leader."""
+
+    on: Literal["any", "leader"] = "any"
+
+
 class Server(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The file, without its operations. What is None is left as `Servers` has it."""
 
@@ -76,6 +82,8 @@ class Server(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     files: dict[str, str] = {}
     environment: dict[str, str] = {}
     settings: dict[str, Any] = {}
+    variations: dict[str, list[Any]] | None = None
+    maintenance: dict[str, Task] = {}
     defaults: dict[str, Any] | None = None
     packages: dict[str, str] | None = None
     path: tuple[str, ...] | None = None
@@ -96,6 +104,7 @@ class Operation(Struct, frozen=True):
 
 _READ = Operation(("key",), ("value", "absent"))
 _WRITE = Operation(("key", "value"), ("ok",))
+_OF_A_MEMBER = Operation(("node.name", "node.number", "node.address", "node.port"), ("ok",))
 OPERATIONS = {
     "read": _READ,
     "write": _WRITE,
@@ -106,7 +115,10 @@ OPERATIONS = {
     "dequeue": _READ,
     "ready": Operation((), ("ok",)),
     "leads": Operation((), ("value",)),
+    "remove-node": _OF_A_MEMBER,
+    "add-node": _OF_A_MEMBER,
 }
+MAINTENANCE = Operation((), ("ok",))
 
 
 def read_description(path: Path) -> tuple[Server, dict[str, Call]]:
@@ -137,7 +149,10 @@ def read_description(path: Path) -> tuple[Server, dict[str, Call]]:
                 raise UsageError(f"{error} Move it above the first [table] of the file.") from error
             raise
         _check_request(path, name, calls[name], [*OF_ANY_NODE, *settings, *OPERATIONS[name].arguments])
-        _check_outcomes(path, name, calls[name])
+        _check_outcomes(path, name, calls[name], OPERATIONS[name].needs)
+    for name, task in server.maintenance.items():
+        _check_request(path, f"maintenance.{name}", task, [*OF_ANY_NODE, *settings])
+        _check_outcomes(path, f"maintenance.{name}", task, MAINTENANCE.needs)
     return server, calls
 
 
@@ -188,8 +203,7 @@ def _check_request(path: Path, name: str, call: Call, known: list[str]) -> None:
             check(template, known)
 
 
-def _check_outcomes(path: Path, name: str, call: Call) -> None:
-    needs = OPERATIONS[name].needs
+def _check_outcomes(path: Path, name: str, call: Call, needs: tuple[str, ...]) -> None:
     with _at(path, f"[{name}]"):
         for outcome in (*OUTCOMES, "values"):
             if getattr(call, outcome) is None and outcome in needs:
