@@ -193,7 +193,7 @@ class Promise(ABC):
     """The kinds of notes that it reads, with their fields. Without the first kind a run tested nothing of it,
     and one such note that doesn't fit leaves it undecided."""
     method: ClassVar[str] = "notes"
-    """What it is decided from, in a word that verdicts tell."""
+    """What it is decided from: "notes", or "operations" if it needs no note of any node."""
 
     @abstractmethod
     def check(self, run: Run) -> Iterable[Broken]:

@@ -30,7 +30,7 @@ class DecidesAlone(Protocol):
 
 
 def decide(promise: Promise, run: Run) -> CheckResult:
-    """Decide whether a run kept a promise. Without any note of the nodes nothing is known."""
+    """Decide whether a run kept a promise. It is unknown if the run has nothing that the promise reads."""
     if isinstance(promise, DecidesAlone) and type(promise).__module__.startswith("splitbrain."):
         return promise.decide(run.notes)
     method, counts = promise.method, {node: len(notes) for node, notes in run.notes.items()}
@@ -43,7 +43,7 @@ def decide(promise: Promise, run: Run) -> CheckResult:
         certificate = violations[0].evidence["certificate"]
         return CheckResult(promise.name, False, method, violations[0].summary, violations, certificate)
     noted = sum(counts.values())
-    missing = promise.untested(run) if noted else "The nodes noted nothing"
+    missing = _no_input(promise, run) or promise.untested(run)
     if missing:
         return CheckResult(promise.name, "unknown", method, f"{missing}, so nothing was tested.")
     seen = f"notes of the nodes ({noted:,} lines)" if method == "notes" else "operations of the clients"
@@ -54,6 +54,13 @@ def decide(promise: Promise, run: Run) -> CheckResult:
         reason=f"The {seen} show no broken promise. {promise.unjudged(run)}".strip(),
         certificate={"kind": "promise-kept", "promise": promise.name, "notes": counts},
     )
+
+
+def _no_input(promise: Promise, run: Run) -> str:
+    """Say what is missing if the run has nothing of what the promise is decided from."""
+    if promise.method == "operations":
+        return "" if len(run.operations) else "The clients performed no operation"
+    return "" if any(run.notes.values()) else "The nodes noted nothing"
 
 
 def _violation(promise: str, broken: Broken) -> Violation:

@@ -9,9 +9,9 @@ from splitbrain.checkers.protocols.one_holder import OneHolder
 from splitbrain.checkers.protocols.promises import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.histories import build_history
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.promise import Run
 
-NOTES = {"n1": [NodeNote("n1", 0, 0, "started", {})]}
+NOTES = {"n1": []}  # a server notes nothing
 WORDS = {"a": "acquire", "r": "read", "w": "write", "x": "release"}
 BOTH_WROTE = "8a 8r 8w 8x 9a 9r 9w 9x "
 
