@@ -50,6 +50,9 @@ RUN, ARCHIVE = "splitbrain-run-", "splitbrain-agent-"
 LOCK = "splitbrain-lock"
 """A file in our folder that is locked while runs begin or are cleaned up."""
 
+OWNER = "owner"
+"""A file in a run's folder with the mode of its agent. It is locked while the agent or its guard lives."""
+
 
 def main() -> None:
     """Read the orders, see to the archive, and become the agent; or leave nothing."""
@@ -66,8 +69,7 @@ def main() -> None:
         say({"booted": {"have": bool(content), "python": sys.version.split()[0]}})
         content = content or receive(orders, order["size"])
         signal.alarm(0)
-        # Whoever cleans up here looks for the processes of each run, and this one has none until the last
-        # line: so nobody may look meanwhile. The lock ends there by itself.
+        # No clean-up may see the run's folder before it has an owner. This lock ends with the exec.
         _held = enter(folder)
         if not read(archive, order["digest"]):
             archive.unlink(missing_ok=True)  # runs that are going on have links to it
@@ -78,6 +80,7 @@ def main() -> None:
                 other.unlink()
         run = folder / f"{RUN}{order['run']}"
         run.mkdir(0o700)
+        claim(run, order["mode"])
         os.link(archive, run / "agent.pyz")  # so that the run keeps it if the other one is cleaned up
     except OSError as error:
         with suppress(OSError):
@@ -131,6 +134,14 @@ def lock(folder: Path) -> FileIO:
         if os.fstat(file.fileno()).st_nlink:  # or whoever held it has deleted it, and it keeps nobody out
             return file
         file.close()
+
+
+def claim(run: Path, mode: str) -> None:
+    """Lock a run's folder until this process, whatever it executes, and its forks have ended."""
+    owner = os.open(run / OWNER, os.O_WRONLY | os.O_CREAT, 0o600)
+    os.write(owner, mode.encode())
+    fcntl.flock(owner, fcntl.LOCK_EX)
+    os.set_inheritable(owner, True)
 
 
 def read(archive: Path, digest: str) -> bytes:

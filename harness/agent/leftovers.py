@@ -1,32 +1,34 @@
-"""What a run leaves on its host, and how it is undone: by its guard, or by anyone later.
+"""Undoes what a run did to its host. Its guard does that, or any later run.
 
-Every process of a run has the run's folder in its environment, whoever started it and whatever became of its
-parent. All files are in that folder, and in one of them stands how all else is undone (`commands.py`).
+A run is alive while its `OWNER` file is locked. The kernel guarantees that across user and PID namespaces,
+in which one run can't inspect the processes of another.
+
+Every process of a run has the run's folder in its environment, whatever became of its parent. All files are
+in that folder, and one of them says how to undo the rest (`commands.py`).
 """
 
 from __future__ import annotations
 
+import fcntl
 import json
 import os
 import shutil
 import signal
 import sys
 import time
-from collections import defaultdict
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from . import process_tree
-from .bootstrap import ARCHIVE, LOCK, MARK, RUN, lock
+from .bootstrap import ARCHIVE, LOCK, MARK, OWNER, RUN, lock
 from .commands import undo_all
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-SERVE = (b"serve", b"servers")
-BRIEF = (b"clean", b"examine")
-"""What an agent is there for: a run, or something that is over at once."""
+SERVE = ("serve", "servers")
+"""The modes of an agent that serves a run. The others, `clean` and `examine`, end at once."""
 
 CLOSED = "closed"
 """A file in the folder of a run that its controller has ended."""
@@ -38,20 +40,28 @@ PATIENCE = 5.0
 """Seconds that killed processes may take to be gone."""
 
 
-def processes() -> Iterator[tuple[int, Path]]:
-    """Yield the processes of all runs, each with the run's folder, without this one and its parent."""
-    mark = f"{MARK}=".encode()
-    for entry in Path("/proc").iterdir():
-        if entry.name.isdecimal() and int(entry.name) not in (os.getpid(), os.getppid()):
-            with suppress(OSError):
-                for variable in (entry / "environ").read_bytes().split(b"\0"):
-                    if variable.startswith(mark):
-                        yield int(entry.name), Path(os.fsdecode(variable.removeprefix(mark)))
-
-
 def processes_of(run: Path) -> Iterator[int]:
-    """Yield the processes of a run."""
-    return (pid for pid, folder in processes() if folder == run)
+    """Yield the processes of a run, without this one and its parent."""
+    mark, archive = os.fsencode(f"{MARK}={run}"), os.fsencode(run / "agent.pyz")
+    pids = {int(entry.name) for entry in Path("/proc").iterdir() if entry.name.isdecimal()}
+    for pid in sorted(pids - {os.getpid(), os.getppid()}):
+        # The environment of a process in another user namespace can't be read, but its arguments can.
+        if mark in _words(pid, "environ") or _arguments(pid)[1:4] == [b"-I", b"-S", archive]:
+            yield pid
+
+
+def owner_of(run: Path) -> str | None:
+    """Return the mode of a run's agent, or None if it and its guard have ended."""
+    try:
+        with (run / OWNER).open(encoding="ascii") as file:
+            try:
+                fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+            except BlockingIOError:
+                return file.read()
+            return None
+    except FileNotFoundError:  # the run is deleting its folder, or is one of a release without that file
+        commands = (_arguments(pid) for pid in processes_of(run))
+        return next((words[4].decode() for words in commands if words[5:6] == [os.fsencode(run)]), None)
 
 
 def undo(run: Path) -> None:
@@ -74,22 +84,18 @@ def undo(run: Path) -> None:
 def clean(run: Path) -> dict[str, list[str]]:
     """Undo what earlier runs left in our folder; return which were `cleaned`, and which are `going_on`.
 
-    A run whose agent or guard still lives is left alone: without its controller it ends by itself, soon. So
-    is whoever looks at this host or cleans up here at the same time.
+    A run whose agent or guard is alive is left alone: without its controller it soon ends by itself.
     """
     told: dict[str, list[str]] = {"cleaned": [], "going_on": []}
     with lock(run.parent):
-        words_of = defaultdict(set)
-        for pid, folder in processes():
-            words_of[folder].update(_arguments(pid))
         for other in sorted(run.parent.glob(f"{RUN}*")):
             if other.is_dir() and other != run:
-                words, name = words_of[other], other.name.removeprefix(RUN)
-                if words.intersection(SERVE):
-                    told["going_on"].append(name)
-                elif words.isdisjoint(BRIEF):
+                mode, name = owner_of(other), other.name.removeprefix(RUN)
+                if mode is None:
                     told["cleaned"].append(name)
                     undo(other)
+                elif mode in SERVE:
+                    told["going_on"].append(name)
     return told
 
 
@@ -111,8 +117,12 @@ def forget(folder: Path) -> None:
 
 
 def _arguments(pid: int) -> list[bytes]:
+    return _words(pid, "cmdline")
+
+
+def _words(pid: int, file: str) -> list[bytes]:
     with suppress(OSError):
-        return Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
+        return Path(f"/proc/{pid}/{file}").read_bytes().split(b"\0")
     return []
 
 

@@ -1,10 +1,9 @@
-"""Who cleans up on a host: what he takes for a leftover, and whom he leaves alone."""
-
-from __future__ import annotations
+"""Which runs on a host are cleaned up, and which are left alone."""
 
 import os
 import subprocess
 import sys
+from contextlib import contextmanager
 
 import pytest
 
@@ -12,28 +11,47 @@ from splitbrain.agent.bootstrap import MARK, RUN
 from splitbrain.agent.leftovers import clean
 
 WAIT = "import os; os.write(1, b'.'); os.read(0, 1)"
-
-
-@pytest.mark.parametrize(
-    ("mode", "told"),
-    [
-        ("node", {"cleaned": ["other"], "going_on": []}),
-        ("serve", {"cleaned": [], "going_on": ["other"]}),
-        ("clean", {"cleaned": [], "going_on": []}),
-        ("examine", {"cleaned": [], "going_on": []}),
-    ],
+CLAIM = (
+    "import os, sys, pathlib; from splitbrain.agent.bootstrap import claim\n"
+    "claim(pathlib.Path(sys.argv[1]), sys.argv[2])\n"
+    f"os.execv(sys.executable, [sys.executable, '-I', '-S', '-c', {WAIT!r}])"
 )
-def test_only_what_has_no_agent_any_more_is_cleaned_up(tmp_path, mode, told):
-    other = tmp_path / f"{RUN}other"
-    other.mkdir()
+
+
+@pytest.fixture
+def other(tmp_path):
+    (tmp_path / f"{RUN}other").mkdir()
+    return tmp_path / f"{RUN}other"
+
+
+@contextmanager
+def running(*arguments, **environment):
     with subprocess.Popen(
-        [sys.executable, "-I", "-S", "-c", WAIT, mode],
-        env={**os.environ, MARK: str(other)},
+        [sys.executable, *arguments],
+        env={**os.environ, **environment},
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
     ) as process:
-        assert process.stdout.read(1) == b"."  # it is there
-        assert clean(tmp_path / "ours") == told
-        assert other.exists() == (not told["cleaned"])
-        process.stdin.close()
-        assert (process.wait() == 0) == (not told["cleaned"])
+        assert process.stdout.read(1) == b"."
+        yield process
+
+
+@pytest.mark.parametrize(("mode", "going_on"), [("serve", ["other"]), ("clean", []), ("examine", [])])
+def test_a_run_is_alive_while_its_lock_is_held_though_none_of_its_processes_is_visible(other, mode, going_on):
+    with running("-c", CLAIM, other, mode):
+        assert clean(other.with_name("ours")) == {"cleaned": [], "going_on": going_on}
+        assert other.exists()
+    assert clean(other.with_name("ours")) == {"cleaned": ["other"], "going_on": []}
+    assert not other.exists()
+
+
+def test_a_node_that_outlived_its_agent_is_killed(other):
+    with running("-I", "-S", "-c", WAIT, **{MARK: str(other)}) as node:
+        assert clean(other.with_name("ours")) == {"cleaned": ["other"], "going_on": []}
+        assert node.wait() == -9
+
+
+def test_the_run_of_a_release_without_the_lock_is_known_by_its_arguments(other):
+    (other / "agent.pyz").write_text(WAIT)
+    with running("-I", "-S", other / "agent.pyz", "servers", other):
+        assert clean(other.with_name("ours")) == {"cleaned": [], "going_on": ["other"]}
