@@ -26,8 +26,12 @@ import zipfile
 from importlib.machinery import SourceFileLoader
 from importlib.util import MAGIC_NUMBER, find_spec
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from splitbrain import systems
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
 
 EXTENSIONS = "extensions"
 """The package of the archive that holds a user's own system."""
@@ -85,8 +89,10 @@ Those of the node's Python come first, then the controller's, which exist only i
 """
 
 
-def build_archive(target: Path, extra: Path | None = None) -> Path:
+def build_archive(target: Path, extra: Path | None = None, siblings: Sequence[Path] = ()) -> Path:
     """Write the archive to `target` and return it; `extra` is a user's file, or a package's folder.
+
+    `siblings` are the modules and packages that it imports from beside itself.
 
     Raises:
         OSError: a file can't be read, or the target can't be written.
@@ -107,9 +113,8 @@ def build_archive(target: Path, extra: Path | None = None) -> Path:
         if found is not None and found.origin is not None:
             contents[f"{module}.py"] = Path(found.origin).read_bytes()
     contents[f"{EXTENSIONS}/__init__.py"] = b"" if extra is None else _imports(extra)
-    if extra is not None:
-        for path in extra.rglob("*.py") if extra.is_dir() else (extra,):
-            contents[f"{EXTENSIONS}/{path.relative_to(extra.parent).as_posix()}"] = path.read_bytes()
+    for root in () if extra is None else (extra, *siblings):
+        contents |= _user_files(root)
     with target.open("wb") as file:
         file.write(b"#!/usr/bin/env python3\n")
         with zipfile.ZipFile(file, "w") as archive:
@@ -119,6 +124,16 @@ def build_archive(target: Path, extra: Path | None = None) -> Path:
                 archive.writestr(entry, contents[name])
     target.chmod(0o755)
     return target
+
+
+def _user_files(root: Path) -> dict[str, bytes]:
+    """Return the entries of a module or package. A namespace package is found by the entry of its folder."""
+    entries = {}
+    for path in root.rglob("*.py") if root.is_dir() else (root,):
+        inner = path.relative_to(root.parent)
+        entries |= {f"{EXTENSIONS}/{folder.as_posix()}/": b"" for folder in inner.parents[:-1]}
+        entries[f"{EXTENSIONS}/{inner.as_posix()}"] = path.read_bytes()
+    return entries
 
 
 def _imports(extra: Path) -> bytes:

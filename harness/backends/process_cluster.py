@@ -86,7 +86,7 @@ class ProcessCluster(ABC):
             "watch": list(watch),
             "token": token,
         }
-        self._source = system.source
+        self._source, self._siblings = system.source, system.siblings
         self._directory = directory
         self._seed = seed
         self._needs = sorted(needs)

@@ -33,7 +33,7 @@ import msgspec
 
 from ..errors import UsageError
 from ..plugins.allowed_code import code_files, digest
-from ..plugins.source_files import package_of
+from ..plugins.source_files import roots_of
 from ..report.text import plural
 
 if TYPE_CHECKING:
@@ -328,7 +328,7 @@ def code_of(tests: Iterable[Test]) -> str:
     named = {word for test in tests for word in (test.system, test.workload, *(test.faults or ())) if word}
     named |= {promise for test in tests for promise in test.promises}
     files = {Path(word.rpartition(":")[0]) for word in named if "/" in word}
-    roots = [Path(__file__).parents[1], *sorted({package_of(file)[0] for file in files})]
+    roots = [Path(__file__).parents[1], *sorted({root for file in files for root in roots_of(file)})]
     known = sha256()
     for root in roots:
         for file in code_files(root):

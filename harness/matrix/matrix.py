@@ -18,7 +18,7 @@ import splitbrain
 
 from ..errors import UsageError
 from ..plugins import registry
-from ..plugins.source_files import is_ours, package_of, source_of
+from ..plugins.source_files import is_ours, roots_of, source_of
 from ..support.typed_json import from_json, to_json
 from .searches import BugSearchResult, Search, carry_out
 
@@ -131,7 +131,7 @@ def digest(systems: Collection[str]) -> str:
     for name in systems:
         system = registry.find("systems", name).value
         if not is_ours(system):
-            roots.add(package_of(Path(source_of(system)))[0])
+            roots.update(roots_of(Path(source_of(system))))
     told = hashlib.sha256()
     for root in sorted(roots):
         files = [*root.rglob("*.py"), *root.rglob("*.json")] if root.is_dir() else [root]

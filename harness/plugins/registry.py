@@ -37,7 +37,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..compat.moved import REGISTERED
 from ..errors import HarnessError, UsageError, meant
 from .allowed_code import admit, allow
-from .source_files import declaring, is_ours, line_of, load_file, package_of, source_of
+from .siblings import siblings_of
+from .source_files import declaring, is_ours, line_of, load_file, package_of, roots_of, source_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping
@@ -292,6 +293,8 @@ class Shipment(NamedTuple):
 
     reference: str
     source: Path | None
+    siblings: tuple[Path, ...] = ()
+    """The modules and packages beside the source that it imports."""
 
 
 def shipped(value: type, reference: str) -> Shipment:
@@ -309,7 +312,7 @@ def shipped(value: type, reference: str) -> Shipment:
     attribute = reference.rpartition(":")[2] if ":" in reference else value.__qualname__
     # A module that is found by its name may import itself by that name; a file can't.
     place = name if value.__module__ == name else f"extensions.{name}"
-    return Shipment(f"{place}:{attribute}", root)
+    return Shipment(f"{place}:{attribute}", root, tuple(siblings_of(file, root).values()))
 
 
 def _lockstep_program(reference: str) -> Path | None:
@@ -374,7 +377,10 @@ def _module_from_file(kind: str, path: Path, named_by: Path | None) -> Any:
     if path.suffix.lower() == ".toml":  # it names commands, so it is code as well
         admit(path, path, named_by=named_by)
         return importlib.import_module(DESCRIBED).load_module(path)
-    admit(path, package_of(path)[0], named_by=named_by)
+    root, *siblings = roots_of(path)
+    admit(path, root, named_by=named_by)
+    for sibling in siblings:
+        admit(sibling, sibling, named_by=root)
     try:
         return load_file(path)
     except (Exception, SystemExit) as error:
@@ -382,7 +388,7 @@ def _module_from_file(kind: str, path: Path, named_by: Path | None) -> Any:
         where = f"{path}, line {line}," if line else str(path)
         why = _missing(error) if isinstance(error, ModuleNotFoundError) else _told(error)
         if isinstance(error, ModuleNotFoundError) and any(path.parent.glob(f"{error.name}*")):
-            why += f"; to import it from beside this file, install it or set PYTHONPATH={path.parent}"
+            why += f"; name it in an import statement, or set PYTHONPATH={path.parent}"
         raise UsageError(f"{where} can't be loaded: {why}.") from error
 
 

@@ -9,6 +9,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from .siblings import make_importable, siblings_of
+
 
 def is_ours(value: type) -> bool:
     """Tell whether a class is part of this package."""
@@ -58,6 +60,12 @@ def package_of(file: Path) -> tuple[Path, str]:
     return root, ".".join(parts)
 
 
+def roots_of(file: Path) -> list[Path]:
+    """Return all code that a file needs: itself or its package first, then the siblings that it imports."""
+    root = package_of(file)[0]
+    return list(dict.fromkeys([root, *siblings_of(file, root).values()]))
+
+
 def load_file(path: Path) -> Any:
     """Return the module in a file; one that is part of a package is loaded as such."""
     root, name = package_of(path)
@@ -66,6 +74,8 @@ def load_file(path: Path) -> Any:
     import hashlib  # noqa: PLC0415  as above
 
     alias = f"splitbrain_file_{root.stem}_{hashlib.sha256(str(root).encode()).hexdigest()[:12]}"
+    if make_importable(siblings_of(path, root)):
+        _SOURCES.pop(alias, None)
     module = _loaded(alias, root)
     inner = name.partition(".")[2]
     return importlib.import_module(f"{alias}.{inner}") if inner else module

@@ -18,7 +18,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from ..plugins.allowed_code import code_files, digest
-from ..plugins.source_files import is_ours, package_of, source_of
+from ..plugins.source_files import is_ours, roots_of, source_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -42,7 +42,7 @@ class SourceFile(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=
 
 
 def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()) -> tuple[SourceFile, ...]:
-    """Copy the files that a run's classes stand in, each with its package, and the programs of servers."""
+    """Copy the files of a run's classes, their packages and siblings, and the programs of servers."""
     classes = [
         resolved.system,
         *resolved.classes.values(),
@@ -53,7 +53,7 @@ def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()
         ),
     ]
     files = {Path(source_of(each)).resolve() for each in classes if not is_ours(each)}
-    roots = sorted({package_of(file)[0] for file in files if file.is_file()})
+    roots = sorted({root for file in files if file.is_file() for root in roots_of(file)})
     if not roots:
         return ()
     loaded = {file for root in roots for file in code_files(root)}

@@ -7,15 +7,14 @@ command, a configuration file or an environment variable that begins with the ad
 
 from __future__ import annotations
 
-import ast
 import os
 import re
 import sys
-import warnings
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..plugins.allowed_code import code_files
+from ..plugins.siblings import imports_of
 from ..plugins.source_files import is_ours, package_of, source_of
 
 if TYPE_CHECKING:
@@ -79,17 +78,9 @@ def _programs_in(folder: Path) -> Iterator[Path]:
 
 def _imported(script: Path) -> Iterator[Path]:
     """Yield the files that a script would import from its own folder."""
-    try:
-        with warnings.catch_warnings(action="ignore"):
-            tree = ast.parse(script.read_bytes())
-    except (SyntaxError, ValueError):  # the server says so when it starts
-        return
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Import | ast.ImportFrom):
-            module = getattr(node, "module", None) or ""
-            for each in node.names:
-                place = script.parent
-                for part in filter(None, f"{module}.{each.name}".split(".")):
-                    yield place / f"{part}.py"
-                    place /= part
-                    yield place / "__init__.py"
+    for name in imports_of(script, relative=True):
+        place = script.parent
+        for part in filter(None, name.split(".")):
+            yield place / f"{part}.py"
+            place /= part
+            yield place / "__init__.py"

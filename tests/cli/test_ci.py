@@ -249,10 +249,3 @@ def test_a_server_that_names_no_package_is_warned_of(tmp_path, capsys):
     [name] = re.findall(r"class (\w+)\(Servers", (tmp_path / "mine.py").read_text())
     assert main(["ci", "github", f"./mine.py:{name}", "--install", "here"]) == 0
     assert "names no `packages`; install or build it with --setup" in capsys.readouterr().err
-
-
-def test_a_library_beside_a_system_is_told_how_to_be_found(tmp_path, capsys):
-    (tmp_path / "tiny_library.py").write_text("")
-    (tmp_path / "wrapper.py").write_text("import tiny_library\n")
-    assert main(["ci", "github", f"{tmp_path}/wrapper.py:Tiny"]) == 64
-    assert f"set PYTHONPATH={tmp_path}" in capsys.readouterr().err

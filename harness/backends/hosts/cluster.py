@@ -88,6 +88,7 @@ class HostsCluster(ProcessCluster):
             run=self._run,
             mode=self.mode,
             source=self._source,
+            siblings=self._siblings,
             folder=self._directory,
             selector=self._selector,
             clock=self._clock,

@@ -36,6 +36,7 @@ class Logins:
         run: str,
         mode: str,
         source: Path | None,
+        siblings: Sequence[Path] = (),
         folder: Path,
         selector: selectors.BaseSelector,
         clock: Callable[[], int],
@@ -52,7 +53,7 @@ class Logins:
         self._folder = folder
         try:
             folder.mkdir(parents=True, exist_ok=True)
-            path = build_archive(folder / "agent.pyz", source)
+            path = build_archive(folder / "agent.pyz", source, siblings)
             self._archive = Archive.read(path)
             path.unlink()
         except OSError as error:

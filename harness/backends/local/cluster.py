@@ -56,7 +56,7 @@ class LocalCluster(ProcessCluster):
     def _deploy(self) -> None:
         try:
             self._directory.mkdir(parents=True, exist_ok=True)
-            build_archive(self._archive, self._source)
+            build_archive(self._archive, self._source, self._siblings)
             log = self._log.open("ab")
         except OSError as error:
             raise HarnessError(

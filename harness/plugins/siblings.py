@@ -1,0 +1,139 @@
+"""Lets a user's file import the modules beside it, as a script does.
+
+The folder is not put on `sys.path`. Only the siblings that the file imports, directly or through each other,
+become importable. So they are known before any of them runs, and can be allowed (`allowed_code`), copied into
+the run and sent to nodes. Installed modules come first: an adapter named `redis.py` can import `redis`.
+"""
+
+from __future__ import annotations
+
+import sys
+import warnings
+from functools import lru_cache
+from importlib.machinery import PathFinder
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from .allowed_code import code_files
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from importlib.machinery import ModuleSpec
+    from types import ModuleType
+
+
+def siblings_of(file: Path, root: Path) -> dict[str, Path]:
+    """Return the siblings that a file imports, by module name. `root` is the file or its package."""
+    folders = list(dict.fromkeys((file.parent, root.parent)))
+    found: dict[str, Path] = {}
+    seen = set(sys.stdlib_module_names)
+    waiting = code_files(root)
+    while waiting:
+        source = waiting.pop()
+        for name in sorted({each.partition(".")[0] for each in imports_of(source)} - seen):
+            seen.add(name)
+            sibling = _find(name, folders)
+            if sibling is not None and not _is_installed(name):
+                found[name] = sibling
+                waiting += code_files(sibling)
+    return found
+
+
+def imports_of(file: Path, *, relative: bool = False) -> frozenset[str]:
+    """Return the dotted names that a file imports anywhere, those of relative imports only on request."""
+    return _imports(file.read_bytes(), relative) if file.suffix == ".py" and file.is_file() else frozenset()
+
+
+@lru_cache(maxsize=1024)
+def _imports(source: bytes, relative: bool) -> frozenset[str]:  # noqa: FBT001  a key of the cache
+    import ast  # noqa: PLC0415  every command imports this module, and few load a file
+
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            tree = ast.parse(source)
+    except (SyntaxError, ValueError):  # reported when the file is loaded
+        return frozenset()
+    names: set[str] = set()
+    for node in ast.walk(tree):
+        match node:
+            case ast.Import():
+                names.update(each.name for each in node.names)
+            case ast.ImportFrom() if relative or not node.level:
+                names.update(f"{node.module or ''}.{each.name}".lstrip(".") for each in node.names)
+            case ast.Call(
+                ast.Attribute(attr="import_module") | ast.Name("import_module" | "__import__"),
+                [ast.Constant(str(name)), *_],
+            ):
+                names.add(name)
+    return frozenset(names)
+
+
+def _find(name: str, folders: Sequence[Path]) -> Path | None:
+    """Return the file or folder of a top-level module. A folder without any code is not one."""
+    spec = _spec(name, folders) if name.isidentifier() else None
+    if spec is None:
+        return None
+    place = Path(next(iter(spec.submodule_search_locations or ()), spec.origin or ""))
+    return place if code_files(place) else None
+
+
+def _spec(name: str, folders: Sequence[Path]) -> ModuleSpec | None:
+    for folder in folders:  # the cached listing of a folder misses a file that was just written
+        sys.path_importer_cache.pop(str(folder), None)
+    spec = PathFinder.find_spec(name, [str(each) for each in folders])
+    if spec is not None and spec.submodule_search_locations is not None:
+        # Those of a namespace package would be computed again from `sys.path`.
+        spec.submodule_search_locations = list(spec.submodule_search_locations)
+    return spec
+
+
+def _is_installed(name: str) -> bool:
+    """Tell whether Python finds a module without our help, in whichever folder the command is started."""
+    path = sys.path if sys.flags.safe_path else sys.path[1:]
+    others = (each for each in sys.meta_path if each is not _FINDER and hasattr(each, "find_spec"))
+    return any(each.find_spec(name, path if each is PathFinder else None) for each in others)
+
+
+class _SiblingFinder:
+    """Finds siblings after all other finders have failed."""
+
+    def __init__(self) -> None:
+        self.places: dict[str, Path] = {}
+        self._contents: dict[Path, list[bytes]] = {}
+        self._set_aside: dict[Path, dict[str, ModuleType]] = {}
+        """Modules that were imported, and whose name now stands for a sibling of another file."""
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:  # noqa: ARG002  as finders are called
+        return _spec(name, [self.places[name].parent]) if name in self.places else None
+
+    def offer(self, siblings: Mapping[str, Path]) -> bool:
+        contents = {place: [each.read_bytes() for each in code_files(place)] for place in siblings.values()}
+        changed = any(self._contents.get(place, now) != now for place, now in contents.items())
+        self._contents |= contents
+        for name, place in siblings.items():
+            before = self.places.get(name)
+            if before is not None and (changed or before != place):
+                self._set_aside[before] = _unload(name, before)
+            modules = self._set_aside.pop(place, {})
+            if not changed:
+                sys.modules.update(modules)
+            self.places[name] = place
+        return changed
+
+
+def _unload(name: str, place: Path) -> dict[str, ModuleType]:
+    """Take a sibling and its submodules out of `sys.modules`, and return them."""
+    module = sys.modules.get(name)
+    if getattr(module, "__file__", None) != str(place) and str(place) not in getattr(module, "__path__", ()):
+        return {}
+    return {each: sys.modules.pop(each) for each in list(sys.modules) if each.partition(".")[0] == name}
+
+
+_FINDER = _SiblingFinder()
+
+
+def make_importable(siblings: Mapping[str, Path]) -> bool:
+    """Let these names stand for these siblings. Return whether one has changed, and all are loaded anew."""
+    if siblings and _FINDER not in sys.meta_path:
+        sys.meta_path.append(_FINDER)
+    return _FINDER.offer(siblings)
