@@ -372,6 +372,15 @@ class HostClock:
     walls: tuple[tuple[float, float, float], ...]
 
 
+@dataclass(frozen=True)
+class ServerProgram:
+    """What a node of a real server ran: the program's path on its host, and the version that it printed."""
+
+    node: str
+    path: str
+    version: str = ""
+
+
 class Backend(Protocol):
     """A deployed cluster."""
 

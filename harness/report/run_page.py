@@ -193,6 +193,9 @@ def _facts(record: RunRecord) -> Iterator[tuple[str, str]]:
     if spec.settings:
         yield "settings", as_typed(spec.settings)
     yield "where", f"{plural(len(spec.members), 'node')} on {spec.on}"
+    programs = record.outcome.programs if record.outcome else ()
+    for path, version in dict.fromkeys((each.path, each.version) for each in programs):
+        yield "server", f"{path} ({version})" if version else path
     yield "workload", f"{spec.workload}, {plural(spec.concurrency, 'client')}"
     yield "faults", ", ".join(sorted(spec.faults)) or "none"
     yield "seed", str(spec.seed)

@@ -20,7 +20,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from .. import __version__
-from ..backends.base import HostClock, NodeExited
+from ..backends.base import HostClock, NodeExited, ServerProgram
 from ..backends.sim.environment import EPOCH
 from ..compat.runs import is_old_run
 from ..compat.versions import version_of
@@ -65,6 +65,8 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """What the steady clock of this machine said when the run began, and so those of nodes on it."""
     hosts: tuple[HostClock, ...] = ()
     """The clocks of other hosts."""
+    programs: tuple[ServerProgram, ...] = ()
+    """What real servers ran. A node that was upgraded has two."""
     reach: tuple[Reach, ...] | None = None
     """Who could reach whom, where that is known for certain: in simulation."""
     waits: tuple[str, ...] = ()

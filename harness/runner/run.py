@@ -151,6 +151,7 @@ def _perform(
         remarks=(*course.remarks, *interpreter.remarks),
         clock=backend.origin,
         hosts=tuple(backend.clocks),
+        programs=tuple(getattr(backend, "programs", ())),
     )
 
 

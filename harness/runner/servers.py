@@ -109,4 +109,5 @@ def server_cluster(resolved: Resolved, spec: RunSpec, options: Mapping[str, Any]
 
 def _deployment(resolved: Resolved, spec: RunSpec) -> Deployment:
     settings = {**resolved.system.settings, **spec.settings}
-    return Deployment(spec.system, resolved.workload.name, settings, TIMEOUT_SHARE * spec.operation_timeout)
+    timeout = TIMEOUT_SHARE * spec.operation_timeout
+    return Deployment(spec.system, resolved.workload.name, settings, timeout, model=resolved.workload.model)

@@ -122,7 +122,7 @@ class Servers(System):
     packages: ClassVar[Mapping[str, str]] = {}
     """Programs and files that a host needs, each with the Debian package that has it."""
     path: ClassVar[tuple[str, ...]] = ()
-    """Patterns of folders to search for programs before the PATH."""
+    """Patterns of folders to search for programs, in order. The PATH comes last, or where "$PATH" stands."""
     user: ClassVar[str | None] = None
     """The user to run as instead of root."""
     startup: ClassVar[float] = 30.0
@@ -177,6 +177,10 @@ class Servers(System):
     def environment(self, node: ServerNode) -> Mapping[str, object]:  # noqa: ARG002  for subclasses
         """Return a server's environment variables. It inherits only PATH."""
         return {}
+
+    def version_command(self, node: ServerNode) -> Sequence[object] | None:  # noqa: ARG002  for subclasses
+        """Return a command that prints the version, or () for none. By default `PROGRAM --version`."""
+        return None
 
     # In the client process.
 

@@ -61,6 +61,7 @@ class SessionPool:
     def __init__(self, deployment: Deployment, served: Sequence[str], output: int) -> None:
         system = registry.find("systems", deployment.reference).value
         self._adapter = deployment.adapter(system)
+        self._model = deployment.model
         self._nodes = {node.name: node for node in deployment.cluster(system)}
         self._served = [self._nodes[name] for name in served]
         self._administrator = Administrator(self._adapter, self._nodes, self._served)
@@ -100,7 +101,7 @@ class SessionPool:
     def _serve(self, node: str, descriptor: int) -> None:
         call = Caller(self._adapter.timeout)
         route, preferred = self._administrator.route, self._nodes[node]
-        session = Session(self._adapter, route(preferred), call)
+        session = Session(self._adapter, route(preferred), call, model=self._model)
         with suppress(OSError), socket.socket(fileno=descriptor) as link, link.makefile("rb") as lines:
             link.setblocking(True)  # an adapter may have set a default timeout
             for line in lines:

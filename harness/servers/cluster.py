@@ -23,6 +23,7 @@ from ..backends.base import (
     NodeNoted,
     Probe,
     Request,
+    ServerProgram,
     SpoilDisk,
 )
 from ..backends.hosts.cluster import HostsCluster
@@ -85,6 +86,7 @@ class ServerCluster(HostsCluster):
         self.open_seconds = OPEN_SECONDS + system.startup
         self._clients = Clients(self._selector, self._directory, self._events.append)
         self._formed: Mapping[str, Any] | None = None
+        self.programs: list[ServerProgram] = []
         self._terms: dict[str, int | None] = {}
         self._changes: dict[int, ChangeMembers] = {}
         self._leaving: set[str] = set()
@@ -219,6 +221,10 @@ class ServerCluster(HostsCluster):
         if "reserved" in message:  # the second port is for probes; clients use the server's own
             ports = message["reserved"].items()
             message = {"reserved": {node: (self._servers[node]["port"], each[1]) for node, each in ports}}
+        elif "program" in message:
+            if (program := ServerProgram(**message["program"])) not in self.programs:
+                self.programs.append(program)
+            return
         elif "gave_up" in message:
             node, status = message["gave_up"]["node"], message["gave_up"]["status"]
             self._notes.append((node, self._clock(), Note(GAVE_UP, {"status": status})))

@@ -29,6 +29,7 @@ class Deployment:
     settings: Mapping[str, Any]
     timeout: float
     nodes: Sequence[tuple[str, str, str, str]] = ()
+    model: str = ""
 
     def adapter(self, system: type[Servers]) -> Servers:
         """Return an instance that knows the run's workload and settings."""
@@ -75,6 +76,9 @@ def _describe(adapter: Servers, node: ServerNode, restarted: ServerNode) -> dict
         files = {_inside(node, name): _text(text) for name, text in adapter.files(node).items()}
     with blaming(system, "environment"):
         environment = {name: str(value) for name, value in adapter.environment(node).items()}
+    with blaming(system, "version_command"):
+        words = adapter.version_command(node)
+        version_command = _command(words) if words else words
     return {
         **{name: str(getattr(node, name)) for name in ("name", "address", "folder", "home")},
         "port": node.port,
@@ -83,6 +87,7 @@ def _describe(adapter: Servers, node: ServerNode, restarted: ServerNode) -> dict
         "prepare": prepare,
         "files": files,
         "environment": environment,
+        "version_command": version_command,
         "packages": dict(system.packages),
         "path": list(system.path),
         "user": system.user,

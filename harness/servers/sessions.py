@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from contextlib import suppress
 from threading import Thread
@@ -23,7 +24,17 @@ MISTAKES = (NameError, AttributeError, TypeError, ImportError, NotImplementedErr
 """Exceptions that usually mean a mistake in the adapter, not trouble with the server."""
 
 WRITES = frozenset({"write", "put", "append", "delete", "add", "enqueue", "release"})
-"""Operations without a result. Libraries return all sorts of things for them, which must not be recorded."""
+"""Operations that often have no result. Client libraries return all sorts of things for them."""
+
+IGNORE_WRITE_RESULTS = frozenset(
+    {
+        *("register", "cas-register", "kv", "grow-set", "set-full", "g-set"),
+        *("counter", "counter-bounds", "g-counter", "pn-counter"),
+        *("queue", "fifo-queue", "priority-queue", "total-queue", "drained-queue"),
+        *("mutex", "owned-mutex", "reentrant-lock", "fenced-lock", "lock"),
+    }
+)
+"""The models, and workloads without one, that define no result for `WRITES`. All others get the result."""
 
 REGISTERS = ("register", "read-write")
 """Workloads that write integers."""
@@ -75,9 +86,10 @@ class Session:
     """One connection to a node, made when it is first needed."""
 
     def __init__(
-        self, adapter: Servers, node: ServerNode, call: Caller, timeout: float | None = None
+        self, adapter: Servers, node: ServerNode, call: Caller, timeout: float | None = None, model: str = ""
     ) -> None:
         self.node = node
+        self._model = model or adapter.workload
         self._adapter = adapter
         self._call = call
         self._timeout = timeout or adapter.timeout
@@ -109,6 +121,8 @@ class Session:
             result = self._call(getattr(adapter, name), db, *(() if key is None else (key,)), *values)
             if f == "read" and adapter.workload in REGISTERS:
                 _check_decoded(result)
+            if f in WRITES:
+                result = _write_result(result, self._model)
             return _completion(f, value, result)
         except Aborted as error:
             return Complete("fail", error=refusal(ABORT, self.node.name, error))
@@ -128,6 +142,20 @@ def _check_decoded(result: Any) -> None:
         raise TypeError("read has to return an integer, not a string of digits")
 
 
+def _write_result(result: Any, model: str) -> Any:
+    """Return what to record of a write's result. None stands for the value that was written."""
+    if isinstance(result, Complete):
+        return result
+    if model in IGNORE_WRITE_RESULTS:
+        return None
+    try:
+        json.dumps(result, allow_nan=False)
+    except (TypeError, ValueError):
+        # A library's own object does no harm to a model that ignores it, and can't satisfy one that doesn't.
+        return f"<{type(result).__name__}>"
+    return result
+
+
 def _completion(f: str, value: Any, result: Any) -> Complete:
     if isinstance(result, Complete):
         return result
@@ -142,4 +170,4 @@ def _completion(f: str, value: Any, result: Any) -> Complete:
     if result is None and f == "txn":
         # The invocation's reads are all null, which would be taken for what was read.
         raise TypeError("txn has to return its steps, with the values that it read")
-    return Complete("ok", value if result is None or f in WRITES else result)
+    return Complete("ok", value if result is None else result)

@@ -56,6 +56,8 @@ def test_an_asyncio_client_on_loopback_gets_a_verdict_and_the_report_has_the_log
     options = ("--on", "local", "--plan", kill, "--rate", 60, "--concurrency", 4, "--json")
     verdict = json.loads(splitbrain("run", f"{TOY}:Async", *options, folder=tmp_path).stdout)
     assert [each["valid"] for each in verdict["checks"]] == [True, True]
+    [program] = json.loads((tmp_path / "store/async/latest/run.json").read_text())["outcome"]["programs"]
+    assert (program["path"], program["version"][:9]) == ("/usr/bin/python3", "Python 3.")
     assert {"faults-took-effect", "faults-ended", "operations-completed"} <= {
         each["gate"] for each in verdict["gates"] if each["held"]
     }
@@ -237,3 +239,25 @@ def test_an_ordinary_user_gets_network_faults_and_a_server_that_is_not_root(name
         faults = json.loads((folder / "store/mine/latest/run.json").read_text())["outcome"]["faults"]
         assert {each["fault"] for each in faults if each["took_effect"]} == {"partition", "slow"}
         assert (folder / "store/mine/latest/nodes/n1/node.log").read_text().split()[0] == "1"
+
+
+@pytest.mark.slow
+def test_two_runs_of_an_ordinary_user_leave_each_other_alone(namespaces, wait_until):
+    """Each is root of a user namespace of its own, so it can't inspect the processes of the other."""
+    as_user = ["setpriv", "--reuid=65533", "--regid=65533", "--clear-groups"]
+    if subprocess.run([*as_user, sys.executable, "-c", "import splitbrain"], check=False).returncode:
+        pytest.skip("other users can't read this installation")
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        os.chown(folder, 65533, 65533)
+        command = [*as_user, *SPLITBRAIN, "run", variant(folder, "pass"), "--faults=none", "--json"]
+        options = {"cwd": folder, "env": {**os.environ, "HOME": name}, "stdout": subprocess.PIPE}
+        with subprocess.Popen([*command, "--time-limit=200", "--rate=20"], **options) as first:
+            try:
+                history = folder / "store/mine/latest/history.jsonl"
+                wait_until(lambda: history.exists() and history.stat().st_size)
+                second = subprocess.run([*command, "--time-limit=1"], **options, check=False).stdout
+            finally:
+                first.terminate()
+            for output in (first.communicate()[0], second):
+                assert [each["valid"] for each in json.loads(output)["checks"]] == [True, True]

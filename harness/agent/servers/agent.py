@@ -8,9 +8,6 @@ a folder that the controller names, which is deleted with the run (`leftovers.py
 
 from __future__ import annotations
 
-import glob
-import os
-import shutil
 import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -24,14 +21,13 @@ from .account import Account
 from .devices import ServerDevices
 from .links import ServerLinks
 from .process import ServerProcess
+from .program import check_installed, search_path
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ..links import Links
     from ..node_process import Incarnation, NodeProcess
-
-SBIN = ("/usr/local/sbin", "/usr/sbin", "/sbin")
 
 
 class ServerAgent(host.HostAgent):
@@ -94,6 +90,7 @@ class ServerAgent(host.HostAgent):
             )
             return
         self._server.devices.came_up(time.time_ns())
+        self.pipe.write({"program": {"node": node.name, **self._server.program}})
         super()._ready(node, incarnation, ports)
 
     def _lost(self, node: NodeProcess, status: str, log: str, error: str) -> None:
@@ -125,20 +122,10 @@ def _environment(server: Mapping[str, Any], run: Path) -> dict[str, str]:
     Raises:
         OSError: a program or file that it needs is missing; the text is a sentence.
     """
-    folders = [each for pattern in server["path"] for each in sorted(glob.glob(pattern), reverse=True)]  # noqa: PTH207  absolute patterns
-    path = os.pathsep.join([*folders, os.environ.get("PATH", os.defpath), *SBIN])
+    path = search_path(server["path"])
     environment = {"PATH": path, "LANG": "C.UTF-8", "HOME": server["home"], "TMPDIR": server["home"]}
     environment |= {**server["environment"], MARK: str(run)}
-    programs = [command[0] for command in (*server["prepare"], server["start"]) if "/" not in command[0]]
-    for program in (*server["packages"], *programs):
-        if not (
-            Path(program).exists() if "/" in program else shutil.which(program, path=environment["PATH"])
-        ):
-            package = server["packages"].get(program)
-            if package is None:
-                raise OSError(f"{program} is not on the PATH; install it, or name its folder in `path`.")
-            how = package if " " in package else f"the Debian package {package} (apt install {package})"
-            raise OSError(f"{program} is not installed; install {how}.")
+    check_installed(server, environment["PATH"])
     return environment
 
 

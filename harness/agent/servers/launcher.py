@@ -28,6 +28,7 @@ from .. import process_tree
 from ..event_loop import MISSED, Loop, changed_children
 from ..streams import JsonPipe
 from .account import Account
+from .program import identify
 
 POLL = 0.02
 """Seconds between attempts to connect to a starting server."""
@@ -93,6 +94,8 @@ class Launcher:
         if is_server and config["set_up"]:
             _sync(Path(config["folder"]))  # or a power cut would take the installation with it
             self._pipe.write({"set_up": True})
+        if is_server and config["identify"]:
+            self._pipe.write({"program": identify(config, self._enter)})
         self._pipe.write({"running": shlex.join(command)})
         try:
             self._child = subprocess.Popen(  # noqa: S603  the adapter's own command

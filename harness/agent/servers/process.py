@@ -38,6 +38,8 @@ class ServerProcess(NodeProcess):
         self.start_seconds = config["startup"]
         self.running = ""
         """The command that the launcher started last: one of the set-up, or the server."""
+        self.program: dict[str, str] = {}
+        """The path and version of the server, once a launcher has reported them."""
         self._was_up = False
         self._evidence: dict[str, Any] = {}
 
@@ -48,11 +50,13 @@ class ServerProcess(NodeProcess):
 
         def heard(message: dict[str, Any]) -> None:
             self.running = message.get("running", self.running)
+            self.program = message.get("program", self.program)
             self.devices.blank &= "set_up" not in message
             self._was_up |= "ready" in message
             on_message(message)
 
         self._config |= {
+            "identify": not self.program,
             "set_up": self.devices.blank,
             "command": self._config["restart" if self._was_up else "start"],
             "clock": self.devices.clock_environment,

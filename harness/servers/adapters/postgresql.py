@@ -23,7 +23,7 @@ class PostgreSQL(Servers):
     nodes = 1
     port = 5432
     user = "postgres"
-    path = ("/usr/lib/postgresql/*/bin",)
+    path = ("$PATH", "/usr/lib/postgresql/*/bin")
     packages = {"postgres": "postgresql", "initdb": "postgresql"}
     workloads = ("rw-register", "list-append", "set")
     settings = {"isolation": "serializable", "expect": "serializable", "synchronous_commit": "on"}
