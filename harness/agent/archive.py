@@ -128,7 +128,7 @@ def build_archive(target: Path, extra: Path | None = None, siblings: Sequence[Pa
 
 def _user_files(root: Path) -> dict[str, bytes]:
     """Return the entries of a module or package. A namespace package is found by the entry of its folder."""
-    entries = {}
+    entries: dict[str, bytes] = {}
     for path in root.rglob("*.py") if root.is_dir() else (root,):
         inner = path.relative_to(root.parent)
         entries |= {f"{EXTENSIONS}/{folder.as_posix()}/": b"" for folder in inner.parents[:-1]}
