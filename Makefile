@@ -10,8 +10,6 @@ PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-com
 FILES := $(shell find harness checkers systems histories -type f -not -path '*/__pycache__/*' -not -name '*.so' | sort)
 # The files that compiled kernels are made of. What was compiled once is kept, so only a changed kernel costs time.
 KERNELS := $(shell grep -lE '^@(kernel|part)$$' $(FILES)) histories/history.py setup.py $(wildcard kernel_build/*.p*)
-KERNELS += $(wildcard harness/backends/sim/*.py) harness/support/random_streams.py systems/outbox.py
-KERNELS += $(addprefix harness/runner/,client_threads.py interpreter.py loop.py)
 export SPLITBRAIN_BUILD_CACHE ?= $(abspath $(VENV))/kernels
 
 # Tests of real clusters wait more than they compute, so there are two workers more than there are cores.

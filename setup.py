@@ -1,4 +1,4 @@
-"""Adds the compiled kernels and the compiled simulator to the package that pyproject.toml describes."""
+"""Adds the compiled kernels to the package that pyproject.toml describes."""
 
 import sys
 import tomllib
@@ -10,8 +10,7 @@ ROOT = Path(__file__).parent
 sys.path.insert(0, str(ROOT))
 
 from kernel_build.command import BuildKernels, extensions  # noqa: E402 - it is found through the line above
-from kernel_build.simulator import simulator  # noqa: E402 - as above
 
 names = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["setuptools"]["package-dir"]
 folders = {package: ROOT / folder for package, folder in names.items()}
-setup(ext_modules=[simulator(folders), *extensions(folders)], cmdclass={"build_ext": BuildKernels})
+setup(ext_modules=extensions(folders), cmdclass={"build_ext": BuildKernels})

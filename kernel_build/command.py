@@ -12,6 +12,7 @@ import subprocess
 import sys
 import sysconfig
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import cached_property
 from hashlib import sha256
 from importlib.metadata import version
@@ -47,6 +48,14 @@ def extensions(folders: Mapping[str, Path]) -> list[Extension]:
     return sorted(found, key=lambda each: -len(each.code))
 
 
+def _tell(message: str) -> None:
+    """Write to the build's log, and to the terminal too: pip shows the log only with --verbose."""
+    print(message, file=sys.stderr)  # noqa: T201
+    if not sys.stderr.isatty():
+        with suppress(OSError), Path("/dev/tty").open("w", encoding="utf-8") as terminal:
+            terminal.write(f"\n  {message}\n")
+
+
 class BuildKernels(build_ext):
     """Builds the extension modules that are not in the cache."""
 
@@ -54,9 +63,13 @@ class BuildKernels(build_ext):
         """Build all, or none if there is no compiler."""
         missing = [each for each in self.extensions if not self._cached(each).exists()]
         if missing and not self._compiler_works():
-            print("splitbrain: no C compiler or no Python.h; the kernels stay uncompiled", file=sys.stderr)  # noqa: T201
+            _tell("splitbrain: no C compiler or no Python.h; the kernels stay uncompiled")
             self.extensions = []
             return
+        if missing:
+            _tell(
+                f"splitbrain: compiling {len(missing)} C extensions for the checkers"
+            )
         with ThreadPoolExecutor(os.cpu_count()) as pool:
             list(pool.map(self._compile, missing))
         for each in self.extensions:

@@ -14,7 +14,6 @@ from splitbrain.systems.program import Program
 
 from ..backends.external_nodes import prepare_nodes
 from ..backends.sim.cluster import SimulatedCluster
-from ..backends.sim.compiled import chooser
 from ..backends.sim.trace import Trace, waits
 from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
 from ..errors import UsageError
@@ -119,7 +118,6 @@ def simulate(
     check_simulable(resolved.system)
     system, members = resolved.system, resolved.members(case)
     served, settings = system.served_by(members), {**system.settings, **case.settings}
-    use = chooser()
     world = SimulatedCluster(
         members,
         resolved.classes,
@@ -128,7 +126,7 @@ def simulate(
         overrides=case.overrides,
         crash_points=case.crash_points,
         watch=resolved.leader_notes,
-        trace=use(Trace)(keep) if trace else None,
+        trace=Trace(keep) if trace else None,
         record=record,
         census=census,
     )
@@ -138,7 +136,7 @@ def simulate(
             prepare(world)
         world.open()
 
-        interpreter = use(Interpreter)(
+        interpreter = Interpreter(
             _operations(case, resolved),
             concurrency=case.concurrency,
             nodes=served,
@@ -161,7 +159,7 @@ def simulate(
         given, seen = interrupted or _never, watch or _unwatched
         if enough is not None:
             given, seen = _until(enough, history, world, given, seen)
-        course = use(drive)(
+        course = drive(
             world,
             interpreter,
             nemesis,

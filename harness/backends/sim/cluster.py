@@ -14,7 +14,6 @@ from ..base import LinkPolicy, NodeExited
 from .actions import Actions
 from .adversary import Interceptor
 from .clients import Clients
-from .compiled import chooser
 from .event_queue import EventQueue
 from .host import Host, SimulatedClock
 from .latency import Schedule
@@ -75,28 +74,27 @@ class SimulatedCluster:
         self.nodes: Sequence[str] = tuple(each.name for each in members)
         self.trace = trace
         self.census: dict[tuple[str, str], int] | None = {} if census or crash_points else None
-        use = chooser()
-        self.schedule = use(Schedule)(seed, environment, overrides, peers=self.nodes, record=record)
+        self.schedule = Schedule(seed, environment, overrides, peers=self.nodes, record=record)
         hosts = {}
         for each in members:
             name, origin = each.name, below(stream(seed, "clock", each.name), 0, LARGEST_ORIGIN)
             true = each.settings.get("true_clock", False)
-            clock = use(SimulatedClock)(origin, 1.0 if true else environment.rates.get(name, 1.0))
+            clock = SimulatedClock(origin, 1.0 if true else environment.rates.get(name, 1.0))
             build = partial(classes[each.role], each, tuple(members))
             own = (environment.draws or {}).get(name, seed)
-            hosts[name] = use(Host)(name, clock, build, stream(own, "life", name))
+            hosts[name] = Host(name, clock, build, stream(own, "life", name))
         self.notes = {name: host.notes for name, host in hosts.items()}
-        self._queue = queue = use(EventQueue)(trace)
-        self._network = network = use(Network)(queue, self.schedule, hosts)
+        self._queue = queue = EventQueue(trace)
+        self._network = network = Network(queue, self.schedule, hosts)
         if isinstance(environment.settles, int):
             queue.at(environment.settles, self.schedule.settle)
         if adversary := environment.network.adversary:
             network.interceptor = Interceptor(adversary, seed, queue, self.schedule, members)
             queue.at(adversary.until, network.update)
-        self.processes = processes = use(Processes)(
+        self.processes = processes = Processes(
             queue, network, self.schedule, hosts, watch=watch, crash_points=crash_points, census=self.census
         )
-        clients = use(Clients)(queue, network, processes)
+        clients = Clients(queue, network, processes)
         network.to_node, network.to_client = processes.receive, clients.receive
         self.reach = network.reach
         self.send, self.retire = clients.send, clients.retire

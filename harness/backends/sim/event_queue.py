@@ -14,13 +14,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ..base import BackendEvent
-    from .trace import AnyTrace
+    from .trace import Trace
 
 
 class EventQueue:
     """The time, in nanoseconds since the run began, and what is due. `trace` is None if none is wanted."""
 
-    def __init__(self, trace: AnyTrace | None = None) -> None:
+    def __init__(self, trace: Trace | None = None) -> None:
         self.time = 0
         self.trace = trace
         self.events: list[BackendEvent] = []

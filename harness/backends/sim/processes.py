@@ -63,7 +63,7 @@ class SpinError(Exception):
 
 
 def _beyond_us(error: BaseException) -> TracebackType | None:
-    """Return a traceback without the simulator's own frames, which differ where it is compiled."""
+    """Return a traceback without the simulator's own frames."""
     rest = error.__traceback__
     while rest is not None and rest.tb_frame.f_globals.get("__package__") == __package__:
         rest = rest.tb_next

@@ -63,7 +63,8 @@ class TraceEntry(NamedTuple):
 
     def line(self) -> str:
         """Return the entry as a line of text; equal entries have equal lines, and only they."""
-        return _line_of(self)
+        time, kind, node, peer, message, fields = self
+        return f"{time} {kind} {node} {peer} {message} {fields!r}"
 
 
 Keep: TypeAlias = Literal["all", "entries", "lines"]
@@ -91,7 +92,7 @@ class Trace:
         entry = _new(TraceEntry, (time, kind, node, peer, message, fields))
         self.entries.append(entry)
         if self._digest is not None:
-            self._new_lines.append(_line_of(entry))
+            self._new_lines.append(entry.line())
             if len(self._new_lines) >= BATCH:
                 self.digest()
 
@@ -104,15 +105,6 @@ class Trace:
             self.lines += lines
             del self.entries[: _last_second(self.entries)]
         return self._digest.hexdigest()
-
-
-AnyTrace: TypeAlias = Trace
-"""Compiled code takes a plain `Trace` as well as a compiled one where it is named so."""
-
-
-def _line_of(entry: TraceEntry) -> str:
-    time, kind, node, peer, message, fields = entry
-    return f"{time} {kind} {node} {peer} {message} {fields!r}"
 
 
 def performed(entries: Iterable[TraceEntry], nodes: Collection[str]) -> Iterator[tuple[str, str, Any]]:
