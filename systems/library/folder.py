@@ -18,6 +18,7 @@ import re
 import shutil
 import tempfile
 from base64 import b64decode, b64encode
+from contextlib import suppress
 from io import FileIO
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -55,6 +56,10 @@ class Folder:
         self._inodes: dict[str, int] = {}
         self._observed: set[int] = set()
         """The files that Python code opened for writing. Only their syncs can be observed."""
+        self._expected: dict[str, bool] = {}
+        """Paths that were opened since the last comparison, and whether their syncs will be seen."""
+        self._dirty: set[int] = set()
+        """The files with contents that were not synced."""
 
     def create(self, place: Path | None) -> Path:
         """Make the real folder from the log, at `place` or as a temporary one."""
@@ -70,6 +75,7 @@ class Folder:
             else:
                 (place / name).write_bytes(data + self._torn.get(name, b""))
         self.path = place
+        self._inodes = {name: inode for name, inode, _ in _read(str(place), "")}
         return place
 
     def remove(self) -> None:
@@ -88,6 +94,15 @@ class Folder:
         """Learn that Python code opened a file, so that its syncs will be seen."""
         self._observed.add(file.st_ino)
 
+    def expect(self, path: str, *, syncs_seen: bool) -> None:
+        """Learn that a path is about to be opened for writing."""
+        if self.path is not None:
+            self._expected[os.path.abspath(path)] = syncs_seen  # noqa: PTH100  no need to follow links
+
+    def synced(self) -> None:
+        """Learn that everything up to the last comparison was synced."""
+        self._dirty.clear()
+
     def compare(self) -> Change | None:
         """Return the record that brings the log up to date, or None if it is."""
         if self.path is None:
@@ -95,14 +110,12 @@ class Folder:
         found = sorted(_read(str(self.path), ""))
         contents = {name: data for name, _, data in found}
         former, self._inodes = self._inodes, {name: inode for name, inode, _ in found}
-        self._observed.intersection_update(self._inodes.values())
+        self._update_observed()
         if contents == self._logged:
             return None
         changed = {name: data for name, data in contents.items() if self._logged.get(name, 0) != data}
         removed = [name for name in self._logged if name not in contents]
-        synced = any(
-            data is not None and self._inodes[name] not in self._observed for name, data in changed.items()
-        )
+        synced = self._counts_as_synced(changed, former)
         if len(changed) == 1 and not removed:
             ((name, data),) = changed.items()
             before = self._logged.get(name)
@@ -112,6 +125,27 @@ class Folder:
                 return Change("append", {"path": name, "data": _text(data[len(before) :])}, synced)
         changes = {name: _change(self._logged.get(name), data) for name, data in changed.items()}
         return Change("files", {"changes": dict.fromkeys(removed) | changes}, synced)
+
+    def _update_observed(self) -> None:
+        for path, syncs_seen in self._expected.items():
+            with suppress(OSError, ValueError):
+                (self._observed.add if syncs_seen else self._observed.discard)(Path(path).stat().st_ino)
+        self._expected.clear()
+        self._observed.intersection_update(self._inodes.values())
+
+    def _counts_as_synced(self, changed: Mapping[str, bytes | None], former: Mapping[str, int]) -> bool:
+        """Tell whether a change needs no `fsync`: C code wrote it, or it only renames or removes clean files.
+
+        Directories need no sync on this disk, but renaming a file does not sync its contents.
+        """
+        before = {inode: self._logged.get(name) for name, inode in former.items()}
+        files = {self._inodes[name]: data for name, data in changed.items() if data is not None}
+        written = {inode for inode, data in files.items() if before.get(inode) != data}
+        self._dirty = (self._dirty | written).intersection(self._inodes.values())
+        synced = not self._dirty or not written <= self._observed or not files.keys() <= self._dirty
+        if synced:
+            self.synced()
+        return synced
 
     def everything(self) -> dict[str, Json]:
         """Return the changes that lead from an empty folder to what the log says."""

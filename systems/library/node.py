@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from base64 import b64decode, b64encode
-from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, ClassVar
 
@@ -30,6 +29,9 @@ BYTES = "@bytes"
 FEW_READINGS = 20
 MICROSECOND = 1_000
 
+FIRST_PID = 5_000_000
+"""Above Linux's largest process ID, so that a signal to a simulated process reaches no real one."""
+
 
 class Library(Node, External):
     """A `Node` whose handlers may call a library that reads clocks, draws random numbers and writes files.
@@ -39,7 +41,7 @@ class Library(Node, External):
     """
 
     packages: ClassVar[tuple[str, ...]] = ()
-    """The library's packages. Needed where it says `from time import monotonic` and not `import time`."""
+    """The library's packages. A run is refused if one is not installed."""
 
     clock_step: ClassVar[float] = 1e-6
     """Seconds by which a reading advances the clock, once a step has read it `FEW_READINGS` times.
@@ -64,7 +66,8 @@ class Library(Node, External):
             timeout = round(self.connection_timeout * SECOND)
             self.__connections = Connections(me.name, others, timeout, callbacks)
         self.__recovered = False
-        _adopt(tuple(self.packages), *filter(_is_users, type(self).__mro__))
+        self.__pid = FIRST_PID
+        stand_ins.prepare()
         super().__init__(me, members)
 
     # What a subclass defines, beside the handlers of any node.
@@ -105,7 +108,8 @@ class Library(Node, External):
             raise ContractError(
                 "`folder` is not available before `started`; create the library's objects there"
             )
-        return self.__files.create(None if self.process_folder is None else self.process_folder / "files")
+        with stand_ins.suspended():
+            return self.__files.create(None if self.process_folder is None else self.process_folder / "files")
 
     # Steps.
 
@@ -119,6 +123,7 @@ class Library(Node, External):
             event = Received(event.src, {"type": "library_bytes", "body": event.body})
         elif type(event) is Started:
             self.__recovered = True
+            self.__pid = FIRST_PID + event.seed % FIRST_PID
             self.__files.apply_torn(event.torn or "")
         self.__readings = 0
         stand_ins.enter(self)
@@ -158,6 +163,10 @@ class Library(Node, External):
         self.__reading = reading = max(steady, self.__reading) + step + wait
         return Now(reading, wall + reading - steady)
 
+    def process_id(self) -> int | None:
+        """Return a process ID that follows from the seed; None on a real process."""
+        return self.__pid if self.process_folder is None else None
+
     # Messages.
 
     def on_library_bytes(self, src: str, body: Body) -> None:
@@ -192,6 +201,14 @@ class Library(Node, External):
 
     # Files.
 
+    def file_opening(self, path: str, *, syncs_seen: bool) -> None:
+        """Learn whether the syncs of a file will be seen. If not, its writes count as synced."""
+        self.__files.expect(path, syncs_seen=syncs_seen)
+
+    def file_renaming(self) -> None:
+        """Log the files under their old names."""
+        self.__log_files()
+
     def file_opened(self, file: os.stat_result, *, synchronous: bool) -> None:
         """Log that a file was created or truncated. Writes to a synchronous file count as synced."""
         if not synchronous:
@@ -204,6 +221,7 @@ class Library(Node, External):
         if file is not None and not self.__files.contains(file):
             return False
         self.__unsynced = None
+        self.__files.synced()
         return True
 
     def replace_log(self, records: Iterable[tuple[str, Mapping[str, Json]]]) -> int:
@@ -236,12 +254,3 @@ class Library(Node, External):
             return super()._wait(after)
         self.__log_files()
         return self.__awaited()
-
-
-def _is_users(found: type) -> bool:
-    return issubclass(found, Library) and not found.__module__.startswith("splitbrain.")
-
-
-@cache
-def _adopt(packages: tuple[str, ...], *classes: type) -> None:
-    stand_ins.adopt((*packages, *(each.__module__ for each in classes)))

@@ -1,30 +1,38 @@
-"""Stand-ins for the functions of Python's standard library that read a clock, randomness, or sync a file.
+"""Stand-ins for the standard library's clocks, randomness, and opening and syncing of files.
 
-They replace the originals in `time`, `random`, `os`, `io`, `builtins` and `mmap` while a `Library` takes a
-step. A stand-in serves the node that is taking a step in the calling thread, and calls the original if there
-is none. So it is harmless where it outlives a step: in another thread, or in a module that copied it with
-`from time import monotonic`. `adopt` puts stand-ins into modules that copied the originals earlier.
+A stand-in serves the node that is taking a step in the calling thread, and calls the original if there is
+none. Libraries and whole programs (`systems/service`) share them.
 """
 
 from __future__ import annotations
 
 import builtins
+import ctypes
+import datetime as dt
+import gc
 import io
 import mmap
 import os
 import random
 import sys
+import tempfile
 import threading
 import time
+from contextlib import contextmanager
+from functools import cache
 from typing import TYPE_CHECKING, Any, Protocol
 
 from ..contract import SECOND, Now
+from .patches import Patches
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator
+    from collections.abc import Callable, Iterator
 
 WALL_CLOCKS = (time.CLOCK_REALTIME, 5)
 """The clock IDs that tell the time of day. 5 is Linux's CLOCK_REALTIME_COARSE, which Python doesn't name."""
+
+WRITE_FLAGS = os.O_WRONLY | os.O_RDWR
+SYNC_FLAGS = os.O_SYNC | os.O_DSYNC
 
 
 class Surroundings(Protocol):
@@ -35,8 +43,17 @@ class Surroundings(Protocol):
     def read_clock(self, wait: int = 0) -> Now:
         """Read the clock, after `wait` nanoseconds."""
 
+    def process_id(self) -> int | None:
+        """Return the simulated process ID, or None for the real one."""
+
+    def file_opening(self, path: str, *, syncs_seen: bool) -> None:
+        """Learn that a path is about to be opened for writing."""
+
     def file_opened(self, file: os.stat_result, *, synchronous: bool) -> None:
         """Learn that a file was opened for writing."""
+
+    def file_renaming(self) -> None:
+        """Learn that a file is about to be renamed."""
 
     def file_synced(self, file: os.stat_result | None) -> bool:
         """Sync a file, or all if it is None. Return whether it is one of the node's."""
@@ -46,7 +63,7 @@ class _Current(threading.local):
     node: Surroundings | None = None
 
 
-_current = _Current()
+current = _Current()
 
 
 class _StandIn:
@@ -57,13 +74,17 @@ class _StandIn:
         self._simulated = simulated
 
     def __call__(self, *arguments: Any, **options: Any) -> Any:
-        node = _current.node
+        node = current.node
         if node is None:
             return self.__wrapped__(*arguments, **options)
         return self._simulated(node, *arguments, **options)
 
 
-_real_open, _real_os_open, _real_fsync = io.open, os.open, os.fsync
+_real_open, _real_os_open, _real_fsync, _real_getpid = io.open, os.open, os.fsync, os.getpid
+
+
+def _wall_seconds(node: Surroundings) -> float:
+    return node.read_clock().wall / SECOND
 
 
 def _clock(node: Surroundings, clock: int) -> int:
@@ -72,12 +93,27 @@ def _clock(node: Surroundings, clock: int) -> int:
 
 
 def _sleep(node: Surroundings, seconds: float) -> None:
-    node.read_clock(round(seconds * SECOND))
+    if seconds < 0:
+        raise ValueError("sleep length must be non-negative")
+    node.read_clock(max(1, round(seconds * SECOND)))
+
+
+def _defaulting_to_now(convert: Callable[[float], Any]) -> Callable[..., Any]:
+    return lambda node, seconds=None: convert(_wall_seconds(node) if seconds is None else seconds)
 
 
 def _seed(node: Surroundings, a: Any = None, version: int = 2) -> None:
     if a is not None:  # None asks for the machine's entropy
         node.random.seed(a, version)
+
+
+def _drawing(name: str) -> Callable[..., Any]:
+    return lambda node, *arguments, **options: getattr(node.random, name)(*arguments, **options)
+
+
+def _temporary_names(node: Surroundings) -> Iterator[str]:
+    while True:
+        yield node.random.randbytes(4).hex()
 
 
 def _open(node: Surroundings, *arguments: Any, **options: Any) -> Any:
@@ -89,18 +125,14 @@ def _open(node: Surroundings, *arguments: Any, **options: Any) -> Any:
 
 def _os_open(node: Surroundings, path: Any, flags: int, *arguments: Any, **options: Any) -> int:
     descriptor = _real_os_open(path, flags, *arguments, **options)
-    if flags & (os.O_WRONLY | os.O_RDWR):
-        node.file_opened(os.fstat(descriptor), synchronous=bool(flags & (os.O_SYNC | os.O_DSYNC)))
+    if flags & WRITE_FLAGS:
+        node.file_opened(os.fstat(descriptor), synchronous=bool(flags & SYNC_FLAGS))
     return descriptor
 
 
 def _fsync(node: Surroundings, file: Any) -> None:
     if not node.file_synced(os.fstat(file if isinstance(file, int) else file.fileno())):
         _real_fsync(file)
-
-
-def _sync(node: Surroundings) -> None:
-    node.file_synced(None)
 
 
 class _Mapping(mmap.mmap):
@@ -110,13 +142,9 @@ class _Mapping(mmap.mmap):
         self._file = None if fileno == -1 else os.fstat(fileno)
 
     def flush(self, *span: int) -> None:
-        node = _current.node
+        node = current.node
         if node is None or self._file is None or not node.file_synced(self._file):
             super().flush(*span)
-
-
-def _drawing(name: str) -> Callable[..., Any]:
-    return lambda node, *arguments, **options: getattr(node.random, name)(*arguments, **options)
 
 
 def _simulated() -> Iterator[tuple[Any, str, Callable[..., Any]]]:
@@ -124,66 +152,111 @@ def _simulated() -> Iterator[tuple[Any, str, Callable[..., Any]]]:
     for name in ("monotonic", "perf_counter"):
         yield time, name, lambda node: node.read_clock().steady / SECOND
         yield time, f"{name}_ns", lambda node: node.read_clock().steady
-    yield time, "time", lambda node: node.read_clock().wall / SECOND
+    yield time, "time", _wall_seconds
     yield time, "time_ns", lambda node: node.read_clock().wall
     yield time, "clock_gettime", lambda node, clock: _clock(node, clock) / SECOND
     yield time, "clock_gettime_ns", _clock
     yield time, "sleep", _sleep
+    for name in ("ctime", "gmtime", "localtime"):
+        yield time, name, _defaulting_to_now(getattr(time, name))
+    strftime = time.strftime
+    yield time, "strftime", lambda _node, form, moment=None: strftime(form, moment or time.localtime())
     for name in random.__all__:
         if not isinstance(getattr(random, name), type):
             yield random, name, _seed if name == "seed" else _drawing(name)
     yield os, "urandom", _drawing("randbytes")
     yield random, "_urandom", _drawing("randbytes")  # behind SystemRandom and `secrets`
+    yield tempfile, "_get_candidate_names", _temporary_names
+    yield os, "getpid", lambda node: node.process_id() or _real_getpid()
     yield builtins, "open", _open
     yield io, "open", _open
     yield os, "open", _os_open
     yield os, "fsync", _fsync
     yield os, "fdatasync", _fsync
-    yield os, "sync", _sync
+    yield os, "sync", lambda node: node.file_synced(None) and None
 
 
-_STAND_INS: dict[Any, dict[str, Any]] = {mmap: {"mmap": _Mapping}}
-for _module, _name, _function in _simulated():
-    if hasattr(_module, _name):
-        _STAND_INS.setdefault(_module, {})[_name] = _StandIn(getattr(_module, _name), _function)
+PATCHES = Patches(
+    [
+        (mmap, "mmap", _Mapping),
+        *(
+            (module, name, _StandIn(getattr(module, name), function))
+            for module, name, function in _simulated()
+            if hasattr(module, name)
+        ),
+    ],
+    stdlib=("bz2", "tarfile"),  # they hold a copy of `open`
+)
 
-_BY_ORIGINAL = {
-    id(getattr(module, name)): each for module, names in _STAND_INS.items() for name, each in names.items()
-}
-_replaced: dict[Any, dict[str, Any]] = {}
-"""What the modules held before the stand-ins were installed: the originals, or a test's patches."""
-_lock = threading.Lock()
-_stepping: list[Surroundings] = []
-"""The nodes that are taking a step, in any thread."""
+
+def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    """Report the files that are opened past the stand-ins, such as by `io.FileIO`."""
+    if event not in ("open", "os.rename", "sqlite3.connect") or (node := current.node) is None:
+        return
+    if event == "os.rename":
+        node.file_renaming()
+    elif isinstance(path := arguments[0], str | bytes | os.PathLike):
+        if event == "sqlite3.connect":
+            node.file_opening(os.fsdecode(path), syncs_seen=False)
+        elif arguments[2] & WRITE_FLAGS:
+            node.file_opening(os.fsdecode(path), syncs_seen=not arguments[2] & SYNC_FLAGS)
+
+
+def _replace_class_method(cls: type, name: str, simulated: Callable[..., Any]) -> None:
+    """Replace a method of a class that is written in C. A subclass in its place would fail `is` tests."""
+    original = vars(cls)[name]
+
+    def stand_in(called: type, *arguments: Any, **options: Any) -> Any:
+        node = current.node
+        if node is None:
+            return original(called, *arguments, **options)
+        return simulated(called, _wall_seconds(node), *arguments, **options)
+
+    gc.get_referents(vars(cls))[0][name] = classmethod(stand_in)
+    ctypes.pythonapi.PyType_Modified(ctypes.py_object(cls))
+
+
+@cache
+def _install_permanently() -> None:
+    """Install what can't be removed (an audit hook), or is too costly to swap at each step (methods)."""
+    tempfile.gettempdir()  # its first call draws random numbers
+    sys.addaudithook(_audit)
+    seed = random.Random.seed
+
+    def seed_from_node(self: random.Random, a: Any = None, version: int = 2) -> None:
+        node = current.node
+        seed(self, node.random.getrandbits(64) if a is None and node is not None else a, version)
+
+    random.Random.seed = seed_from_node  # type: ignore[method-assign]  # that is the purpose
+    _replace_class_method(dt.date, "today", lambda cls, now: cls.fromtimestamp(now))
+    _replace_class_method(dt.datetime, "now", lambda cls, now, tz=None: cls.fromtimestamp(now, tz))
+    _replace_class_method(
+        dt.datetime, "utcnow", lambda cls, now: cls.fromtimestamp(now, dt.UTC).replace(tzinfo=None)
+    )
+
+
+def prepare() -> None:
+    """Get ready for a node: reach the modules that copied an original, as in `from os import fsync`."""
+    _install_permanently()
+    PATCHES.adopt()
 
 
 def enter(node: Surroundings) -> None:
     """Let a node stand in for the machine, in this thread, until `leave`."""
-    with _lock:
-        if not _stepping:
-            for module, names in _STAND_INS.items():
-                held = vars(module)
-                _replaced[module] = {name: held[name] for name in names}
-                held.update(names)
-        _stepping.append(node)
-    _current.node = node
+    PATCHES.install()
+    current.node = node
 
 
 def leave() -> None:
-    """Put the originals back, unless another thread still needs the stand-ins."""
-    _current.node = None
-    with _lock:
-        _stepping.pop()
-        if not _stepping:
-            for module, names in _replaced.items():
-                vars(module).update(names)
+    current.node = None
+    PATCHES.uninstall()
 
 
-def adopt(packages: Collection[str]) -> None:
-    """Put stand-ins into the loaded modules of these packages, wherever they hold an original by name."""
-    for name, module in list(sys.modules.items()):
-        if any(name == package or name.startswith(f"{package}.") for package in packages):
-            names = vars(module)
-            names.update(
-                {key: _BY_ORIGINAL[id(each)] for key, each in names.items() if id(each) in _BY_ORIGINAL}
-            )
+@contextmanager
+def suspended() -> Iterator[None]:
+    """Use the real clock, randomness and files for a moment, in the middle of a step."""
+    node, current.node = current.node, None
+    try:
+        yield
+    finally:
+        current.node = node

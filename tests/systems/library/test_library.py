@@ -1,13 +1,18 @@
 """What a library gets from its node: a clock, randomness, bytes, and files that obey crashes."""
 
+import bz2
+import datetime as dt
 import io
 import mmap
 import os
 import random
 import secrets
 import sqlite3
+import sys
+import tempfile
 import threading
 import time
+import types
 import uuid
 from contextlib import closing
 from time import monotonic
@@ -63,6 +68,15 @@ def test_every_clock_is_the_nodes_however_it_was_imported(start):
     assert monotonic() == pytest.approx(time.monotonic(), abs=30)
 
 
+def test_dates_are_the_nodes(start):
+    def dates(_):
+        return dt.datetime.now(dt.UTC).timestamp(), dt.date.today().year, time.strftime("%Y")  # noqa: DTZ011  under test
+
+    assert start(dates)[0].result[:2] == pytest.approx((1000, 1970), abs=1.001)
+    assert start(dates)[0].result[2] in ("1969", "1970")
+    assert dt.datetime.now(dt.UTC).year > 2000
+
+
 def test_a_loop_that_waits_for_the_clock_ends_and_sleep_takes_no_real_time(start):
     def wait(_):
         readings = 1
@@ -82,6 +96,8 @@ def test_randomness_follows_the_seed_and_leaves_the_global_generator_alone(start
             random.choice(range(99)),
             os.urandom(4),
             uuid.uuid4(),
+            random.Random().random(),
+            os.getpid(),
             secrets.randbelow(2**40),
         )
 
@@ -178,6 +194,39 @@ def in_c(node):
         database.execute("create table t (x)")
 
 
+def raw(node):
+    with io.FileIO(node.folder / "file", "w") as file:
+        file.write(b"data")
+
+
+def compressed(node):
+    with bz2.open(node.folder / "file", "wb") as file:
+        file.write(b"data")
+
+
+def renamed(node, *, sync=True):
+    descriptor, name = tempfile.mkstemp(dir=node.folder)
+    with os.fdopen(descriptor, "wb", buffering=0) as file:
+        file.write(b"data")
+        if sync:
+            os.fsync(file)
+    (node.folder / name).replace(node.folder / "file")
+
+
+def renamed_without_sync(node):
+    renamed(node, sync=False)
+
+
+def raw_and_renamed(node):
+    raw(node)
+    (node.folder / "file").replace(node.folder / "other")
+
+
+def touched_then_in_c(node):
+    (node.folder / "file").touch()
+    in_c(node)
+
+
 def synced_then_not(node):
     synced(node)
     (node.folder / "other").write_bytes(b"data")
@@ -186,9 +235,9 @@ def synced_then_not(node):
 @pytest.mark.parametrize(
     ("write", "durable"),
     [
-        (plain, set()),
+        *((each, set()) for each in (plain, raw, compressed, renamed_without_sync, raw_and_renamed)),
         (synced_then_not, {"file"}),
-        *((each, {"file"}) for each in (synced, flushed_map, synchronous, in_c)),
+        *((each, {"file"}) for each in (synced, flushed_map, synchronous, in_c, renamed, touched_then_in_c)),
     ],
 )
 def test_a_message_waits_for_exactly_the_writes_that_were_synced(start, write, durable):
@@ -198,13 +247,51 @@ def test_a_message_waits_for_exactly_the_writes_that_were_synced(start, write, d
     assert start(contents, records=safe)[0].result == {name: contents(node)[name] for name in durable}
 
 
+@pytest.mark.parametrize(
+    "source",
+    [
+        "from os import fsync as sync",
+        "import os\nclass Log:\n    flush = staticmethod(os.fdatasync)\ndef sync(file): Log.flush(file)",
+        "import os\ndef sync(file, fsync=os.fsync): fsync(file)",
+        "import os\nsync = (lambda fsync: lambda file: fsync(file))(os.fsync)",
+    ],
+)
+def test_a_sync_is_seen_however_a_library_holds_the_function(start, monkeypatch, source):
+    library = types.ModuleType("some_library")
+    exec(source, vars(library))
+    monkeypatch.setitem(sys.modules, "some_library", library)
+
+    def write(node):
+        with (node.folder / "file").open("wb", buffering=0) as file:
+            file.write(b"data")
+            library.sync(file)
+        node.transmit("n2", b"done")
+
+    _, effects = start(write)
+    assert effects[-1].after == len(records_in(effects)) - 1
+
+
+def test_temporary_names_follow_the_seed(start):
+    assert start(renamed)[1] == start(renamed)[1] != start(renamed, seed=2)[1]
+
+
+def test_a_file_of_c_code_still_counts_as_synced_after_a_restart(start):
+    def insert(node):
+        with closing(sqlite3.connect(f"file:{node.folder}/file", uri=True)) as database, database:
+            database.execute("insert into t values (1)")
+        node.transmit("n2", b"done")
+
+    _, effects = start(insert, records=records_in(start(in_c)[1]))
+    assert effects[-1].after == 0
+
+
 def test_a_power_cut_tears_an_append_but_not_a_rename(start):
     def append(node):
         with (node.folder / "log").open("ab") as file:
             file.write(b"0123456789" * 6)
 
     def replace(node):
-        with io.FileIO(node.folder / "new", "w") as file:  # as C code would: unseen until it is renamed
+        with io.FileIO(node.folder / "new", "w") as file:
             file.write(b"0123456789" * 12)
         (node.folder / "new").replace(node.folder / "log")
 

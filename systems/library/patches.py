@@ -1,0 +1,118 @@
+"""Replaces functions of the standard library for a while, including the copies that modules hold of them."""
+
+from __future__ import annotations
+
+import sys
+import threading
+from contextlib import suppress
+from types import FunctionType, ModuleType
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
+TEST_TOOLS = ("_pytest", "coverage", "execnet", "hypothesis", "pluggy", "pytest_timeout", "xdist")
+"""Packages whose signal handlers and trace functions can run inside a step, and need the real clock."""
+
+_INHERITED: Any = object()
+
+
+class Patches:
+    """Stand-ins, each given as (module or class, name, stand-in).
+
+    A stand-in must call the original unless a simulated node calls it. It is then harmless in other threads,
+    and in a module that copied it with `from time import monotonic`. `stdlib` names the modules of the
+    standard library whose copies are replaced too.
+    """
+
+    def __init__(self, stand_ins: Iterable[tuple[Any, str, Any]], stdlib: Collection[str] = ()) -> None:
+        self._in_modules: dict[ModuleType, dict[str, Any]] = {}
+        self._in_classes: list[tuple[type, str, Any]] = []
+        self._by_original: dict[int, Any] = {}
+        for owner, name, stand_in in stand_ins:
+            if isinstance(owner, ModuleType):
+                self._in_modules.setdefault(owner, {})[name] = stand_in
+                self._by_original.setdefault(id(getattr(owner, name)), stand_in)
+            else:
+                self._in_classes.append((owner, name, stand_in))
+        self._originals = [
+            getattr(module, name) for module, names in self._in_modules.items() for name in names
+        ]
+        """Keeps their IDs from being reused."""
+        self._stdlib = stdlib
+        self._replaced: dict[ModuleType, dict[str, Any]] = {}
+        self._replaced_in_classes: list[tuple[type, str, Any]] = []
+        self._users = 0
+        self._lock = threading.Lock()
+        self._adopted: dict[str, ModuleType] = {}
+
+    def install(self) -> None:
+        """Put the stand-ins in place, until `uninstall` has been called as often as this."""
+        with self._lock:
+            self._users += 1
+            if self._users > 1:
+                return
+            for module, names in self._in_modules.items():
+                held = vars(module)
+                self._replaced[module] = {name: held[name] for name in names}
+                held.update(names)
+            self._replaced_in_classes = [
+                (owner, name, vars(owner).get(name, _INHERITED)) for owner, name, _ in self._in_classes
+            ]
+            for owner, name, stand_in in self._in_classes:
+                setattr(owner, name, stand_in)
+
+    def uninstall(self) -> None:
+        """Put back what was there: the originals, or a test's own patches."""
+        with self._lock:
+            self._users -= 1
+            if self._users:
+                return
+            for module, names in self._replaced.items():
+                vars(module).update(names)
+            for owner, name, original in self._replaced_in_classes:
+                if original is _INHERITED:
+                    delattr(owner, name)
+                else:
+                    setattr(owner, name, original)
+
+    def adopt(self) -> None:
+        """Replace, for good, the copies of originals in the modules that were loaded since the last call."""
+        for name, module in list(sys.modules.items()):
+            if self._adopted.get(name) is not module:
+                self._adopted[name] = module
+                if type(module) is ModuleType and self._is_adoptable(name):
+                    self._adopt_attributes(module, name)
+
+    def _is_adoptable(self, name: str) -> bool:
+        package = name.partition(".")[0]
+        if package in sys.stdlib_module_names:
+            return name in self._stdlib
+        return package != "splitbrain" and package not in TEST_TOOLS
+
+    def _adopt_attributes(self, owner: Any, module: str) -> None:
+        for name, value in list(vars(owner).items()):
+            plain = value.__func__ if type(value) in (staticmethod, classmethod) else value
+            if id(plain) in self._by_original:
+                with suppress(TypeError, AttributeError):  # a class that is written in C
+                    setattr(owner, name, self._by_original[id(plain)])
+            elif type(plain) is FunctionType and plain.__module__ == module:
+                self._adopt_defaults(plain)
+            elif type(owner) is ModuleType and _is_class_of(plain, module):
+                self._adopt_attributes(plain, module)
+
+    def _adopt_defaults(self, function: FunctionType) -> None:
+        """Replace originals that a function holds as default arguments or in its closure."""
+        stand_in = self._by_original.get
+        if any(id(each) in self._by_original for each in function.__defaults__ or ()):
+            function.__defaults__ = tuple(stand_in(id(each), each) for each in function.__defaults__ or ())
+        if defaults := function.__kwdefaults__:
+            defaults.update({name: stand_in(id(each), each) for name, each in defaults.items()})
+        for cell in function.__closure__ or ():
+            with suppress(ValueError):  # an empty cell
+                cell.cell_contents = stand_in(id(cell.cell_contents), cell.cell_contents)
+
+
+def _is_class_of(value: Any, module: str) -> bool:
+    # `isinstance` would ask lazy proxies for their `__class__`.
+    return issubclass(type(value), type) and vars(value).get("__module__") == module
