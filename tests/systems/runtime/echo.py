@@ -17,7 +17,7 @@ from splitbrain.systems.contract import (
     Started,
     TimerFired,
 )
-from splitbrain.systems.node import BaseNode as HandlerNode
+from splitbrain.systems.node import Node as HandlerNode
 
 
 def record(value):
