@@ -13,16 +13,16 @@ from collections import deque
 from itertools import count
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
+from splitbrain.systems.runtime.streams import LOOPBACK, connect
 from splitbrain.systems.runtime.wire import DEEPEST, LONGEST_LINE, credential
-
-from .streams import LOOPBACK, connect
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from splitbrain.systems.runtime.streams import Stream
+
     from .event_loop import Loop
     from .node_process import NodeProcess
-    from .streams import Stream
 
 PAUSE = 0.1
 """Seconds from one attempt to the next."""

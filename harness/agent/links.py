@@ -9,9 +9,10 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.runtime.streams import LOOPBACK
+
 from .link_policy import Link, LinkPolicy, total
 from .proxy import Proxy
-from .streams import LOOPBACK
 
 if TYPE_CHECKING:
     import selectors

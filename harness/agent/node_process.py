@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from .streams import JsonPipe
+from .json_pipe import JsonPipe
 
 if TYPE_CHECKING:
     import selectors

@@ -19,8 +19,7 @@ import socket
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.runtime.connections import UNHEARD
-
-from .streams import LOOPBACK, READ, Stream, connect, refuse
+from splitbrain.systems.runtime.streams import LOOPBACK, READ, Stream, connect, refuse
 
 if TYPE_CHECKING:
     import selectors

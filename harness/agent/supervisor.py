@@ -33,9 +33,9 @@ from .actions import Actions
 from .devices import HostDevices
 from .event_loop import MISSED, Loop, changed_children
 from .guard import Guard
+from .json_pipe import JsonPipe
 from .links import ProxiedLinks
 from .node_process import NodeProcess, killed
-from .streams import JsonPipe
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

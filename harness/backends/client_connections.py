@@ -23,10 +23,10 @@ import orjson
 
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.node import ADMINISTRATOR
+from splitbrain.systems.runtime.streams import Stream, connect
 from splitbrain.systems.runtime.wire import credential
 
 from ..agent.link_policy import Counts, Link, total
-from ..agent.streams import Stream, connect
 from .base import (
     CLIENTS,
     ActionDone,

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import Member
 
-    from ..agent.streams import JsonPipe
+    from ..agent.json_pipe import JsonPipe
     from ..plugins.registry import Shipment
 
 OPEN_SECONDS = 60.0

@@ -196,6 +196,7 @@ _RENAMED = {
 }
 
 MODULES["splitbrain.explore"] = ()
+MODULES["splitbrain.agent.streams"] = ("splitbrain.agent.json_pipe", "splitbrain.systems.runtime.streams")
 MODULES |= {f"splitbrain.{old}": (f"splitbrain.{new}",) for old, new in _MOVED_MODULES.items()}
 for _module, _names in _RENAMED.items():
     NAMES.setdefault(f"splitbrain.{_module}", {}).update(

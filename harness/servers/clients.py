@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
-from ..agent.streams import JsonPipe
+from ..agent.json_pipe import JsonPipe
 from ..backends.base import ClientMessage
 
 if TYPE_CHECKING:

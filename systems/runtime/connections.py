@@ -21,12 +21,12 @@ is only believed on a peer link.
 from __future__ import annotations
 
 import hmac
-import socket
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING
 
 from ..json_text import encode
 from .sockets import CONNECTIONS, Connection, Sockets
+from .streams import begin_connect
 from .wire import (
     LONGEST_LINE,
     LONGEST_PEER_LINE,
@@ -39,6 +39,7 @@ from .wire import (
 )
 
 if TYPE_CHECKING:
+    import socket
     from collections.abc import Callable, Iterable, Mapping
 
     from ..contract import Body, Json
@@ -105,7 +106,7 @@ class Link:
         """Do what is due."""
         if self._connection is None:
             self._connect(now)
-        elif self._connection.connecting:
+        elif not self._connection.stream.connected:
             self._connection.close("")
         else:
             self._pause, self.due, self.early = FIRST_PAUSE, None, None
@@ -113,16 +114,8 @@ class Link:
     def _connect(self, now: int) -> None:
         self._began = now
         self.due = now + STEADY
-        sock = socket.socket(socket.AF_INET6 if ":" in self._address[0] else socket.AF_INET)
-        sock.setblocking(False)
-        if hasattr(socket, "TCP_USER_TIMEOUT") and not self._address[0].startswith("127."):
-            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, UNHEARD)
-        try:
-            sock.connect(self._address)
-        except BlockingIOError:
-            pass
-        except OSError:
-            sock.close()
+        sock = begin_connect(self._address, None if self._address[0].startswith("127.") else UNHEARD)
+        if sock is None:
             self._back_off()
             return
         self._connection = Connection(
@@ -131,7 +124,7 @@ class Link:
         self._connection.write(b"".join([self._hello, *(self.early or ())]))
 
     def _lost(self, connection: Connection, _why: str) -> None:
-        if not connection.connecting:
+        if connection.stream.connected:
             self.early = None
         self._connection = None
         self._back_off()

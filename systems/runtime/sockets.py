@@ -1,7 +1,7 @@
-"""Non-blocking sockets under one selector: whole lines in, whole lines out, one send a turn.
+"""A node's connections: lines over `streams.py`, sent once for each turn of the event loop.
 
-What is written during a turn is gathered and sent when the turn ends, so that ten messages cost one
-system call. What the kernel does not take is sent when the socket is writable again, up to a bound.
+Lines written during a turn are sent together when it ends. So ten messages cost one system call, and none
+leaves before the turn's notes are written.
 """
 
 from __future__ import annotations
@@ -11,11 +11,10 @@ import socket
 import time
 from typing import TYPE_CHECKING, TypeAlias
 
+from .streams import WRITE, Stream
+
 if TYPE_CHECKING:
     from collections.abc import Callable
-
-RECEIVE = 1 << 18
-"""Bytes read from one socket in one turn, so that no connection starves the others."""
 
 UNSENT = 8 << 20
 """Bytes that may wait for a slow reader."""
@@ -66,19 +65,17 @@ class Sockets:
 
     def drain(self, seconds: float) -> None:
         """Send what was written and wait for slow readers, up to `seconds`."""
-        waiting, self._dirty = self._dirty, []
+        waiting = [connection.stream for connection in self._dirty]
+        self.flush()
         deadline = time.monotonic() + seconds
-        while True:
-            for connection in waiting:
-                connection.flush()
-            waiting = [connection for connection in waiting if connection.unsent]
-            left = deadline - time.monotonic()
-            if not waiting or left <= 0:
-                return
+        while (waiting := [each for each in waiting if each.buffered and not each.closed]) and (
+            left := deadline - time.monotonic()
+        ) > 0:
             with selectors.DefaultSelector() as writable:
-                for connection in waiting:
-                    writable.register(connection.socket, selectors.EVENT_WRITE)
-                writable.select(left)
+                for stream in waiting:
+                    writable.register(stream.sock, WRITE, stream.ready)
+                for key, mask in writable.select(left):
+                    key.data(mask)
 
     def listen(self, host: str, port: int, accept: Callable[[socket.socket], None]) -> int:
         """Listen on a port, which the system chooses if it is 0, and return it.
@@ -93,7 +90,7 @@ class Sockets:
             try:
                 while True:
                     accept(listener.accept()[0])
-            except OSError:  # nobody waits any more, or they left before they were accepted
+            except OSError:  # no connection is waiting, or it was reset before it was accepted
                 return
 
         self.selector.register(listener, selectors.EVENT_READ, ready)
@@ -108,21 +105,6 @@ class Connection:
     more. `ended` is called once, when the connection closes for whatever reason, with a remark.
     """
 
-    __slots__ = (
-        "_chunks",
-        "_ended",
-        "_held",
-        "_longest",
-        "_out",
-        "_received",
-        "_sockets",
-        "closed",
-        "connecting",
-        "owner",
-        "socket",
-        "unsent",
-    )
-
     def __init__(
         self,
         sockets: Sockets,
@@ -133,22 +115,21 @@ class Connection:
         longest: int,
         connecting: bool = False,
     ) -> None:
-        sock.setblocking(False)
-        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.socket = sock
+        self.stream = Stream(sockets.selector, sock, self._read, self._broken, connected=not connecting)
         self.owner: str | None = None
         self.closed = False
-        self.connecting = connecting
-        self.unsent = 0
         self._sockets = sockets
         self._received = received
         self._ended = ended
         self._longest = longest
         self._chunks: list[bytes] = []
         self._held = 0
-        self._out: list[bytes] = []
-        events = selectors.EVENT_READ | (selectors.EVENT_WRITE if connecting else 0)
-        sockets.selector.register(sock, events, self._ready)
+        self._out = bytearray()
+
+    @property
+    def unsent(self) -> int:
+        """Bytes that were written, and that the kernel has not taken yet."""
+        return len(self._out) + self.stream.buffered
 
     def write(self, line: bytes) -> bool:
         """Queue one line for the end of the turn; False if it was dropped for lack of room."""
@@ -156,67 +137,25 @@ class Connection:
             return False
         if not self._out:
             self._sockets.mark(self)
-        self._out.append(line)
-        self.unsent += len(line)
+        self._out += line
         return True
 
     def flush(self) -> None:
-        """Send as much as the kernel takes."""
-        if self.closed or self.connecting or not self._out:
-            return
-        data = self._out[0] if len(self._out) == 1 else b"".join(self._out)
-        try:
-            sent = self.socket.send(data)
-        except BlockingIOError:
-            sent = 0
-        except OSError as error:
-            self.close(f"sending failed: {error.strerror}")
-            return
-        self.unsent = len(data) - sent
-        self._out = [data[sent:]] if self.unsent else []
-        self._watch(write=bool(self.unsent))
+        """Send the lines of this turn."""
+        self.stream.write(bytes(self._out))
+        self._out.clear()
 
     def close(self, why: str) -> None:
         """Close it, once."""
         if not self.closed:
             self.closed = True
-            self._out.clear()
-            self.unsent = 0
-            self._sockets.selector.unregister(self.socket)
             self._ended(self, why)  # first, so that the log says why before the other end can see it
-            self.socket.close()
+            self.stream.close()
 
-    def _ready(self, mask: int) -> None:
-        if self.closed:  # by a handler that ran earlier in this turn
-            return
-        if mask & selectors.EVENT_WRITE:
-            if self.connecting and not self._connected():
-                return
-            # At the end of the turn, like all else: the notes that belong to it are written first.
-            self._sockets.mark(self)
-        if mask & selectors.EVENT_READ and not self.closed:
-            self._read()
+    def _broken(self) -> None:
+        self.close(self.stream.error and f"receiving failed: {self.stream.error}")
 
-    def _connected(self) -> bool:
-        error = self.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
-        if error:
-            self.close("")
-            return False
-        self.connecting = False
-        self._watch(write=False)
-        return True
-
-    def _read(self) -> None:
-        try:
-            data = self.socket.recv(RECEIVE)
-        except BlockingIOError:
-            return
-        except OSError as error:
-            self.close(f"receiving failed: {error.strerror}")
-            return
-        if not data:
-            self.close("")
-            return
+    def _read(self, data: bytes) -> None:
         first, newline, rest = data.partition(b"\n")
         self._held += len(first)
         if self._held > self._longest:
@@ -230,9 +169,3 @@ class Connection:
         self._chunks = [partial]
         self._held = len(partial)
         self._received(self, lines)
-
-    def _watch(self, *, write: bool) -> None:
-        events = selectors.EVENT_READ | (selectors.EVENT_WRITE if write else 0)
-        key = self._sockets.selector.get_key(self.socket)
-        if key.events != events:
-            self._sockets.selector.modify(self.socket, events, self._ready)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.errors import NOT_SUPPORTED
 from splitbrain.systems.program import Message
+from splitbrain.systems.runtime.streams import LOOPBACK, READ, Stream
 from splitbrain.systems.runtime.wire import (
     LONGEST_LINE,
     GarbageError,
@@ -19,8 +20,6 @@ from splitbrain.systems.runtime.wire import (
     decode,
     envelope_line,
 )
-
-from ..streams import LOOPBACK, READ, Stream
 
 if TYPE_CHECKING:
     import selectors

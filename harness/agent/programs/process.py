@@ -22,9 +22,9 @@ from splitbrain.systems.runtime.notes_file import NotesFile
 from splitbrain.systems.runtime.triggers import Triggers
 from splitbrain.systems.runtime.wire import LONGEST_PEER_LINE
 
+from ..json_pipe import JsonPipe
 from ..link_policy import CAPACITY
 from ..node_process import Incarnation, NodeProcess
-from ..streams import JsonPipe
 
 if TYPE_CHECKING:
     import selectors

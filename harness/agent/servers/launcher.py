@@ -26,7 +26,7 @@ from typing import Any, NoReturn
 
 from .. import process_tree
 from ..event_loop import MISSED, Loop, changed_children
-from ..streams import JsonPipe
+from ..json_pipe import JsonPipe
 from .account import Account
 from .program import identify
 

@@ -12,9 +12,9 @@ import zlib
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.runtime.streams import connect
 
 from ...agent.host import KEPT
-from ...agent.streams import connect
 from ...errors import UsageError
 from ..base import ActionDone, HostClock, HostLost, Probe
 from ..process_cluster import ProcessCluster

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.contract import SECOND
 
 from ...agent import bootstrap
-from ...agent.streams import JsonPipe
+from ...agent.json_pipe import JsonPipe
 from .failures import HostFailure, same_host
 from .inventory import PORTS
 

@@ -13,9 +13,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.runtime.streams import LOOPBACK
 
 from ...agent.archive import build_archive
-from ...agent.streams import LOOPBACK, JsonPipe
+from ...agent.json_pipe import JsonPipe
 from ...errors import HarnessError
 from ..process_cluster import ProcessCluster, with_log
 

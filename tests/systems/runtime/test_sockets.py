@@ -45,12 +45,9 @@ def test_a_socket_that_becomes_writable_lets_nothing_out_before_the_end_of_the_t
     assert connection.unsent
     count = arrived(theirs)
     connection.write(b"answer\n")
-    while connection.unsent:
-        unsent = connection.unsent
-        sockets.poll(1.0)
-        assert connection.unsent == unsent
-        sockets.flush()
-        assert connection.unsent < unsent
+    while count < len(LARGE):
+        sockets.poll(0.01)
         count += arrived(theirs)
-    while count < len(LARGE) + len(b"answer\n"):
-        count += arrived(theirs)
+    assert (count, connection.unsent) == (len(LARGE), len(b"answer\n"))
+    sockets.flush()
+    assert connection.unsent == 0
