@@ -12,7 +12,7 @@
   element was or wasn't there, and a lock was acquired or not. This holds for a function if all its answers
   are such words, so that one odd answer among values is never explained away.
 - *A write that never returned what it wrote* returned something else on purpose: a version, or what was there
-  before. Nothing is concluded from that.
+  before. Nothing is concluded from that, unless there are watches, whose events bear these revisions.
 - *etcd's answers* have their revision in a `header`.
 - *What a cas compares and sets* may have names: `{"old": 1, "new": 2}`.
 
@@ -203,6 +203,7 @@ def _settle_answers(draft: Draft, number: int, name: str) -> str:
         what = "an acknowledgement"
     elif (
         name in OF_ONE_VALUE
+        and "watch" not in draft.functions
         and len(answered.answers) >= FEW
         and not _is_request(draft.values[answered.indices[0]])
         and all(isinstance(answer, str | int | float | dict) for answer in answered.answers)

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
 _CHECKERS = "splitbrain.checkers.workloads"
 READS = ("read", "final-read")
+LONGEST_TTL = 2**63
 
 
 class WorkloadModel(Model):
@@ -25,6 +26,8 @@ class WorkloadModel(Model):
 
     checked_by: ClassVar[str] = ""
     """What finds the anomalies of one key, as "module:function"; see `checkers/workloads/check.py`."""
+    spans_keys: ClassVar[bool] = False
+    """Whether some operations are about all keys, so that the history can't be checked key by key."""
 
     def starting(self, initial: Any) -> NoReturn:
         """Refuse: only the search for a linearization asks for an initial state."""
@@ -190,6 +193,63 @@ def _is_answer(action: Any) -> bool:
     return False
 
 
+class Watches(WorkloadModel):
+    """Writes that return revisions, and watches that deliver them."""
+
+    name: ClassVar[str] = "watch"
+    summary: ClassVar[str] = (
+        "streams of changes: put, delete -> revision; watch from a revision, poll -> events"
+    )
+    functions: ClassVar[tuple[str, ...]] = ("put", "delete", "watch", "poll")
+    checked_by: ClassVar[str] = f"{_CHECKERS}.watches:check_watches"
+    spans_keys: ClassVar[bool] = True
+
+    def complaint(self, call: Call) -> str | None:
+        """Ask for revisions, and for events or a compaction as the result of a poll."""
+        if call.f == "watch" and not (call.value is None or is_integer(call.value)):
+            return f"needs a revision or null, not {show(call.value)}"
+        if call.f == "put" and call.value is None:
+            return "needs a value other than null, which stands for a deletion"
+        has_revision = call.f == "put" or (call.f == "delete" and call.result is not None)
+        if call.known and has_revision and not is_integer(call.result):
+            return f"needs its revision as its result, not {show(call.result)}"
+        if call.known and call.f == "poll" and not _is_delivery(call.result):
+            return (
+                'needs a list of [revision, key, value] or {"compacted": revision} as its result, not'
+                f" {show(call.result)}"
+            )
+        return super().complaint(call)
+
+
+def _is_delivery(result: Any) -> bool:
+    match result:
+        case {"compacted": oldest}:
+            return oldest is None or is_integer(oldest)
+        case list():
+            return all(isinstance(each, list) and len(each) == 3 and is_integer(each[0]) for each in result)
+    return False
+
+
+class Leases(WorkloadModel):
+    """Keys that live while their leases are renewed."""
+
+    name: ClassVar[str] = "lease"
+    summary: ClassVar[str] = (
+        "keys with a time to live: grant ttl, renew -> true or false, revoke, leased-keys"
+    )
+    functions: ClassVar[tuple[str, ...]] = ("grant", "renew", "revoke", "leased-keys")
+    checked_by: ClassVar[str] = f"{_CHECKERS}.leases:check_leases"
+    spans_keys: ClassVar[bool] = True
+
+    def complaint(self, call: Call) -> str | None:
+        """Ask for a time to live, and for the right kinds of results."""
+        if call.f == "grant" and not (type(call.value) in (int, float) and 0 < call.value < LONGEST_TTL):
+            return f"needs a time to live in seconds, not {show(call.value)}"
+        if call.f == "renew" and call.known and not isinstance(call.result, bool):
+            return f"needs true or false as its result, not {show(call.result)}"
+        return super().complaint(call) or (list_complaint(call) if call.f == "leased-keys" else None)
+
+
 WORKLOADS: tuple[type[WorkloadModel], ...] = (
     Echo,
     UniqueIds,
@@ -201,5 +261,7 @@ WORKLOADS: tuple[type[WorkloadModel], ...] = (
     TotalQueue,
     DrainedQueue,
     Kafka,
+    Watches,
+    Leases,
 )
 """All of them. Of several that fit a history, the first is guessed."""

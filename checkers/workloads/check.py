@@ -35,7 +35,7 @@ def check_workload(history: History, model: WorkloadModel, budget: Budget, *, ke
     Raises:
         ModelMismatch: an operation has a shape that the model doesn't know.
     """
-    began = time.monotonic()
+    began, keyed = time.monotonic(), keyed and not model.spans_keys
     violations: list[Violation] = []
     claim = {"model": model.name, "keyed": keyed}
     certificate: Certificate | None = None

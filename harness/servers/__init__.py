@@ -1,7 +1,8 @@
 """Test an unmodified server with its own client library: subclass `Servers`. See docs/servers.md."""
 
 from .adapter import Aborted, Failed, ServerNode, Servers, maintenance
+from .streams import Compacted
 
 Node = ServerNode  # its name in 0.2.0
 
-__all__ = ["Aborted", "Failed", "Node", "ServerNode", "Servers", "maintenance"]
+__all__ = ["Aborted", "Compacted", "Failed", "Node", "ServerNode", "Servers", "maintenance"]

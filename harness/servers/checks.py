@@ -25,6 +25,11 @@ SIGNATURES = {
     "append": "db, key, value",
     "cas": "db, key, old, new",
     "txn": "db, key, steps",
+    "watch": "db, start=None",
+    "grant": "db, key, ttl",
+    "renew": "db, key, lease",
+    "revoke": "db, key, lease",
+    "leased-keys": "db",
 }
 """The parameters of the usual methods, for the sentence that asks for one."""
 
@@ -79,6 +84,9 @@ def check_methods(system: type[Servers], workload: str, functions: Iterable[str]
         UsageError: it doesn't; the sentence names its file and line.
     """
     where = f"{system.__name__} ({_place(system)})"
+    functions = list(functions)
+    if {"watch", "poll"} <= set(functions):
+        functions.remove("poll")  # the session polls what `watch` yields
     for f in ("start", "connect", *functions):
         name = f if f in ("start", "connect") else system.method_for(workload, f)
         method = getattr(system, name, None)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import json
 import time
 from contextlib import suppress
@@ -13,10 +14,12 @@ from splitbrain.systems.errors import ABORT, refusal
 
 from .adapter import Aborted, Failed
 from .launch import blame, error_text
+from .streams import Stream
 
 if TYPE_CHECKING:
     import asyncio
-    from collections.abc import Awaitable, Callable
+    from collections.abc import Awaitable, Callable, Coroutine
+    from concurrent.futures import Future
 
     from .adapter import ServerNode, Servers
 
@@ -64,10 +67,16 @@ class Caller:
     def _await(self, result: Awaitable[Any]) -> Any:
         import asyncio  # noqa: PLC0415  most adapters don't need it, and it takes 40 ms
 
+        return self.submit(asyncio.wait_for(result, self._timeout)).result()
+
+    def submit(self, coroutine: Coroutine[Any, Any, Any]) -> Future[Any]:
+        """Start a coroutine on the event loop, without a timeout."""
+        import asyncio  # noqa: PLC0415  as above
+
         if self._loop is None:
             self._loop = asyncio.new_event_loop()
             Thread(target=_run_loop, args=(self._loop,), daemon=True).start()
-        return asyncio.run_coroutine_threadsafe(asyncio.wait_for(result, self._timeout), self._loop).result()
+        return asyncio.run_coroutine_threadsafe(coroutine, self._loop)
 
     def close(self) -> None:
         """Stop the event loop, if there is one."""
@@ -94,6 +103,7 @@ class Session:
         self._call = call
         self._timeout = timeout or adapter.timeout
         self._db = UNCONNECTED
+        self._stream: Stream | None = None
 
     def db(self) -> Any:
         """Return the connection. Raises whatever the adapter's `connect` raises."""
@@ -103,16 +113,31 @@ class Session:
 
     def disconnect(self) -> None:
         """Close the connection, if there is one."""
+        self._follow(None)
         db, self._db = self._db, UNCONNECTED
         if db is not UNCONNECTED:
             with suppress(Exception):  # it is usually broken already
                 self._call(self._adapter.close, db)
+
+    def _follow(self, events: Any) -> None:
+        """Close the session's watch, and open another if `events` is an adapter's generator."""
+        if self._stream is not None:
+            self._stream.close()
+        self._stream = None if events is None else Stream(events, self._call.submit)
+
+    def _poll(self) -> Any:
+        if self._stream is None:
+            raise Failed("no watch is open")
+        return self._stream.poll()
 
     def perform(self, f: str, key: Any, value: Any) -> Complete:
         """Carry an operation out, once, and return its outcome."""
         adapter, began = self._adapter, time.monotonic()
         name, outcome = "connect", "fail"  # nothing has been sent yet
         try:
+            if f == "poll" and not hasattr(adapter, adapter.method_for(adapter.workload, f)):
+                name = adapter.method_for(adapter.workload, "watch")
+                return Complete("ok", self._poll())
             db = self.db()
             if time.monotonic() - began > adapter.timeout:
                 return Complete("fail", error="connecting took too long")
@@ -121,6 +146,9 @@ class Session:
             result = self._call(getattr(adapter, name), db, *(() if key is None else (key,)), *values)
             if f == "read" and adapter.workload in REGISTERS:
                 _check_decoded(result)
+            if f == "watch" and (inspect.isgenerator(result) or inspect.isasyncgen(result)):
+                self._follow(result)
+                result = None
             if f in WRITES:
                 result = _write_result(result, self._model)
             return _completion(f, value, result)

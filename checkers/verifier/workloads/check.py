@@ -9,6 +9,7 @@ from ..answer import RejectedError, Verification, plural
 from ..models.steps import identity, show
 from . import rules
 from .kafka import kafka
+from .watches_and_leases import leases, watches
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -31,8 +32,11 @@ WORKLOADS: Mapping[str, tuple[Callable[[rules.Facts], Iterator[rules.Found]], tu
     "total-queue": (rules.total_queue, _OF_QUEUES),
     "drained-queue": (rules.drained_queue, _OF_QUEUES),
     "kafka": (kafka, _OF_KAFKA),
+    "watch": (watches, ("put", "delete", "watch", "poll")),
+    "lease": (leases, ("grant", "renew", "revoke", "leased-keys")),
 }
 """The rule and the functions of each model."""
+_ACROSS_KEYS = ("watch", "lease")
 
 
 def verify_workload_valid(certificate: Mapping[str, Any], history: History, budget: Budget) -> Verification:
@@ -81,7 +85,7 @@ def _found(certificate: Mapping[str, Any], history: History, budget: Budget) -> 
     for operation in history:
         budget.spend()
         if operation.f in functions:
-            keys[identity(operation.key) if keyed else None].append(operation)
+            keys[identity(operation.key) if keyed and model not in _ACROSS_KEYS else None].append(operation)
         elif operation.status != "fail":
             raise RejectedError(f"The model {model} has no operation {show(operation.f)}.")
         if operation.f.startswith("final-") or operation.f == "rewind":

@@ -1,21 +1,53 @@
-"""splitbrain run etcd --workload lock --faults pause [--setting fencing=true]."""
+"""splitbrain run etcd --workload watch, --workload lease, or --workload lock [--setting fencing=true]."""
 
-from base64 import b64encode
+import json
+from base64 import b64decode, b64encode
+from collections.abc import Iterator
 from typing import Any
 
-from etcd3gw.exceptions import Etcd3Exception
+import etcd3gw
 
-from splitbrain.servers import Failed
+from splitbrain.servers import Compacted, Failed
 
 from .etcd import Etcd
 
 
 class EtcdWithLock(Etcd):
-    """etcd: a key-value store on Raft, and a lock that is a key with a lease of `ttl` seconds."""
+    """etcd: a key-value store on Raft, with watches, leases, and a lock with a lease of `ttl` seconds."""
 
     name = "etcd"
-    workloads = ("register", "read-write", "lock")
+    workloads = ("register", "read-write", "watch", "lease", "lock")
     settings = {**Etcd.settings, "ttl": 2, "fencing": False}
+
+    def put(self, db: Any, key: str, value: int) -> int:
+        return int(db.post(db.get_url("kv/put"), json=_base64(key=key, value=value))["header"]["revision"])
+
+    def delete(self, db: Any, key: str) -> int | None:
+        answer = db.post(db.get_url("kv/deleterange"), json=_base64(key=key))
+        return int(answer["header"]["revision"]) if answer.get("deleted") else None
+
+    def watch(self, db: Any, start: int = 0) -> Iterator[tuple[int, str, int | None]]:
+        request = {"create_request": {**_base64(key="watch/", range_end="watch0"), "start_revision": start}}
+        with db.session.post(db.get_url("watch"), json=request, stream=True) as response:
+            for result in (json.loads(line)["result"] for line in response.iter_lines(1 << 16) if line):
+                if "compact_revision" in result:
+                    raise Compacted(int(result["compact_revision"]))
+                for kv in (event["kv"] for event in result.get("events", ())):
+                    value = int(b64decode(kv["value"])) if "value" in kv else None
+                    yield int(kv["mod_revision"]), b64decode(kv["key"]).decode(), value
+
+    def grant(self, db: Any, key: str, ttl: int) -> str:
+        db.put(key, "", lease := db.lease(ttl))
+        return str(lease.id)
+
+    def renew(self, db: Any, key: str, lease: str) -> bool:
+        return bool(etcd3gw.Lease(int(lease), db).refresh() > 0)
+
+    def revoke(self, db: Any, key: str, lease: str) -> None:
+        etcd3gw.Lease(int(lease), db).revoke()
+
+    def leased_keys(self, db: Any) -> list[str]:
+        return [each["key"].decode() for _, each in db.get_prefix("lease/")]
 
     def acquire(self, db: Any, key: str) -> bool:
         db.held = db.lease(self.settings["ttl"])
@@ -24,14 +56,12 @@ class EtcdWithLock(Etcd):
     def lock_read(self, db: Any, key: str) -> int | None:
         try:
             return self.read(db, key)
-        except Etcd3Exception as error:
+        except etcd3gw.exceptions.Etcd3Exception as error:
             raise Failed(type(error).__name__) from error  # the client keeps its lock, and tries again
 
     def lock_write(self, db: Any, key: str, value: int) -> None:
-        """With `fencing`, write only if the lock is still ours, in one transaction."""
-        ours = {"key": _encoded(f"lock/{key}"), "target": "VALUE", "value": _encoded(db.held.id)}
-        put = {"request_put": {"key": _encoded(key), "value": _encoded(value)}}
-        compare = [ours] if self.settings["fencing"] else []
+        ours = {"target": "VALUE", **_base64(key=f"lock/{key}", value=db.held.id)}
+        compare, put = [ours] * self.settings["fencing"], {"request_put": _base64(key=key, value=value)}
         if not db.transaction({"compare": compare, "success": [put]}).get("succeeded"):
             raise Failed("the lease has expired")
 
@@ -39,5 +69,5 @@ class EtcdWithLock(Etcd):
         db.held.revoke()
 
 
-def _encoded(value: object) -> str:
-    return b64encode(str(value).encode()).decode()
+def _base64(**fields: object) -> dict[str, str]:
+    return {name: b64encode(str(value).encode()).decode() for name, value in fields.items()}

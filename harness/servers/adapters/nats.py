@@ -1,11 +1,13 @@
-"""splitbrain run nats [--workload queue]."""
+"""splitbrain run nats [--workload queue | watch]."""
 
-from collections.abc import Sequence
+import itertools
+import json
+from collections.abc import AsyncIterator, Sequence
 from typing import Any
 
 import nats
 from nats.aio.client import Client
-from nats.js.api import AckPolicy, ConsumerConfig
+from nats.js.api import AckPolicy, ConsumerConfig, DeliverPolicy
 from nats.js.errors import NotFoundError
 
 from splitbrain.servers import Failed, ServerNode, Servers
@@ -16,7 +18,7 @@ class Nats(Servers):
 
     port = 4222
     packages = {"nats-server": "nats-server"}
-    workloads = ("set", "queue")
+    workloads = ("set", "queue", "watch")
     tolerates = ("partition", "kill", "pause", "power-cut")
     recovery = 10.0
     defaults = {"faults": ("blackout",), "rate": 100, "operation_timeout": 3}
@@ -41,7 +43,7 @@ class Nats(Servers):
 
     async def form(self, dbs: Sequence[Client]) -> None:
         streams = dbs[0].jetstream(timeout=1)
-        await streams.add_stream(name="test", subjects=["set", "queue"], num_replicas=len(dbs))
+        await streams.add_stream(name="test", subjects=["set", "queue", "watch"], num_replicas=len(dbs))
         if self.workload == "queue":
             await streams.add_consumer("test", durable_name="workers", ack_wait=1)
 
@@ -85,3 +87,23 @@ class Nats(Servers):
         return int(message.data)
 
     final_dequeue = dequeue
+
+    async def put(self, db: Client, key: str, value: int | None = None) -> int:
+        change = json.dumps([key, value]).encode()
+        return int((await db.jetstream().publish("watch", change, timeout=self.timeout)).seq)
+
+    delete = put
+
+    async def watch(self, db: Client, start: int | None = None) -> AsyncIterator[list[Any]]:
+        policy = DeliverPolicy.NEW if start is None else DeliverPolicy.BY_START_SEQUENCE
+        config = ConsumerConfig(ack_policy=AckPolicy.NONE, deliver_policy=policy, opt_start_seq=start)
+        messages = await db.jetstream(timeout=self.timeout).subscribe("watch", stream="test", config=config)
+        try:
+            for number in itertools.count(1):
+                message = await messages.next_msg(self.timeout)
+                if message.metadata.sequence.consumer != number:
+                    return  # a push can be lost on its way, and the consumer's numbers tell so
+                if message.metadata.sequence.stream >= (start or 0):  # a start in the future is moved to now
+                    yield [message.metadata.sequence.stream, *json.loads(message.data)]
+        finally:
+            await messages.unsubscribe()

@@ -1,0 +1,132 @@
+"""Grant leases, renew them for a while through any node, and let them expire or revoke them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+
+from splitbrain.systems.contract import SECOND
+
+from .. import generators as gen
+from ..generators import PENDING, Answer, Completion, Context, Event, Generator, Invocation, Pending
+from ..support.random_streams import advance, draw, new_stream
+from .base import Workload, at_least
+from .final import LONGEST_RECOVERY, RETRY
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from random import Random
+
+    from ..generators import Liftable
+
+PREFIX = "lease/"
+RENEWALS_PER_TTL = 4
+GRANTS_PER_TTL = 8
+READS_PER_TTL = 20
+RENEWALS_OF_A_LEASE = (8, 40, 0, 2, 8, 0, 80)
+"""The leases take turns: some are never renewed, and some are held through a long fault."""
+REVOKED_ONE_IN = 3
+
+
+class LeaseWorkload(Workload):
+    """`ttl` is the time to live of each lease, in seconds. It sets the pace, too."""
+
+    name: ClassVar[str] = "lease"
+    summary: ClassVar[str] = "grant leases on keys, renew them, and revoke them or let them expire"
+    model: ClassVar[str] = "lease"
+    functions: ClassVar[tuple[str, ...]] = ("grant", "leased-keys")
+    other_functions: ClassVar[tuple[str, ...]] = ("renew", "revoke")
+    options: ClassVar[Mapping[str, Any]] = {"ttl": 2}
+
+    def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
+        """Return the endless stream of operations."""
+        at_least(options, ttl=1)
+        return _Schedule(options["ttl"], new_stream(random), (_Task(0, "grant"), _Task(0, "leased-keys")))
+
+    def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
+        """Return reads until all keys are gone."""
+        del random
+        return gen.time_limit(LONGEST_RECOVERY + 2 * options["ttl"], gen.delay(RETRY, _UntilEmpty()))
+
+
+class _Task(NamedTuple):
+    """An operation that is due at some time. A renewal is followed by `left` more."""
+
+    due: int
+    f: str
+    key: str | None = None
+    lease: Any = None
+    left: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class _Schedule(Generator):
+    """Gives the task that is due first to any free thread.
+
+    The next renewal doesn't wait for the answer to the last, so one stalled node doesn't cost the lease.
+    """
+
+    ttl: int
+    stream: int
+    tasks: tuple[_Task, ...]
+    grants: int = 0
+
+    def op(self, context: Context) -> Answer:
+        if not context.free:
+            return PENDING, self
+        task = min(self.tasks, key=lambda each: each.due)
+        if context.time < task.due:
+            return Pending(task.due), self
+        key, value, grants, stream = task.key, task.lease, self.grants, advance(self.stream)
+        following = []
+        if task.f == "grant":
+            key, value, grants = f"{PREFIX}{grants}", self.ttl, grants + 1
+            following = [task._replace(due=self._after(context.time, GRANTS_PER_TTL))]
+        elif task.f == "leased-keys":
+            following = [task._replace(due=self._after(context.time, READS_PER_TTL))]
+        elif task.f == "renew":
+            following = self._next(task, context.time, stream)
+        tasks = (*(each for each in self.tasks if each is not task), *following)
+        process = context.processes[context.free_thread()]
+        return Invocation(task.f, key, value, process, context.time), _Schedule(
+            self.ttl, stream, tasks, grants
+        )
+
+    def update(self, context: Context, event: Event) -> Generator:
+        del context
+        if not isinstance(event, Completion) or event.type != "ok":
+            return self
+        f, key = event.invocation.f, event.invocation.key
+        if f == "grant":
+            left = RENEWALS_OF_A_LEASE[int(key.removeprefix(PREFIX)) % len(RENEWALS_OF_A_LEASE)]
+            following = self._next(_Task(0, f, key, event.value, left), event.invocation.time, self.stream)
+            return replace(self, tasks=(*self.tasks, *following))
+        if f == "renew" and event.value is False:
+            return replace(self, tasks=tuple(each for each in self.tasks if each.key != key))
+        return self
+
+    def _next(self, task: _Task, now: int, stream: int) -> list[_Task]:
+        """Return what follows a grant or a renewal: a renewal, a revocation, or nothing."""
+        due = self._after(now, RENEWALS_PER_TTL)
+        if task.left:
+            return [task._replace(due=due, f="renew", left=task.left - 1)]
+        return [] if draw(stream) % REVOKED_ONE_IN else [task._replace(due=due, f="revoke")]
+
+    def _after(self, now: int, times_per_ttl: int) -> int:
+        return now + self.ttl * SECOND // times_per_ttl
+
+
+@dataclass(frozen=True, slots=True)
+class _UntilEmpty(Generator):
+    """Reads the leased keys until there are none."""
+
+    def op(self, context: Context) -> Answer:
+        if not context.free:
+            return PENDING, self
+        process = context.processes[context.free_thread()]
+        return Invocation("leased-keys", None, None, process, context.time), self
+
+    def update(self, context: Context, event: Event) -> Generator:
+        del context
+        is_empty = isinstance(event, Completion) and event.type == "ok" and event.value == []
+        return gen.lift(None) if is_empty else self

@@ -1,0 +1,177 @@
+"""Put and delete keys while watches follow them: does each watch deliver every change, once and in order?
+
+The first threads only watch, and keep a watch for as long as it works, so that it lives through faults. The
+next ones write, and also open a new watch every few polls. All others only write. A watch that breaks is
+resumed after its last event. One that is compacted is resumed at the oldest revision that the server has.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from splitbrain.systems.contract import SECOND
+
+from .. import generators as gen
+from ..generators import PENDING, Answer, Completion, Context, Event, Generator, Invocation, Pending
+from ..support.random_streams import advance, draw, new_stream
+from .base import Workload, at_least
+from .final import FIRST_PROBE, LONGEST_RECOVERY
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from random import Random
+
+    from ..generators import Liftable
+
+PREFIX = "watch/"
+KEYS = 8
+WRITES_OF_A_KEY = ("put", "delete", "put", "put", "delete")
+POLL_INTERVAL_NS = SECOND // 10
+POLLS_OF_SHORT_WATCH = 6
+RECENT_REVISIONS = 200
+"""A short watch may begin at any of this many last revisions."""
+FINAL_POLLS_OF_OLD_WATCH = 20
+LONGEST_REPLAY_SECONDS = 12.0
+
+
+class WatchWorkload(Workload):
+    """`watchers` threads keep long watches, at most half of all. As many others open short ones."""
+
+    name: ClassVar[str] = "watch"
+    summary: ClassVar[str] = "put and delete keys; watches follow them, break, and resume at a revision"
+    model: ClassVar[str] = "watch"
+    functions: ClassVar[tuple[str, ...]] = ("put", "delete")
+    other_functions: ClassVar[tuple[str, ...]] = ("watch", "poll")
+    options: ClassVar[Mapping[str, Any]] = {"watchers": 3}
+
+    def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
+        """Return the endless stream of writes, watches and polls."""
+        at_least(options, watchers=1)
+        return _Traffic(options["watchers"], new_stream(random))
+
+    def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
+        """Return a last write by each long watcher, which its old watch and a replay of all should reach."""
+        del random
+        watchers = gen.on_threads(range(options["watchers"]), gen.each_thread(_Final()))
+        return gen.time_limit(LONGEST_RECOVERY + LONGEST_REPLAY_SECONDS, watchers)
+
+
+@dataclass(frozen=True, slots=True)
+class _Watcher:
+    """One thread's watch. `start` is the revision that it needs next, or None for whatever comes next."""
+
+    start: int | None = None
+    is_open: bool = False
+    polls: int = 0
+    due: int = 0
+
+    def request(self) -> tuple[str, int | None]:
+        return ("poll", None) if self.is_open else ("watch", self.start)
+
+    def after(self, done: Completion) -> _Watcher:
+        f, result, due = done.invocation.f, done.value, done.time + POLL_INTERVAL_NS
+        if done.type == "info" or (done.type == "fail" and f in ("watch", "poll")):
+            return _Watcher(self.start, due=due)
+        if f == "watch":
+            return _Watcher(done.invocation.value, is_open=True, due=due)
+        if f != "poll":
+            return self
+        match result:
+            case {"compacted": oldest}:
+                return _Watcher(oldest if isinstance(oldest, int) else None)
+            case [*_, [int(last), _, _]]:
+                return _Watcher(last + 1, is_open=True, polls=self.polls + 1, due=due)
+        return replace(self, polls=self.polls + 1, due=due)
+
+
+@dataclass(frozen=True, slots=True)
+class _Traffic(Generator):
+    """`recent` are the revisions of the last acknowledged writes."""
+
+    most_watchers: int
+    stream: int
+    watchers: tuple[_Watcher, ...] = ()
+    recent: tuple[int, ...] = ()
+    writes: int = 0
+
+    def op(self, context: Context) -> Answer:
+        long = min(self.most_watchers, len(context.processes) // 2)
+        if not self.watchers:
+            return replace(self, watchers=(_Watcher(),) * max(1, 2 * long)).op(context)
+        free = context.free_threads()
+        dues = [(self.watchers[thread].due, thread) for thread in free if thread < len(self.watchers)]
+        if dues and min(dues)[0] <= context.time:
+            thread = min(dues)[1]
+            watcher, stream = self.watchers[thread], advance(self.stream)
+            if thread >= long and watcher.polls >= POLLS_OF_SHORT_WATCH:
+                watcher = _Watcher(self._some_start(watcher, draw(stream)))
+            f, start = watcher.request()
+            request = Invocation(f, None, start, context.processes[thread], context.time)
+            return request, replace(self, stream=stream)
+        for thread in free:
+            if thread >= long:
+                turn, key = divmod(self.writes, KEYS)
+                f = WRITES_OF_A_KEY[(turn + key) % len(WRITES_OF_A_KEY)]
+                value = self.writes + 1 if f == "put" else None
+                write = Invocation(f, f"{PREFIX}{key}", value, context.processes[thread], context.time)
+                return write, replace(self, writes=self.writes + 1)
+        return Pending(min(dues)[0]) if dues else PENDING, self
+
+    def _some_start(self, watcher: _Watcher, number: int) -> int | None:
+        """Choose where a watch begins: where the last one ended, now, just ahead, or in the recent past."""
+        if not self.recent:
+            return None
+        past = self.recent[number // 8 % len(self.recent)]
+        return (watcher.start, None, max(self.recent) + 1, past, past, past, past, self.recent[0])[number % 8]
+
+    def update(self, context: Context, event: Event) -> Generator:
+        if not isinstance(event, Completion):
+            return self
+        thread, watchers, recent = context.thread_of(event.process), self.watchers, self.recent
+        if thread < len(watchers):
+            watchers = (*watchers[:thread], watchers[thread].after(event), *watchers[thread + 1 :])
+        if event.type == "ok" and event.invocation.f in WRITES_OF_A_KEY and isinstance(event.value, int):
+            recent = (*recent[1 - RECENT_REVISIONS :], event.value)
+        return replace(self, watchers=watchers, recent=recent)
+
+
+@dataclass(frozen=True, slots=True)
+class _Final(Generator):
+    """One thread: get a revision, `goal`, by a write, follow the old watch to it, then replay all."""
+
+    watcher: _Watcher = _Watcher(is_open=True)
+    goal: int | None = None
+    replaying: bool = False
+
+    def op(self, context: Context) -> Answer:
+        watcher = self.watcher
+        if not context.free:
+            return PENDING, self
+        if self.goal is not None:
+            arrived = watcher.start is not None and watcher.start > self.goal
+            if arrived and self.replaying:
+                return None, self
+            if not self.replaying and (
+                arrived or not watcher.is_open or watcher.polls > FINAL_POLLS_OF_OLD_WATCH
+            ):
+                return _Final(_Watcher(start=1), self.goal, replaying=True).op(context)
+        if context.time < watcher.due:
+            return Pending(watcher.due), self
+        process = context.processes[context.free_thread()]
+        if self.goal is None:
+            return Invocation("put", f"{PREFIX}0", FIRST_PROBE + process, process, context.time), self
+        f, start = watcher.request()
+        return Invocation(
+            f, None, self.goal if f == "watch" and start is None else start, process, context.time
+        ), self
+
+    def update(self, context: Context, event: Event) -> Generator:
+        del context
+        if not isinstance(event, Completion):
+            return self
+        watcher = self.watcher.after(event)
+        if event.invocation.f != "put":
+            return replace(self, watcher=watcher)
+        goal = (event.value if isinstance(event.value, int) else 0) if event.type == "ok" else None
+        return _Final(replace(watcher, due=event.time + POLL_INTERVAL_NS), goal)
