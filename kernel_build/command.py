@@ -67,9 +67,7 @@ class BuildKernels(build_ext):
             self.extensions = []
             return
         if missing:
-            _tell(
-                f"splitbrain: compiling {len(missing)} C extensions for the checkers"
-            )
+            _tell(f"splitbrain: compiling {len(missing)} C extensions for the checkers")
         with ThreadPoolExecutor(os.cpu_count()) as pool:
             list(pool.map(self._compile, missing))
         for each in self.extensions:
