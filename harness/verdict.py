@@ -119,6 +119,8 @@ class Verdict:
     """The digest of a simulated run's trace."""
     replay: str | None = None
     """The command that repeats the run."""
+    context: Mapping[str, Any] | None = None
+    """Where and when the evidence was observed, and the faults of the run (`runner/context.py`)."""
     error: str | None = None
     """What kept a command from a verdict: "usage", "harness" or "undecided"."""
     history: History | None = field(default=None, repr=False, compare=False)
@@ -174,6 +176,7 @@ class Verdict:
             "coverage": {**self.coverage, **old_coverage(self.sensitivity)},
             "remarks": list(self.remarks),
             "replay": self.replay,
+            **({} if self.context is None else {"context": self.context}),
         }
 
 

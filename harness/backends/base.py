@@ -303,6 +303,8 @@ class NodeExited(NamedTuple):
     status: str
     log: str
     error: str = ""
+    time: int | None = None
+    """When the controller learned of it, in nanoseconds since the run began."""
 
 
 class NodeGaveUp(NamedTuple):

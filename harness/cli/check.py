@@ -15,10 +15,10 @@ from ..analysis import options as stored
 from ..analysis.options import CheckOptions
 from ..errors import MILDEST_TO_WORST, USAGE, UsageError
 from ..report.check_progress import telling
-from ..report.output_files import Files, write_files, write_junit
+from ..report.output_files import Files, with_context, write_files, write_junit
 from ..verdict import Verdict, failed
 from .check_options import check_options, file_options
-from .options import emit
+from .options import emit, is_verbose, verbose_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -55,6 +55,7 @@ FEW = 50
     is_flag=True,
     help="Check a file that still grows, until a violation or an interrupt.",
 )
+@verbose_option
 @click.option("--json", "json_output", is_flag=True, help="Print one JSON object a file, each on one line.")
 def check(
     files: tuple[Path, ...],
@@ -100,7 +101,7 @@ def _as_json(verdict: Verdict) -> str:
 def _as_text(verdict: Verdict) -> str:
     from ..report.verdict import render_verdict  # noqa: PLC0415  not needed for --json
 
-    return render_verdict(verdict.to_json())
+    return render_verdict(with_context(verdict), verbose=is_verbose())
 
 
 def _opened(path: Path) -> Path:

@@ -10,7 +10,7 @@ import click
 
 from ..analysis.options import CheckOptions
 from ..replay.detect import is_replay_file
-from ..report.output_files import Files
+from ..report.output_files import Files, with_context
 from .check import answer
 from .check_options import check_options, file_options
 
@@ -62,7 +62,7 @@ def explain(
         document = verdict.to_json()
         if json_output:
             return json.dumps({**document, "explanation": paragraph(document)}, default=str)
-        return render_explanation(document, verdict.history, verdict.certificate)
+        return render_explanation(with_context(verdict), verdict.history, verdict.certificate)
 
     return answer(
         file, CheckOptions(**options), Files(certificate, witness, dot), show, json_output=json_output

@@ -13,12 +13,13 @@ import click
 
 from ..errors import HarnessError, UsageError
 from ..plugins import registry
+from ..store.directory import RunDirectory
 from ..verdict import exit_code
-from .options import JOBS, SECONDS, emit
+from .options import JOBS, SECONDS, emit, is_verbose, verbose_option
 from .run import fault_names, json_option, promise_option, setting_option, store_option
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Collection, Iterable, Mapping
 
     from ..runner.spec import RunSpec
     from ..search.explore import SearchResult, Tally
@@ -61,6 +62,7 @@ HOUR = 3600 * 1_000_000_000
     help="Count in every run, and show, how often each rule ran while each fault was on. Half as fast.",
 )
 @store_option
+@verbose_option
 @json_option
 def explore(store: Path, *, json_output: bool, **options: Any) -> int:
     """Run SYSTEM (a name, or ./file.py:Class) in simulation under thousands of seeds, and decide.
@@ -144,8 +146,16 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
     }
     _write_down(campaign, files.keys(), store)
     verdict = verdict_of(campaign, files)
-    emit(json.dumps(verdict) if json_output else render_campaign(verdict, table=options["coverage"]))
+    first = _run_verdict(each["file"] for each in verdict["violations"])
+    shown = {"table": options["coverage"], "verbose": is_verbose()}
+    emit(json.dumps(verdict) if json_output else render_campaign(verdict, first, **shown))
     return exit_code(verdict)
+
+
+def _run_verdict(files: Iterable[str | None]) -> dict[str, Any] | None:
+    """Return the verdict of the run that the first of some replay files was kept in."""
+    file = next(iter(files), None)
+    return RunDirectory(Path(file).parent).read("verdict.json") if file else None
 
 
 def _worth_keeping(campaign: SearchResult) -> set[int]:
@@ -228,7 +238,7 @@ def _every_crash(limits: Limits, store: Path, options: dict[str, Any], *, json_o
         if kind not in files:
             files[kind] = _keep(_crashed(case, crash.point), {kind: crash.summary}, store)
     verdict = verdict_of_crashes(search, files)
-    emit(json.dumps(verdict) if json_output else render_crashes(verdict))
+    emit(json.dumps(verdict) if json_output else render_crashes(verdict, _run_verdict(files.values())))
     return exit_code(verdict)
 
 

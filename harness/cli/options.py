@@ -66,6 +66,25 @@ POSITIVE = WholeNumber(min=1)
 JOBS = WholeNumber(min=1, max=limits.JOBS.most)
 
 
+def _remember_verbose(context: click.Context, _parameter: click.Parameter, value: object) -> None:
+    context.meta["verbose"] = value
+
+
+verbose_option = click.option(
+    "--verbose",
+    is_flag=True,
+    expose_value=False,
+    callback=_remember_verbose,
+    help="Show all evidence, and methods, measurements and coverage.",
+)
+
+
+def is_verbose() -> bool:
+    """Whether the running subcommand was given --verbose."""
+    context = click.get_current_context(silent=True)
+    return context is not None and bool(context.meta.get("verbose"))
+
+
 def emit(text: str, *, commands: bool = False) -> None:
     """Print a result. A reader that went away (`| head`) doesn't change how the command ends.
 

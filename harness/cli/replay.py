@@ -14,7 +14,7 @@ from msgspec import structs
 
 from ..errors import UNKNOWN, UsageError
 from ..store.directory import RunDirectory, is_run
-from .options import SECONDS, emit
+from .options import SECONDS, emit, is_verbose, verbose_option
 from .run import json_option, show_run, store_option
 
 if TYPE_CHECKING:
@@ -42,6 +42,7 @@ OF_FILES = ("bugs", "fixed", "system", "revision", "narrative", "svg")
 @click.option("--narrative", is_flag=True, help="Tell what happened, step by step.")
 @click.option("--svg", type=click.Path(path_type=Path), help="Draw what happened into this file.")
 @store_option
+@verbose_option
 @json_option
 def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
     """Repeat RUN (a run directory, or a file in it) or a replay FILE.
@@ -156,7 +157,7 @@ def _show(
     from ..report.verdict import render_verdict  # noqa: PLC0415  keeps --help fast
 
     repetition = regression.shown
-    trace = "the recorded one" if repetition.same else "another than the recorded one"
+    trace = "same as recorded" if repetition.same else "differs from the recorded one"
     if options["narrative"]:
         from ..report.narrative.render import render_narrative  # noqa: PLC0415  as above
 
@@ -181,7 +182,8 @@ def _show(
             )
         )
     else:
-        emit(f"recorded: {title}\n\n{render_verdict(verdict.to_json())}\ntrace:  {trace}")
+        click.echo(f"recorded: {title}", err=True)
+        emit(f"{render_verdict(verdict.to_json(), verbose=is_verbose())}\ntrace:  {trace}")
 
 
 # Run directories.
@@ -204,7 +206,7 @@ def _run_again(directory: RunDirectory, on: str | None, store: Path, *, json_out
         click.echo(
             f"The trace is that of {directory.path}, step by step."
             if same
-            else f"The trace is another than that of {directory.path}: the code was changed since.",
+            else f"The trace differs from that of {directory.path}: the code has changed since.",
             err=True,
         )
     return verdict.exit_code

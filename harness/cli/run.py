@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .options import COUNT, POSITIVE, RATE, SECONDS, emit
+from .options import COUNT, POSITIVE, RATE, SECONDS, emit, is_verbose, verbose_option
 
 if TYPE_CHECKING:
     from ..backends.hosts.inventory import NamedHost
@@ -156,6 +156,7 @@ hosts_option = click.option(
     "--fail-fast", is_flag=True, help="Check the run while it goes on, and stop it at the first violation."
 )
 @store_option
+@verbose_option
 @json_option
 def run(
     store: Path,
@@ -232,5 +233,5 @@ def show_run(
 
         verdict, directory = execute_run(prepared, store, watch, fail_fast=fail_fast)
     document = verdict.to_json()
-    emit(json.dumps(document, default=str) if json_output else render_verdict(document))
+    emit(json.dumps(document, default=str) if json_output else render_verdict(document, verbose=is_verbose()))
     return verdict, directory

@@ -18,7 +18,7 @@ from splitbrain.histories import HistoryError, read_history
 from ..backends.capabilities import NETNS
 from ..backends.netns.network import become_root
 from ..errors import INVALID, UNKNOWN, UndecidedError, UsageError
-from ..report.run_page import violation_time
+from ..report.run_page import violation_time, with_stored_context
 from ..report.text import plural
 from ..runner.judge import judge_and_keep
 from ..runner.prepare import prepare_again
@@ -125,7 +125,7 @@ def _suspects(directory: RunDirectory, record: RunRecord, kind: str) -> list[str
         history = read_history(directory.history, format="jsonl", tolerate_torn=True)
     except HistoryError as error:
         raise UsageError(str(error)) from error
-    seen = violation_time({"violations": violations}, history, {})
+    seen = violation_time(with_stored_context({"violations": violations}, history))
     if seen is None or record.outcome is None:
         return []
     began = {each.id: each.began for each in record.outcome.faults if each.began is not None}

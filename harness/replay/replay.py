@@ -7,9 +7,12 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from splitbrain.histories import build_history
+
 from ..errors import UsageError
 from ..faults.base import not_promised
 from ..faults.plan import validate_plan
+from ..runner.context import context_of
 from ..runner.resolve import resolve
 from ..simulation.check_case import assess
 from ..simulation.edits import with_faults
@@ -189,4 +192,12 @@ def verdict_of(repetition: Repetition) -> Verdict:
         operations=sum(line["type"] == "invoke" for line in outcome.lines),
         trace={"digest": outcome.trace.digest(), "recorded": repetition.same},
         remarks=repetition.remarks,
+        context=context_of(
+            repetition.assessment.violations,
+            build_history(outcome.lines),
+            notes=outcome.notes,
+            faults=outcome.records,
+            crashes=outcome.struck.items(),
+            lines=outcome.lines,
+        ),
     )

@@ -65,11 +65,12 @@ def render_coverage(coverage: Mapping[str, Any], *, table: bool = False) -> list
             lines += ["", f"Workload {workload}:", "", *_table(faults, rows)]
             continue
         ran = [
-            f"{sum(row.kind == 'rule' and row.counts.get(fault, 0) > 0 for row in rows)} under {fault}"
+            f"{sum(row.kind == 'rule' and row.counts.get(fault, 0) > 0 for row in rows)} "
+            f"{'without faults' if fault == 'no fault' else f'during {fault}'}"
             for fault in faults
         ]
-        told = f"Rules that ran with the workload {workload}, of {len(rules)}"
-        lines += wrap(f"{told}: {', '.join(ran)}.", width, rest="  ")
+        told = f"Of {plural(len(rules), 'rule')}, the workload {workload} ran"
+        lines += wrap(f"{told} {', '.join(ran)}.", width, rest="  ")
     return lines
 
 

@@ -1,20 +1,21 @@
-"""Explorations as text: the line that says how one goes, and what it came to."""
+"""The progress line and the verdict of `splitbrain explore`, in the shape of `verdict.py`."""
 
 from __future__ import annotations
 
+import shlex
 from typing import TYPE_CHECKING, Any
 
-from ..verdict import kind_in_words
+from ..search.verdict import article
 from .coverage import render_coverage
 from .progress import LiveLine
-from .text import plural, render_table, terminal_width, wrap
+from .text import GAP, plural, render_table, terminal_width, wrap
+from .verdict import headline, indented, joined, with_witness
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
-WORDS = {True: "valid", False: "INVALID", "unknown": "unknown"}
 SEEDS_NAMED = 8
-POINTS_NAMED = 20
+POINTS_NAMED = 5
 
 
 class ExplorationLine(LiveLine):
@@ -40,56 +41,104 @@ def campaign_line(*, runs: int, virtual: float, violations: int, seconds: float)
     )
 
 
-def render_campaign(verdict: Mapping[str, Any], *, table: bool = False) -> str:
-    """Return the verdict of a campaign for people; with `table`, the calls of each rule under each fault."""
+def render_campaign(
+    verdict: Mapping[str, Any],
+    first: Mapping[str, Any] | None = None,
+    *,
+    table: bool = False,
+    verbose: bool = False,
+) -> str:
+    """Return the verdict of a search, with the witness in `first`, the verdict of its first failing run.
+
+    `verbose` adds milestones and rule coverage, and `table` how often each rule ran under each fault.
+    """
     width = terminal_width()
-    lines = wrap(f"{WORDS[verdict['valid']]}: {verdict['reason']}", width)
-    if not verdict["violations"] and verdict["runs"] and "extent" in verdict:
-        searched = f"Searched {plural(verdict['runs'], 'seed')} from {verdict['first_seed']}"
-        lines += wrap(f"{searched}: {extent_in_words(verdict['extent'])}", width)
-    lines.append("")
-    for each in verdict["violations"]:
-        lines += _violation(each, width)
-    line = campaign_line(
-        runs=verdict["runs"],
-        virtual=verdict["virtual_hours"],
-        violations=sum(each["runs"] for each in verdict["violations"]),
-        seconds=verdict["seconds"],
-    )
-    lines.append(line.strip() + f"  {verdict['node_steps']:,} node steps")
+    head, inner = headline(verdict, width), width - len(GAP)
+    limits = [*_searched(verdict, inner), *_undecided(verdict["undecided"], inner)]
     if verdict["unrepeated"]:
-        seeds = ", ".join(map(str, verdict["unrepeated"][:SEEDS_NAMED]))
-        lines += wrap(f"Violations that did not come back, seeds: {seeds}.", width)
-    lines += _undecided(verdict["undecided"], width)
-    lines += _milestones(verdict["milestones"], width)
-    lines += ["", *render_coverage(verdict["coverage"], table=table)]
-    return "\n".join(lines).rstrip()
-
-
-def render_crashes(verdict: Mapping[str, Any]) -> str:
-    """Return the verdict of crashes at each point of a scenario for people."""
-    width = terminal_width()
-    lines = [*wrap(f"{WORDS[verdict['valid']]}: {verdict['reason']}", width), ""]
-    if verdict["violations"]:
-        rows = [
-            {
-                "node": each["crash"]["node"],
-                "right after": f"{each['crash']['after']} {each['crash']['ordinal']}",
-                "by": "power cut" if each["crash"]["power"] else "kill",
-                "violation": each["kind"],
-            }
-            for each in verdict["violations"][:POINTS_NAMED]
+        limits += wrap(f"Violations that did not repeat: {_seeds(verdict['unrepeated'])}.", inner)
+    if verbose or not verdict["violations"]:
+        limits += _milestones(verdict, inner, verbose=verbose)
+    coverage = render_coverage(verdict["coverage"], table=table) if verbose or table else []
+    if not verdict["violations"]:
+        files = [each["file"] for each in verdict["undecided"]["seeds"] if each["file"]]
+        commands = [
+            f"repeat: splitbrain replay {shlex.quote(file)}" for file in files[: None if verbose else 1]
         ]
-        lines += [render_table(rows, list(rows[0])), ""]
-        left = len(verdict["violations"]) - len(rows)
-        if left:
-            lines += [f"and {plural(left, 'more point')}.", ""]
-    for kind, file in verdict["files"].items():
-        lines.append(f"{kind}: splitbrain replay {file}")
-    lines.append(
-        f"{verdict['tried']:,} of {plural(verdict['points'], 'point')} in {verdict['seconds']:.1f} s"
-    )
-    return "\n".join(lines)
+        if verdict["runs"] and not commands:
+            commands = [f"next:   add --seed {verdict['first_seed'] + verdict['runs']} to search further"]
+        return joined([[*head, *indented(limits)], coverage, commands])
+    worst, *others = verdict["violations"]
+    found = wrap(f"Found with {_seeds(worst['seeds'], worst['runs'])}.", width)
+    for each in others:
+        told = f"Also {each['kind']}, with {_seeds(each['seeds'], each['runs'])}: {each['summary']}"
+        found += wrap(told, width, rest=GAP)
+        found += (
+            [f"{GAP}splitbrain replay {shlex.quote(each['file'])}"]
+            if each["file"] not in (None, worst["file"])
+            else []
+        )
+    return _with_first(head, worst, first, [[*found, *limits], coverage, _commands(worst["file"])], width)
+
+
+def render_crashes(verdict: Mapping[str, Any], first: Mapping[str, Any] | None = None) -> str:
+    """Return the verdict of a crash at each point of a scenario; `first` is that of the first failing run."""
+    width = terminal_width()
+    head = headline(verdict, width)
+    points_in_all = plural(verdict["points"], "crash point")
+    tried = f"Tried {verdict['tried']:,} of {points_in_all} in {verdict['seconds']:.1f} s."
+    if not verdict["violations"]:
+        return joined([[*head, f"{GAP}{tried}"]])
+    rows = [
+        {
+            "node": each["crash"]["node"],
+            "right after": f"{each['crash']['after']} {each['crash']['ordinal']}",
+            "by": "power cut" if each["crash"]["power"] else "kill",
+            "violation": each["kind"],
+        }
+        for each in verdict["violations"][:POINTS_NAMED]
+    ]
+    left = len(verdict["violations"]) - len(rows)
+    points = [
+        *render_table(rows, list(rows[0])).split("\n"),
+        *([f"and {plural(left, 'more point')}"] if left else []),
+    ]
+    file, *others = verdict["files"].values()
+    commands = [*_commands(file), *(f"repeat: splitbrain replay {shlex.quote(each)}" for each in others)]
+    return _with_first(head, verdict["violations"][0], first, [[*points, tried], commands], width)
+
+
+def _with_first(
+    head: Sequence[str],
+    found: Mapping[str, Any],
+    run: Mapping[str, Any] | None,
+    rest: Sequence[Sequence[str]],
+    width: int,
+) -> str:
+    """Show what a search found by the witness in its run's verdict; without one, by its summary."""
+    violations = (each for each in (run or {}).get("violations", ()) if each["kind"] == found["kind"])
+    return with_witness(head, next(violations, found), (run or {}).get("context"), rest, width)
+
+
+def _commands(file: str | None) -> list[str]:
+    verbs = {"shrink": "shrink", "repeat": "replay"}
+    return [f"{name}: splitbrain {verb} {shlex.quote(file)}" for name, verb in verbs.items()] if file else []
+
+
+def _searched(verdict: Mapping[str, Any], width: int) -> list[str]:
+    seconds = verdict["virtual_hours"] * 3600
+    simulated = f"{seconds / 3600:,.1f} hours" if seconds >= 3600 else f"{seconds:,.0f} s"
+    told = f"Searched {plural(verdict['runs'], 'seed')} from {verdict['first_seed']}"
+    told += f" in {verdict['seconds']:.1f} s"
+    told += f" ({simulated} of simulated time)" if seconds >= 1 else ""
+    looked = not verdict["violations"] and verdict["runs"] and "extent" in verdict
+    return wrap(f"{told}: {extent_in_words(verdict['extent'])}" if looked else f"{told}.", width)
+
+
+def _seeds(seeds: Sequence[int], count: int = 0) -> str:
+    more = max(count, len(seeds)) - min(SEEDS_NAMED, len(seeds))
+    named = ", ".join(map(str, seeds[:SEEDS_NAMED]))
+    return f"{'seed' if len(seeds) == 1 else 'seeds'} {named}{f' and {more:,} more' if more else ''}"
 
 
 def extent_in_words(extent: Mapping[str, Any]) -> str:
@@ -116,41 +165,21 @@ def _states(extent: Mapping[str, Any]) -> str:
     )
 
 
-def _violation(each: Mapping[str, Any], width: int) -> list[str]:
-    named = ", ".join(map(str, each["seeds"][:SEEDS_NAMED]))
-    named_kind = kind_in_words(each["kind"], each["summary"])
-    more = each["runs"] - min(SEEDS_NAMED, len(each["seeds"]))
-    lines = wrap(f"{named_kind}  {each['summary']}", width, rest=" " * (len(each["kind"]) + 2))
-    lines += wrap(
-        f"{'seed' if each['runs'] == 1 else 'seeds'} {named}" + (f" and {more} more" if more else ""),
-        width,
-        "    ",
-    )
-    if each["file"]:
-        lines.append(f"    splitbrain replay {each['file']}")
-        lines.append(f"    splitbrain shrink {each['file']}")
-    return [*lines, ""]
-
-
 def _undecided(undecided: Mapping[str, Any], width: int) -> list[str]:
-    """Name the runs that decided nothing, with the commonest reason and the files that repeat some."""
+    """Name the runs that decided nothing, with the commonest reason."""
     if not undecided["runs"]:
         return []
     reasons = [each["reason"] for each in undecided["seeds"]]
-    seeds = ", ".join(str(each["seed"]) for each in undecided["seeds"][:SEEDS_NAMED])
-    more = undecided["runs"] - min(SEEDS_NAMED, len(reasons))
-    lines = wrap(
-        f"{plural(undecided['runs'], 'run')} decided nothing ({'seed' if len(reasons) == 1 else 'seeds'} "
-        f"{seeds}{f' and {more} more' if more else ''}): {max(reasons, key=reasons.count)}",
-        width,
-    )
-    return lines + [f"    splitbrain replay {each['file']}" for each in undecided["seeds"] if each["file"]]
+    seeds = _seeds([each["seed"] for each in undecided["seeds"]], undecided["runs"])
+    commonest = max(reasons, key=reasons.count)
+    return wrap(f"{plural(undecided['runs'], 'run')} decided nothing ({seeds}): {commonest}", width)
 
 
-def _milestones(milestones: Mapping[str, int], width: int) -> list[str]:
-    missed = [name for name, seen in milestones.items() if not seen]
-    lines = []
-    for name in missed:
-        lines += wrap(f"No run saw {'an' if name[:1] in 'aeiou' else 'a'} {name}.", width)
-    seen = ", ".join(f"{name} in {plural(count, 'run')}" for name, count in milestones.items() if count)
-    return lines + (wrap(f"Seen: {seen}.", width) if seen else [])
+def _milestones(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> list[str]:
+    counts = verdict["milestones"]
+    missed = [f"No run saw {article(name)}." for name, count in counts.items() if not count]
+    sentences = [each for each in missed if each not in verdict["reason"]]
+    if verbose and any(counts.values()):
+        seen = ", ".join(f"{name} in {plural(count, 'run')}" for name, count in counts.items() if count)
+        sentences.append(f"Seen: {seen}.")
+    return wrap(" ".join(sentences), width) if sentences else []

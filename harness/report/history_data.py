@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.histories.history import NEVER, NO_TIME
 
 from .text import as_json, printable, shorten
-from .witness_text import label_of
+from .witness.labels import label_of
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
@@ -98,6 +98,7 @@ def history_data(
     }
     if proof is not None and proof.get("kind") == ORDER_RANKED:
         data["rank"] = pack(_ranks(invokes, proof))
+        data["ranked_by_key"] = len(proof["keys"]) > 1
     return data
 
 
@@ -147,7 +148,7 @@ def _labels(history: History, chosen: range) -> Iterator[str]:
                 "status": ("ok", "fail", "info")[history.status[index]],
                 "applied": applied,
             }
-            text = printable(label_of(operation, LABEL))
+            text = shorten(label_of(operation), LABEL)
             if known:
                 said[plain] = text
         yield text

@@ -6,9 +6,9 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ..errors import INVALID, UNKNOWN, USAGE, VALID
-from .text import colours_wanted, plural, printable, render_table, terminal_width
-from .verdict import WORDS, coloured, render_total
+from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
+from .text import GAP, colours_wanted, plural, printable, render_table, terminal_width, wrap
+from .verdict import WORDS, coloured
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -18,6 +18,16 @@ COLUMNS = {"valid": VALID, "invalid": INVALID, "unknown": UNKNOWN, "unreadable":
 """The columns of the table, by exit codes."""
 WIDEST_WORD = 9
 MOST_NAMED = 3
+ENDS = {
+    VALID: "valid",
+    MISSED: "valid, but missed a bound",
+    UNKNOWN: "unknown",
+    INVALID: "invalid",
+    USAGE: "could not be read",
+    HARNESS: "not decided, as splitbrain failed",
+}
+"""How a file ended, by its exit code."""
+MAX_FILES_IN_TOTAL = 20
 
 
 class Summary:
@@ -71,3 +81,14 @@ class Summary:
         named = ", ".join(map(printable, self._others[:MOST_NAMED]))
         more = ", ..." if len(self._others) > MOST_NAMED else ""
         return [f"Left out {plural(len(self._others), 'file')} without a history: {named}{more}."]
+
+
+def render_total(codes: Mapping[str, int], *, width: int | None = None) -> str:
+    """Return how many of several files ended how, by their exit codes, and which are not valid."""
+    counts = [(word, sum(code == each for each in codes.values())) for code, word in ENDS.items()]
+    told = ", ".join(f"{count:,} {word}" for word, count in counts if count)
+    others = [(file, ENDS[code]) for file, code in codes.items() if code != VALID]
+    more = [f"{GAP}and {len(others) - MAX_FILES_IN_TOTAL:,} more"] if len(others) > MAX_FILES_IN_TOTAL else []
+    named = [f"{GAP}{printable(file)}: {word}" for file, word in others[:MAX_FILES_IN_TOTAL]]
+    lines = wrap(f"{plural(len(codes), 'file')}: {told}.", terminal_width() if width is None else width)
+    return "\n".join(["", *lines, *named, *more])

@@ -82,9 +82,9 @@ def write_files(files: Files, verdict: Verdict, path: Path) -> None:
         else:
             _write(files.certificate, json.dumps(versioned(verdict.certificate)) + "\n", "certificate")
     if files.dot is not None:
-        from .witness_dot import render_dot  # noqa: PLC0415  only when asked for
+        from .witness.dot import render_dot  # noqa: PLC0415  only when asked for
 
-        graph = render_dot(verdict.to_json())
+        graph = render_dot(with_context(verdict))
         if graph is None:
             _say(f"there are no conflicting operations, so {files.dot} was not written.")
         else:
@@ -92,10 +92,20 @@ def write_files(files: Files, verdict: Verdict, path: Path) -> None:
     if files.junit is not None:
         write_junit(files.junit, [verdict.to_json()])
     if files.witness is not None:
-        from .witness_page import render_page  # noqa: PLC0415  jinja2 is needed for it alone
+        from .witness.page import render_page  # noqa: PLC0415  jinja2 is needed for it alone
 
         history = load_history(path) if verdict.history is None else verdict.history
-        _write(files.witness, render_page(verdict.to_json(), history, verdict.certificate), "picture")
+        _write(files.witness, render_page(with_context(verdict), history, verdict.certificate), "picture")
+
+
+def with_context(verdict: Verdict) -> dict[str, Any]:
+    """Return the JSON form of a verdict; that of a history file gets the nodes and times that it has."""
+    document = verdict.to_json()
+    if verdict.context is None and verdict.history is not None and verdict.violations:
+        from ..runner.context import context_of  # noqa: PLC0415  only for violations
+
+        document["context"] = {"operations": context_of(verdict.violations, verdict.history)["operations"]}
+    return document
 
 
 def write_junit(target: Path, verdicts: Sequence[Mapping[str, Any]]) -> None:

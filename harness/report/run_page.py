@@ -12,11 +12,14 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.protocols.notes import load_notes
+from splitbrain.checkers.result import Violation
 from splitbrain.histories import HistoryError, read_history
+from splitbrain.systems.contract import SECOND
 
 from ..compat.versions import NewerVersionError
 from ..errors import HarnessError, UsageError
 from ..maelstrom.system import ProgramSystem
+from ..runner.context import context_of
 from ..runner.judge import judge, judge_and_keep
 from ..runner.members import as_typed
 from ..runner.record import damage, read_record
@@ -24,12 +27,13 @@ from ..runner.resolve import resolve
 from ..runner.run_code import find_code
 from ..servers import Servers
 from ..verdict import GATES
-from .explanation import paragraph
+from .measurements import measured_rows, sensitivity_lines
 from .pages import render
 from .run_timeline import MICROSECOND, lanes, notes_data
+from .sanity_checks import observed_text
 from .text import plural, printable
-from .verdict import measured_rows, observed_text, sensitivity_lines
-from .witness_page import common_parts
+from .witness.page import common_parts
+from .witness.view import clearest_first, witness_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -115,7 +119,8 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
     outcome = record.outcome
     faults = outcome.faults if outcome else ()
     ended = outcome.ended if outcome else max((*history.time, *history.end_time), default=0)
-    moment = violation_time(verdict, history, notes)
+    verdict = with_stored_context(verdict, history, notes, faults)
+    moment = violation_time(verdict)
     run = {
         "ended": max(1, ended // MICROSECOND),
         "lanes": lanes(
@@ -125,14 +130,12 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         **notes_data(notes, moment),
     }
     gates = [
-        {**each, "asks": GATES.get(each["gate"], ""), "observed": printable(observed_text(each["observed"]))}
+        {**each, "asks": GATES.get(each["gate"], ""), "observed": observed_text(each)}
         for each in verdict["gates"]
     ]
     failed = sum(not each["held"] for each in gates)
     diagram, no_diagram = _diagram(spec, resolved, outcome, verdict)
     parts = common_parts(verdict, history, _proof(directory, verdict), {"run": run})
-    # The commands below name the certificates.
-    parts["paragraph"] = printable(paragraph(verdict, with_proof=False))
     return render(
         "run.html",
         **parts,
@@ -151,7 +154,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         remarks=[printable(str(each)) for each in verdict["remarks"]],
         faults=list(_faults(faults, verdict["measurements"].get("recoveries", ()))),
         measured=measured_rows(verdict["measurements"]),
-        sensitivity=[line.strip() for line in sensitivity_lines(verdict, ENDLESS)],
+        sensitivity=[line.strip() for line in sensitivity_lines(verdict.get("sensitivity"), ENDLESS)],
         diagram=diagram,
         no_diagram=no_diagram,
         logs=list(_logs(directory)),
@@ -159,21 +162,27 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
     )
 
 
-def violation_time(
-    verdict: Mapping[str, Any], history: History, notes: Mapping[str, Sequence[NodeNote]]
-) -> int | None:
-    """Return when the first violation was seen, in nanoseconds."""
-    for violation in verdict["violations"]:
-        evidence = violation.get("evidence") or {}
-        positions = {each["position"] for each in evidence.get("operations") or ()}
-        lines = {(each.get("node"), each.get("line")) for each in evidence.get("notes") or ()}
-        times = [each.time for each in history if each.invoke in positions] if positions else []
-        if lines:
-            times += [note.time for own in notes.values() for note in own if (note.node, note.line) in lines]
-        seen = [time for time in times if time is not None]
-        if seen:
-            return max(seen)
-    return None
+def with_stored_context(
+    verdict: Mapping[str, Any],
+    history: History,
+    notes: Mapping[str, Sequence[NodeNote]] | None = None,
+    faults: Sequence[FaultRecord] = (),
+) -> Mapping[str, Any]:
+    """Return a stored verdict with its `context`, which earlier releases didn't store."""
+    if "context" in verdict:
+        return verdict
+    violations = [
+        Violation(each["kind"], each["summary"], each["evidence"]) for each in verdict["violations"]
+    ]
+    return {**verdict, "context": context_of(violations, history, notes=notes, faults=faults)}
+
+
+def violation_time(verdict: Mapping[str, Any]) -> int | None:
+    """Return when the violation that a report shows first was seen, in nanoseconds."""
+    moments = (
+        witness_of(each, verdict.get("context")).moment for each in clearest_first(verdict["violations"])
+    )
+    return next((round(each * SECOND) for each in moments if each is not None), None)
 
 
 def _proof(directory: RunDirectory, verdict: Mapping[str, Any]) -> dict[str, Any] | None:
@@ -243,7 +252,7 @@ def _faults(
         yield {
             "name": record.fault,
             "cells": [
-                ", ".join(record.nodes) or "nobody",
+                ", ".join(record.nodes) or "no node",
                 _seconds(record.began / 1e9),
                 "to the end" if record.cleared is None else _seconds((record.cleared - record.began) / 1e9),
                 {True: "yes", False: "no", None: "not observed"}[record.took_effect],
@@ -287,5 +296,6 @@ def _logs(directory: RunDirectory) -> Iterator[dict[str, str]]:
             yield {
                 "node": path.parent.name if path.name == "node.log" else path.stem,
                 "told": told,
+                "near": "",
                 "text": "\n".join(map(printable, text.rstrip().split("\n"))),
             }

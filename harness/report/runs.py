@@ -6,8 +6,9 @@ from typing import TYPE_CHECKING, Any
 
 from .junit import Case, Suite, render_suites
 from .kinds import legend
+from .measurements import measured_rows
 from .text import as_json, plural, printable, shorten, terminal_width, wrap
-from .verdict import WORDS, measured_rows
+from .verdict import WORDS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

@@ -12,6 +12,8 @@ if TYPE_CHECKING:
 
 CHARACTER = 6.1
 """The width of a character of the small font, in pixels; about."""
+MONOSPACE_PIXELS = 7.5
+"""The width of a character in a `figure`."""
 
 
 def element(name: str, content: str = "", /, *, title: str = "", **attributes: object) -> str:
@@ -69,6 +71,29 @@ def line(
 def group(parts: Iterable[str], *, title: str = "", class_: str | None = None) -> str:
     """Return elements as one, with one hover title."""
     return element("g", "".join(parts), title=title, class_=class_)
+
+
+def figure(parts: Iterable[str], width: float, height: float, name: str, title: str) -> str:
+    """Return a picture for a page, which styles it. `name` must be unique in the page."""
+    head = element("path", d="M0 0 L10 5 L0 10 z", class_="head")
+    sizes = {"viewBox": "0 0 10 10", "refX": 9, "refY": 5, "markerWidth": 6, "markerHeight": 6}
+    marker = element("marker", head, title="", id=f"{name}-head", orient="auto", **sizes)
+    return element(
+        "svg",
+        element("defs", marker) + "".join(parts),
+        title=title,
+        class_="figure",
+        role="img",
+        viewBox=f"0 0 {width:.0f} {height:.0f}",
+        width=f"{width:.0f}",
+        height=f"{height:.0f}",
+        xmlns="http://www.w3.org/2000/svg",
+    )
+
+
+def arrow(path: str, name: str, class_: str) -> str:
+    """Return a path that ends in the arrowhead of the `figure` of that name."""
+    return element("path", d=path, class_=class_, marker_end=f"url(#{name}-head)")
 
 
 def words(content: str) -> str:

@@ -1,9 +1,11 @@
-"""Small text, safe to print on anyone's terminal: widths, values, counts, and tables of names."""
+"""Text helpers for the terminal: wrapping, escaping, numbers and tables."""
 
 from __future__ import annotations
 
 import json
+import math
 import os
+import re
 import shutil
 import sys
 import textwrap
@@ -19,6 +21,7 @@ NARROWEST, WIDEST = 40, 160
 GAP = "  "
 NARROW = 18
 """A column is made no narrower than this to fit a table; if that is not enough, rows become paragraphs."""
+_BREAKS = re.compile(r"[\t\n\r]+")
 
 
 def terminal_width() -> int:
@@ -46,8 +49,18 @@ def as_json(value: Any, longest: int = 60) -> str:
 
 
 def printable(text: str) -> str:
-    """Replace characters that would steer a terminal."""
-    return "".join(each if each.isprintable() else "\N{REPLACEMENT CHARACTER}" for each in text)
+    """Replace line breaks and tabs by a space, and other control characters by U+FFFD."""
+    if text.isprintable():
+        return text
+    spaced = _BREAKS.sub(" ", text)
+    return "".join(each if each.isprintable() else "\N{REPLACEMENT CHARACTER}" for each in spaced)
+
+
+def number(value: float) -> str:
+    """Return a number to about four digits, without an exponent."""
+    digits = max(0, 3 - math.floor(math.log10(abs(value)))) if value and math.isfinite(value) else 0
+    text = f"{value:,.{digits}f}"
+    return text.rstrip("0").rstrip(".") if digits else text
 
 
 def wrap(text: str, width: int, first: str = "", rest: str | None = None) -> list[str]:
@@ -62,7 +75,7 @@ def wrap(text: str, width: int, first: str = "", rest: str | None = None) -> lis
 
 
 def plural(count: int, noun: str) -> str:
-    """Return "1 gate", "2 gates"."""
+    """Return "1 run", "2 runs"."""
     return f"{count:,} {noun}" if count == 1 else f"{count:,} {noun}s"
 
 

@@ -1,112 +1,116 @@
-"""A verdict for people: what it is, what was checked, what broke, what was measured, how to repeat it."""
+"""A verdict for the terminal.
+
+Every verdict has the same four parts:
+
+1. the verdict and its reason;
+2. the evidence: the witness of the first violation, or what was tested;
+3. what limits the verdict: failed sanity checks, undecided checks, remarks;
+4. the commands to run next.
+
+With `verbose` every kind of violation, the methods, the sensitivity and the measurements are shown too.
+"""
 
 from __future__ import annotations
 
 import shlex
+from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
+from splitbrain.checkers.values import listed
+
 from ..verdict import kind_in_words
-from .text import DEFAULT_WIDTH, as_json, colours_wanted, plural, printable, shorten, terminal_width, wrap
-from .witness_text import render_witness
+from .measurements import measurement_lines, sensitivity_lines
+from .sanity_checks import availability_limit, observed_text
+from .text import GAP, colours_wanted, number, plural, shorten, terminal_width, wrap
+from .witness.text import render_witness
+from .witness.view import clearest_first, witness_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 WORDS = {True: ("VALID", "32"), False: ("INVALID", "31"), "unknown": ("UNKNOWN", "33")}
 """The word for each verdict, and the number of its terminal colour (green, red, yellow)."""
 MISSED_WORD = ("MISSED", "33")
-"""The word for a valid run that missed a bound that was asked for."""
-ENDS = {
-    VALID: "valid",
-    MISSED: "valid, but missed a bound",
-    UNKNOWN: "unknown",
-    INVALID: "invalid",
-    USAGE: "could not be read",
-    HARNESS: "not decided, as splitbrain failed",
-}
-"""How a file ended, by its exit code."""
-MOST_NAMED = 20
-"""How many files a total names."""
-MEASUREMENTS = {
-    "seconds": ("length of the run", "{:,.1f} s"),
-    "operations": ("operations", "{:,}"),
-    "messages_per_operation": ("messages between servers", "{:,.2f} an operation"),
-    "stable_p50": ("stable latency, median", "{:,.0f} ms"),
-    "stable_p95": ("stable latency, p95", "{:,.0f} ms"),
-    "stable_p99": ("stable latency, p99", "{:,.0f} ms"),
-    "stable_max": ("stable latency, longest", "{:,.0f} ms"),
-    "throughput": ("throughput", "{:,.1f} ok a second"),
-    "p50": ("median latency", "{:,.2f} ms"),
-    "p95": ("95th percentile", "{:,.2f} ms"),
-    "p99": ("99th percentile", "{:,.2f} ms"),
-    "max": ("slowest", "{:,.2f} ms"),
-    "availability": ("availability", "{:.2%} of operations ok"),
-    "served": ("served", "{:.2%} of the time"),
-    "longest_outage": ("longest outage", "{:,.2f} s"),
-    "recovery": ("slowest recovery", "{:,.2f} s"),
-}
-"""Name and form of each measurement. Others are shown as they are."""
+"""The word for a valid run that missed a bound of `--require`."""
 UNDECIDED = "auto"
 """The method of a history that nothing decided."""
-MOST_LISTED = 5
-"""How many violations beyond the first of their kind get a sentence each."""
-LOG_LINES = 12
-LOW = 0.5
-"""Below such a share of caught bugs a verdict says which ones it would have missed."""
-WAYS = {
-    "stale": "old values returned",
-    "lost": "acknowledged writes lost",
-    "repeated": "writes applied twice",
-    "other-key": "values of another key returned",
-    "swapped": "two answers in the wrong order",
-}
-"""The kinds of simulated bugs in words."""
-EXAMPLES = 3
-INDENT = "  "
-
-MOST_NOTES = 8
-"""Notes that are shown; the rest are counted."""
+MAX_LINES = 30
+"""The witness is shortened so that a verdict fits into this many lines."""
+MAX_OTHER_KINDS = 2
+MAX_LISTED_VIOLATIONS = 20
+LOW_SENSITIVITY = 0.5
+"""A smaller share of caught bugs limits a valid verdict."""
 
 
 def render_verdict(
-    verdict: Mapping[str, Any], *, width: int | None = None, colour: bool | None = None
+    verdict: Mapping[str, Any], *, width: int | None = None, colour: bool | None = None, verbose: bool = False
 ) -> str:
-    """Return a verdict (DESIGN: verdict) as text.
-
-    `width` defaults to the terminal's; `colour` to whether standard output is a terminal.
-    """
+    """Return the JSON form of a verdict as text. `width` and `colour` default to those of the terminal."""
     width = terminal_width() if width is None else width
-    sections = [
-        _headline(verdict, width, colour=colours_wanted() if colour is None else colour),
-        *_violations(verdict.get("violations", ()), str(verdict.get("reason", "")), width),
-        list(_gates(verdict.get("gates", ()), width)),
-        list(_requirements(verdict.get("requirements", ()), width)),
-        list(sensitivity_lines(verdict, width)),
-        list(_measurements(verdict.get("measurements") or {}, width)),
-        [line for remark in verdict.get("remarks", ()) for line in wrap(str(remark), width, "remark: ")],
-        list(_where(verdict)),
+    head = headline(verdict if verbose else _with_first_reason(verdict), width, colour=colour)
+    tested = [*what_was_tested(verdict, width, verbose=verbose), *limits(verdict, width, verbose=verbose)]
+    after = [
+        list(measurement_lines(verdict.get("measurements") or {}, width)) if verbose else [],
+        list(_commands(verdict)),
     ]
+    violations, context = verdict.get("violations") or (), verdict.get("context")
+    if not violations:
+        return joined([[*head, *indented(tested)], *after])
+    if verbose:
+        return joined([*every_violation(verdict, head, width), tested, *after])
+    first, violations = violations[0], clearest_first(violations)
+    if violations[0] is not first:
+        head = headline({**verdict, "reason": violations[0].get("summary")}, width, colour=colour)
+    tested = [*_other_violations(violations, width), *tested]
+    return with_witness(head, violations[0], context, [tested, *after], width)
+
+
+def _with_first_reason(verdict: Mapping[str, Any]) -> Mapping[str, Any]:
+    """A valid verdict's reason has a sentence from each checker; keep the first, and name the others."""
+    if verdict.get("valid") is not True or len(verdict.get("checks", ())) <= 1:
+        return verdict
+    reason, (first, *others) = str(verdict["reason"]), verdict["checks"]
+    for other in {each.get("reason") for each in others} - {first.get("reason"), None}:
+        reason = reason.replace(f" {other}", "")
+    names = [str(each["checker"]) for each in others]
+    return {**verdict, "reason": f"{reason} The {listed(names)} check{'s' * (len(names) > 1)} passed too."}
+
+
+def with_witness(
+    head: Sequence[str],
+    violation: Mapping[str, Any],
+    context: Mapping[str, Any] | None,
+    rest: Sequence[Sequence[str]],
+    width: int,
+) -> str:
+    """Return a headline, a violation's witness and further sections, in `MAX_LINES` if that can be done."""
+    witness = witness_of(violation, context)
+    told = "".join(witness.summary.split()) in "".join("".join(head).split())
+    summary = (
+        [] if told else wrap(f"{kind_in_words(witness.kind, witness.summary)}: {witness.summary}", width, GAP)
+    )
+    head = [*head, *summary, *(wrap(witness.where, width, GAP) if witness.where else [])]
+    room = MAX_LINES - len(joined([head, *rest]).split("\n")) - 1
+    return joined([head, indented(render_witness(witness, width - len(GAP), max(room, 1))), *rest])
+
+
+def joined(sections: Iterable[Sequence[str]]) -> str:
+    """Return sections of lines as one text, with a blank line between them."""
     return "\n\n".join("\n".join(section) for section in sections if section)
 
 
-def render_total(codes: Mapping[str, int], *, width: int | None = None) -> str:
-    """Return how many of several files ended how, by their exit codes, and which are not valid."""
-    counts = [(word, sum(code == each for each in codes.values())) for code, word in ENDS.items()]
-    told = ", ".join(f"{count:,} {word}" for word, count in counts if count)
-    others = [(file, ENDS[code]) for file, code in codes.items() if code != VALID]
-    more = [f"{INDENT}and {len(others) - MOST_NAMED:,} more"] if len(others) > MOST_NAMED else []
-    named = [f"{INDENT}{printable(file)}: {word}" for file, word in others[:MOST_NAMED]]
-    lines = wrap(f"{plural(len(codes), 'file')}: {told}.", terminal_width() if width is None else width)
-    return "\n".join(["", *lines, *named, *more])
+def indented(lines: Iterable[str]) -> list[str]:
+    """Return lines one step further right."""
+    return [f"{GAP}{line}".rstrip() for line in lines]
 
 
-def _headline(verdict: Mapping[str, Any], width: int, *, colour: bool) -> list[str]:
+def headline(verdict: Mapping[str, Any], width: int, *, colour: bool | None = None) -> list[str]:
+    """Return the verdict's word and its reason."""
     missed = any(not each["held"] for each in verdict.get("requirements", ()))
     word = WORDS.get(verdict.get("valid", "unknown"), WORDS["unknown"])
     word = MISSED_WORD if missed and verdict["valid"] is True else word
-    lines = wrap(str(verdict.get("reason", "")), width, f"{word[0]}  ", INDENT)
-    return [*coloured(lines, word, colour=colour), *what_was_checked(verdict, width)]
+    lines = wrap(str(verdict.get("reason", "")), width, f"{word[0]}  ", GAP)
+    return coloured(lines, word, colour=colours_wanted() if colour is None else colour)
 
 
 def coloured(lines: Sequence[str], word: tuple[str, str], *, colour: bool) -> list[str]:
@@ -115,209 +119,108 @@ def coloured(lines: Sequence[str], word: tuple[str, str], *, colour: bool) -> li
     return [lines[0].replace(word[0], painted, 1) if colour else lines[0], *lines[1:]]
 
 
-def what_was_checked(verdict: Mapping[str, Any], width: int) -> list[str]:
-    """Say what was checked, how long that took, and by what."""
-    about = [str(verdict["file"])] if "file" in verdict else []
-    if verdict.get("model"):  # none: it took too long to guess
-        about.append(f"model {verdict['model']}")
-    about.append(f"{plural(int(verdict.get('operations') or 0), 'operation')}")
-    about.append(f"{float(verdict.get('seconds') or 0.0):.3f} s of checking")
-    checks = verdict.get("checks", ())
-    if len(checks) == 1 and checks[0].get("method") not in (None, "", UNDECIDED):
-        about.append(f"by {checks[0]['method']}")
-    lines = wrap(", ".join(about), width, INDENT)
-    if len(checks) > 1:
-        names = max(len(str(check.get("checker"))) for check in checks)
-        for check in checks:
-            outcome = WORDS.get(check.get("valid", "unknown"), WORDS["unknown"])[0].lower()
-            method = f"  by {check['method']}" if check.get("method") else ""
-            lines.append(shorten(f"{INDENT}{check.get('checker')!s:<{names}}  {outcome:<7}{method}", width))
-            reason = str(check.get("reason", ""))
-            if check.get("valid") == "unknown" and reason not in str(verdict.get("reason")):
-                lines += wrap(reason, width, INDENT * 2)
-    return lines
-
-
-def _violations(violations: Sequence[Mapping[str, Any]], headline: str, width: int) -> Iterator[list[str]]:
-    """Tell one violation of each kind in full, and the others in a sentence each.
-
-    What the headline has said is not said again.
-    """
-    kinds = [str(violation.get("kind")) for violation in violations]
-    firsts = [number for number, kind in enumerate(kinds) if kind not in kinds[:number]]
-    others = [number for number in range(len(kinds)) if number not in firsts]
-    for number in firsts:
-        violation = violations[number]
-        place = firsts.index(number) + 1
-        count = f"Violation {place} of {len(violations)}" if len(violations) > 1 else "Violation"
-        summary = str(violation.get("summary"))
-        told = "" if summary in headline else f": {summary}"
-        lines = wrap(f"{count}, {kind_in_words(kinds[number], summary)}{told}", width)
-        evidence = _evidence(violation.get("evidence") or {}, width - len(INDENT))
-        yield [*lines, *(["", *(f"{INDENT}{line}".rstrip() for line in evidence)] if evidence else [])]
+def every_violation(verdict: Mapping[str, Any], head: Sequence[str], width: int) -> Iterator[list[str]]:
+    """Yield the headline, the whole witness of the first violation of each kind, and a list of the others."""
+    violations = verdict["violations"]
+    firsts = list({each.get("kind"): each for each in reversed(violations)}.values())
+    firsts.sort(key=violations.index)
+    for violation in firsts:
+        witness = witness_of(violation, verdict.get("context"))
+        title = wrap(f"{kind_in_words(witness.kind, witness.summary)}: {witness.summary}", width, rest=GAP)
+        if violation is firsts[0]:
+            told = str(violation.get("summary")) in str(verdict.get("reason"))
+            title = [*head, *([] if told else indented(title))]
+        yield [*title, *(wrap(witness.where, width, GAP) if witness.where else [])]
+        yield indented(render_witness(witness, width - len(GAP)))
+    others = [each for each in violations if not any(each is first for first in firsts)]
     if others:
-        listed = [
-            line
-            for number in others[:MOST_LISTED]
-            for line in wrap(f"{kinds[number]}: {violations[number].get('summary')}", width, f"{INDENT}- ")
-        ]
-        unlisted = len(others) - MOST_LISTED
-        yield [
-            f"Further violations ({len(others)}), told in full by --json:",
-            *listed,
-            *([f"{INDENT}and {unlisted} more"] if unlisted > 0 else []),
-        ]
+        lines = [f"{plural(len(others), 'more violation')} of the same kinds; --json has their evidence:"]
+        for each in others[:MAX_LISTED_VIOLATIONS]:
+            lines += wrap(str(each.get("summary")), width, f"{GAP}- ")
+        unlisted = len(others) - MAX_LISTED_VIOLATIONS
+        yield [*lines, *([f"{GAP}and {unlisted:,} more"] if unlisted > 0 else [])]
 
 
-def _evidence(evidence: Mapping[str, Any], width: int) -> list[str]:
-    if "operations" in evidence:
-        return render_witness(evidence, width).split("\n")
-    if "notes" in evidence:
-        return render_notes(evidence, width).split("\n")
-    lines: list[str] = []
-    for name, value in evidence.items():
-        if isinstance(value, str) and "\n" in value:
-            tail = value.rstrip("\n").split("\n")[-LOG_LINES:]
-            lines += [f"{name}:", *(shorten(printable(f"{INDENT}{line}"), width) for line in tail)]
-        else:
-            text = printable(value) if isinstance(value, str) else as_json(value, width)
-            lines += wrap(text, width, f"{name}: ", INDENT)
+def _other_violations(violations: Sequence[Mapping[str, Any]], width: int) -> list[str]:
+    """Count the violations after the first, and quote one of each other kind."""
+    if len(violations) == 1:
+        return []
+    kinds = Counter(str(each.get("kind")) for each in violations)
+    lines = []
+    for kind in list(kinds)[1 : 1 + MAX_OTHER_KINDS]:
+        summary = next(str(each.get("summary")) for each in violations if str(each.get("kind")) == kind)
+        lines += wrap(f"Also: {summary}", width, rest=GAP)
+    counts = _counted(kinds)
+    return [*lines, *wrap(f"{len(violations):,} violations in all ({counts}); --verbose shows more.", width)]
+
+
+def _counted(counts: Mapping[str, int]) -> str:
+    return ", ".join(f"{count:,} {name}" if len(counts) > 1 else name for name, count in counts.items())
+
+
+def what_was_tested(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> list[str]:
+    """Say how much was checked under which faults; with `verbose` also by which methods."""
+    told = f"Checked {plural(int(verdict.get('operations') or 0), 'operation')}"
+    told += f" of {verdict['file']}" if "file" in verdict else ""
+    told += f" as {verdict['model']}" if verdict.get("model") else ""
+    if "faults" in (context := verdict.get("context") or {}):
+        counts = Counter(each["fault"] for each in context["faults"])
+        kinds = _counted(counts)
+        told += f", under {plural(counts.total(), 'fault')} ({kinds})" if counts else ", without faults"
+    gates = verdict.get("gates", ())
+    passed = gates and all(each.get("held") for each in gates) and (verbose or verdict["valid"] is not False)
+    told += f". All {plural(len(gates), 'sanity check')} passed." if passed else "."
+    lines = wrap(told, width - len(GAP))
+    checks = verdict.get("checks", ()) if verbose else ()
+    names = max((len(str(check.get("checker"))) for check in checks), default=0)
+    for check in checks:
+        outcome = WORDS.get(check.get("valid", "unknown"), WORDS["unknown"])[0].lower()
+        method = f"  by {check['method']}" if check.get("method") not in (None, "", UNDECIDED) else ""
+        took = f" in {check['seconds']:.3f} s" if check.get("seconds") else ""
+        lines.append(
+            shorten(f"{GAP}{check.get('checker')!s:<{names}}  {outcome:<7}{method}{took}", width - len(GAP))
+        )
     return lines
 
 
-def _gates(gates: Sequence[Mapping[str, Any]], width: int) -> Iterator[str]:
-    failed = [gate for gate in gates if not gate.get("held")]
-    if failed:
-        checks = plural(len(gates), "sanity check")
-        heading = f"{len(failed)} of {checks} failed, so this run can't be called valid:"
-        yield from wrap(heading, width)
-        for gate in failed:
-            observed = shorten(observed_text(gate.get("observed")), 4 * width)
-            yield from wrap(f"{gate.get('gate')}: {observed}", width, f"{INDENT}- ")
-    elif gates:
-        yield f"All {plural(len(gates), 'sanity check')} passed."
-    yield from _claim(gates, width)
-
-
-def observed_text(value: Any) -> str:
-    """Return what a gate observed as words: "ok 3, of 20, missing: kill-1: it never began"."""
-    if isinstance(value, dict):
-        return ", ".join(
-            f"{name}{':' if isinstance(each, (dict, list, str)) else ''} {observed_text(each)}"
-            for name, each in value.items()
+def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator[str]:
+    """Say what a reader must know to trust the verdict. A violation stands whatever else was not tested."""
+    width -= len(GAP)
+    everything = verbose or verdict.get("valid") is not False
+    for check in verdict.get("checks", ()):
+        reason = str(check.get("reason", ""))
+        if check.get("valid") == "unknown" and reason not in str(verdict.get("reason")):
+            yield from wrap(f"Not decided ({check.get('checker')}): {reason}", width, rest=GAP)
+    for gate in verdict.get("gates", ()) if everything else ():
+        if not gate.get("held"):
+            told = shorten(observed_text(gate), 4 * width).removesuffix(".")
+            yield from wrap(f"{gate.get('gate')}: {told}.", width, "- ")
+    for each in verdict.get("requirements", ()):
+        figure = "not measured" if each["observed"] is None else number(each["observed"])
+        yield from wrap(
+            f"Required {each['requirement']}: {'met' if each['held'] else 'missed'}, it was {figure}.", width
         )
-    if isinstance(value, list):
-        return "; ".join(map(observed_text, value))
-    return value if isinstance(value, str) else as_json(value)
-
-
-def _requirements(requirements: Sequence[Mapping[str, Any]], width: int) -> Iterator[str]:
-    for each in requirements:
-        figure = "not measured" if each["observed"] is None else f"{each['observed']:,.4g}"
-        kept = "kept" if each["held"] else "missed"
-        yield from wrap(f"Required {each['requirement']}: {kept}, it was {figure}.", width)
-
-
-def sensitivity_lines(verdict: Mapping[str, Any], width: int) -> Iterator[str]:
-    """Tell how many bugs the history would have caught; and which not, if they are many or it was asked."""
+    if (verbose or verdict.get("valid") is True) and (
+        excused := availability_limit(verdict.get("gates", ()))
+    ):
+        yield from wrap(excused, width)
     score = verdict.get("sensitivity")
-    if not score:
-        return
-    noticed, tried, silent = score["caught"], score["bugs"], score["no_effect"]
-    if not tried:
-        told = (
-            f"Sensitivity: none of {plural(silent, 'simulated bug')} had a visible effect, so this history "
-            "would have caught none."
-        )
-        yield from wrap(told if silent else "Sensitivity: no bug could be simulated in this history.", width)
-        return
-    asked = "file" in verdict or (score["share"] or 0.0) < LOW
-    more = f"; {silent:,} more had no visible effect" if silent else ""
-    undecided = f"; {score['undecided']:,} not decided in time" if score["undecided"] else ""
-    caught = f"{noticed:,} of {plural(tried, 'simulated bug')} would have been caught"
-    yield from wrap(f"Sensitivity: {caught}{more}{undecided}.", width)
-    if asked:
-        for way, tally in score["by_kind"].items():
-            if tally["tried"]:
-                told = f"{WAYS.get(way, way)}: {tally['caught']} of {tally['tried']} caught"
-                yield from wrap(told, width, INDENT)
-        for sentence in score["missed"][:EXAMPLES]:
-            yield from wrap(sentence, width, f"{INDENT}- ")
+    asked = verbose or "file" in verdict
+    if score and (asked or (verdict["valid"] is True and (score["share"] or 0.0) < LOW_SENSITIVITY)):
+        yield from sensitivity_lines(score, width, details=asked)
+    for remark in verdict.get("remarks", ()):
+        yield from wrap(str(remark), width, "remark: ", GAP)
 
 
-def _measurements(measurements: Mapping[str, Any], width: int) -> Iterator[str]:
-    rows = measured_rows(measurements)
-    names = max((len(name) for name, _ in rows), default=0)
-    numbers = max((len(text.split(" ")[0]) for _, text in rows), default=0)
-    for name, text in rows:
-        number, _, unit = text.partition(" ")
-        figure = f"{number:>{numbers}} {unit}" if number[:1].isdigit() else text
-        yield shorten(f"{INDENT}{name:<{names}}  {figure}".rstrip(), width)
-
-
-def measured_rows(measurements: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """Return each measurement's name and figure in words, and how the operations of each kind ended."""
-    rows: list[tuple[str, str]] = [
-        _measured(name, value)
-        for name, value in measurements.items()
-        if not isinstance(value, (dict, list)) and value is not None
-    ]
-    rows += [
-        (str(f), ", ".join(f"{plain} {count:,}" for plain, count in outcomes.items()))
-        for f, outcomes in (measurements.get("functions") or {}).items()
-    ]
-    return rows
-
-
-def _measured(name: str, value: Any) -> tuple[str, str]:
-    words, form = MEASUREMENTS.get(name, (name.replace("_", " "), "{}"))
-    if form != "{}" and isinstance(value, (int, float)):
-        return words, form.format(value)
-    return words, f"{value:,.4g}" if isinstance(value, float) else as_json(value)
-
-
-def _where(verdict: Mapping[str, Any]) -> Iterator[str]:
-    """Paths and commands are never cut: they are there to be copied."""
-    if verdict.get("run"):
+def _commands(verdict: Mapping[str, Any]) -> Iterator[str]:
+    """Paths and commands are never wrapped: they are there to be copied."""
+    run = shlex.quote(str(verdict["run"])) if verdict.get("run") else ""
+    if run:
         yield f"run:    {verdict['run']}"
-    if verdict.get("replay"):
+        yield f"report: splitbrain report {run}"
+    if verdict.get("replay") and not (run and verdict.get("valid") is True):
         yield f"repeat: {verdict['replay']}"
-    if verdict.get("run"):
-        yield f"report: splitbrain report {shlex.quote(str(verdict['run']))}"
-
-
-def render_notes(evidence: Mapping[str, Any], width: int = DEFAULT_WIDTH) -> str:
-    """Return the cited notes of an invariant's violation, and its story, at most `width` wide."""
-    notes = list(evidence.get("notes", ()))
-    places = [f"{note.get('node')}, line {note.get('line')}" for note in notes]
-    operations = [(f"position {each['position']}", each) for each in evidence.get("cited_operations", ())]
-    margin = max(map(len, [*places, *(place for place, _ in operations)]), default=0) + 2
-    lines: list[str] = []
-    for place, note in zip(places[:MOST_NOTES], notes, strict=False):
-        says = f"{note.get('kind')}: {note['says']}" if note.get("says") else str(note.get("kind"))
-        lines += wrap(says, width, f"{place:<{margin}}")
-        fields = ", ".join(f"{name} {as_json(value, 48)}" for name, value in note.get("fields", {}).items())
-        if fields:
-            lines.append(shorten(" " * margin + printable(fields), width))
-    if len(notes) > MOST_NOTES:
-        lines.append(f"and {len(notes) - MOST_NOTES} more notes")
-    for place, each in operations[:MOST_NOTES]:
-        told = f"{each['f']}: {each['says']}" if each.get("says") else str(each["f"])
-        lines += wrap(told, width, f"{place:<{margin}}")
-    story = [
-        line
-        for number, sentence in enumerate(evidence.get("explanation", ()), start=1)
-        for line in wrap(str(sentence), width, f"{number:>3}. ")
-    ]
-    return "\n".join([*lines, *([""] if lines and story else []), *story])
-
-
-def _claim(gates: Sequence[Mapping[str, Any]], width: int) -> Iterator[str]:
-    """Say under how many faults the system claimed to serve: claiming too little convicts nobody."""
-    for gate in gates:
-        observed = gate.get("observed")
-        if gate.get("gate") == "served-during-faults" and isinstance(observed, dict) and observed.get("of"):
-            faults = plural(observed["of"], "fault")
-            yield from wrap(
-                f"The system had to stay available during {observed['claimed']} of {faults}.", width
-            )
+    if verdict.get("valid") is False and run and verdict.get("trace"):
+        yield f"shrink: splitbrain shrink {run}"
+    elif verdict.get("valid") is False and "file" in verdict:
+        yield "next:   add --witness FILE.html to see this in a browser"

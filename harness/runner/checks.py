@@ -148,7 +148,7 @@ def _crashes(exits: Sequence[NodeExited]) -> CheckResult:
         Violation(
             "CRASH",
             f"{each.node} ended by itself: {each.status}.",
-            {"node": each.node, "status": each.status, "log": each.log},
+            {"node": each.node, "status": each.status, "log": each.log, "time": each.time},
         )
         for each in exits
     ]

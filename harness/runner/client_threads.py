@@ -28,6 +28,8 @@ class Session:
     client: Client
     invocation: Invocation | None = None
     deadline: int = NEVER
+    node: str | None = None
+    """The node that the open operation was last sent to, or last heard from."""
     timers: dict[str, int] = field(default_factory=dict)
 
 

@@ -190,6 +190,7 @@ class Interpreter:
         told: ClientEvent
         if isinstance(event, ClientMessage):
             told = Received(event.src, event.body)
+            session.node = event.src
         elif isinstance(event, ClientUnreachable):
             told = Unreachable(event.node, event.msg_id)
         else:
@@ -306,6 +307,7 @@ class Interpreter:
                 continue  # the operation has ended, and all that belonged to it
             elif isinstance(effect, Send):
                 actions.append(SendRequest(session.name, effect.dest, effect.body))
+                session.node = effect.dest
             elif isinstance(effect, SetTimer):
                 due = now + effect.delay
                 session.timers[effect.name] = due
@@ -332,6 +334,8 @@ class Interpreter:
             line["error"] = error
         for name, extra in complete.fields.items():
             line.setdefault(name, extra)
+        if session.node is not None:
+            line.setdefault("node", session.node)
         try:
             self._record(line)
         except (TypeError, ValueError) as unfit:
@@ -340,7 +344,7 @@ class Interpreter:
             self._record({**_line(invocation, outcome, value, now), "error": error})
         counts = self.counts.setdefault(invocation.f, {"ok": 0, "fail": 0, "info": 0})
         counts[outcome] += 1
-        session.invocation = None
+        session.invocation = session.node = None
         session.deadline = NEVER
         session.timers.clear()
         if outcome == "info":

@@ -18,6 +18,7 @@ from splitbrain.checkers.protocols.reading import UnreadableError, readable
 from splitbrain.checkers.sensitivity.score import measure_sensitivity
 from splitbrain.histories import HistoryError, read_history
 from splitbrain.histories.errors import MemoryLimitError
+from splitbrain.systems.contract import SECOND
 
 from ..compat.certificates import versioned
 from ..compat.runs import current_notes
@@ -28,6 +29,7 @@ from ..plugins import registry
 from ..servers.adapter import GAVE_UP, Servers
 from ..verdict import Gate, Requirement, Verdict, conclude
 from .checks import Remains, as_run, check_run
+from .context import context_of
 from .measurements import measure, parse_requirements
 from .record import Outcome, altered, damage, read_record
 from .resolve import LINEARIZABLE, resolve
@@ -139,7 +141,19 @@ def judge(
         measurements={**measurements, **_measured(resolved, remains)},
         sensitivity=_sensitivity(history, resolved, results, spec.seed),
         coverage={"notes": _note_counts(notes)},
-        remarks=[*remarks, *_hints(history, notes), *_never_ok(history, resolved)],
+        remarks=[
+            *remarks,
+            *_hints(history, notes),
+            *_stopped_serving(history, gates),
+            *_never_ok(history, resolved),
+        ],
+        context=context_of(
+            [each for result in results for each in result.violations],
+            history,
+            notes=notes,
+            faults=outcome.faults,
+            crashes=outcome.crashes,
+        ),
         trace=outcome.trace,
         replay=f"splitbrain replay {shlex.quote(str(directory.path))}",
     )
@@ -242,6 +256,19 @@ def _hints(history: History, notes: Mapping[str, Sequence[NodeNote]]) -> list[st
         error, count = errors.most_common(1)[0]
         hints.append(f"No operation succeeded. The commonest error, {count:,} times: {error}.")
     return list(dict.fromkeys(hints))[:MOST_HINTS]
+
+
+def _stopped_serving(history: History, gates: Sequence[Gate]) -> list[str]:
+    """Say when the last operation succeeded, if the system failed a check for never serving again."""
+    if all(each.held for each in gates if each.gate.startswith("served-")):
+        return []
+    last = max((each.end_time or 0 for each in history if each.status == "ok"), default=None)
+    later = [each for each in history if last is not None and (each.time or 0) > last]
+    if last is None or not later or (later[-1].time or 0) - last < SECOND:
+        return []
+    error, _ = Counter(str(each.error).removesuffix(".") for each in later).most_common(1)[0]
+    after = f"None of the {len(later):,} later operations succeeded; the commonest error: {error}."
+    return [f"The system stopped serving at {last / SECOND:.1f} s. {after}"]
 
 
 def _never_ok(history: History, resolved: Resolved) -> list[str]:

@@ -215,5 +215,5 @@ class _Run:
             if event.error:
                 self.remarks.append(event.error)
             else:
-                self.exits.append(event)
+                self.exits.append(event._replace(time=now))
         self.nemesis.deliver(event, now)

@@ -22,6 +22,7 @@ from msgspec.structs import replace
 from .. import __version__
 from ..backends.base import HostClock, NodeExited, ServerProgram
 from ..backends.sim.environment import EPOCH
+from ..backends.sim.overrides import CrashPoint
 from ..compat.runs import is_old_run
 from ..compat.versions import version_of
 from ..errors import UsageError
@@ -59,6 +60,8 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Which host was lost, if one was; that ended it too."""
     faults: tuple[FaultRecord, ...] = ()
     exits: tuple[NodeExited, ...] = ()
+    crashes: tuple[tuple[CrashPoint, int], ...] = ()
+    """The crash points of a simulation that were hit, each with its time."""
     remarks: tuple[str, ...] = ()
     """What went wrong in the harness itself, or on the machine."""
     clock: int = 0

@@ -160,6 +160,7 @@ def as_recorded(outcome: Outcome, *, stopped: str | None, divergence: Divergence
         stopped=stopped,
         faults=tuple(outcome.records),
         exits=tuple(outcome.exits),
+        crashes=tuple(outcome.struck.items()),
         remarks=tuple(outcome.remarks),
         reach=tuple(
             Reach(each.time, sorted(each.silent), sorted(each.impaired), sorted(each.strained))

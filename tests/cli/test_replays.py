@@ -62,7 +62,7 @@ def test_the_mended_system_passes_with_exit_code_0_and_is_told_apart(splitbrain,
     ended = splitbrain("replay", replay_file, "--without-bug", "ack-before-sync", json_output=False)
     assert ended.code == 0
     assert "VALID" in ended.out
-    assert "trace:  another than the recorded one" in ended.out
+    assert "trace:  differs from the recorded one" in ended.out
     assert "recorded with other seeded bugs" in ended.out
     assert f"repeat: splitbrain replay {replay_file} --without-bug ack-before-sync\n" in ended.out
 

@@ -33,7 +33,7 @@ def test_every_field_is_explained(heading, kind):
 
 
 def test_every_field_of_a_verdict_is_explained():
-    verdict = Verdict(valid=True, reason="", file="a", run="b", trace="c", error="d")
+    verdict = Verdict(valid=True, reason="", file="a", run="b", trace="c", error="d", context={})
     assert named("## A verdict") == verdict.to_json().keys()
 
 

@@ -103,6 +103,25 @@ def invalid(stale_read, two_leaders):
             "recoveries": [{"begin": 0.1, "end": None}],
             "functions": {"read": {"ok": 100, "fail": 0, "info": 1}},
         },
+        "context": {
+            "faults": [
+                {"fault": name, "nodes": ["n1"], "effect": effect, "began": began, "ended": ended}
+                for name, effect, began, ended in (
+                    ("partition", "n1 cut off from n2", 0.5, 3.0),
+                    ("kill", "n1", 5.0, 6.0),
+                )
+            ],
+            "operations": [
+                {"position": position, "node": node, "time": time, "end_time": time + 0.1}
+                for position, node, time in (
+                    (0, "n1", 0.1),
+                    (1, "n1", 0.2),
+                    (4, "n2", 1.0),
+                    (5, "n2", 1.1),
+                    (10, "n1", 2.0),
+                )
+            ],
+        },
         "remarks": ["torn last line dropped"],
         "run": "store/raft/2026-11-21T02-03-04-7",
         "replay": "splitbrain replay store/raft/2026-11-21T02-03-04-7",

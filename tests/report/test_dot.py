@@ -8,7 +8,7 @@ import pytest
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.models import CasRegister
 from splitbrain.histories import build_history
-from splitbrain.report.witness_dot import render_dot
+from splitbrain.report.witness.dot import render_dot
 
 
 def _verdict(*values):

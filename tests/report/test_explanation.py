@@ -34,23 +34,20 @@ def _calls(*calls):
 
 STALE = """\
 INVALID  Key "x" is not linearizable: x=7 was overwritten by write 8 (process 1, position 2) before
-  process 2 began to read (position 4), yet it read 7. write 7 had returned when write 8 was
-  invoked. write 8 had returned when read 7 was invoked. No other operation can have written 7 by
-  then.
-  a.jsonl, model cas-register, 3 operations, 0.000 s of checking, by zones
+  process 2 began to read (position 4), yet it read 7.
 
-  process 0   |-- write 7 --|
-  process 1                   |-- write 8 --|
-  process 2                                   |== read 7 ==|
+  process  position
+        0         0  |-- write 7 --|
+        1         2                  |-- write 8 --|
+        2         4                                  |== read 7 ==|
+  (not to scale; == no order explains this)
 
-              in the order of events, not to scale; ==== no order explains this
+  1. write 7 had returned when write 8 was invoked.
+  2. write 8 had returned when read 7 was invoked.
+  3. No other operation can have written 7 by then.
 
-What must come before what (by position), where * marks a cycle:
- * 2 before 4: write 8 had returned when read 7 was invoked (real-time)
- * 4 before 2: read 7 found what write 7 left, which write 8 replaced (value)
-   0 before 2: write 7 had returned when write 8 was invoked (real-time)
-   0 before 4: read 7 returned the value of write 7 (reads)
-
+Checked 3 operations of a.jsonl as cas-register.
+A position counts the entries of the history from 0, and names the operation invoked there.
 --certificate PROOF writes the certificate, which `splitbrain verify PROOF FILE` re-checks."""
 
 
@@ -63,12 +60,12 @@ def test_a_valid_history_is_explained_by_its_order():
     verdict, history, proof = _decided(_calls(("write", 7), ("cas", [7, 8]), ("read", 8)))
     text = render_explanation(verdict, history, proof, width=100, colour=False)
     assert text.startswith("VALID  3 completed operations have a linearization. A linearization is an order")
-    assert text.endswith('  "x": write 7 (0), cas 7 -> 8 (2), read 8 (4)')
+    assert '  "x": write 7 (0), cas 7 -> 8 (2), read 8 (4)\n' in text
 
 
 def test_a_long_order_is_shown_by_its_beginning():
     verdict, history, proof = _decided(_calls(*[("write", n) for n in range(40)]))
-    assert render_explanation(verdict, history, proof, width=100, colour=False).endswith("and 28 more")
+    assert "and 28 more" in render_explanation(verdict, history, proof, width=100, colour=False)
 
 
 def test_the_certificate_is_named_where_it_was_written():
@@ -103,13 +100,12 @@ def test_other_violations_get_their_own_sentence_and_story(two_leaders):
     verdict, _, _ = _decided(_calls(("write", 7), ("write", 8), ("read", 7)))
     verdict["violations"] = [*verdict["violations"], two_leaders]
     text = render_explanation(verdict, width=100, colour=False)
-    assert "1 more violation is told below." in " ".join(text.split())
-    assert "ES: n1 and n3 were both elected leader of term 4." in text
+    assert "term): n1 and n3 were both elected leader of term 4." in text
     assert "1. n2 voted for n1 and for n3 in term 4." in text
 
 
 def test_a_violation_that_notes_prove_is_explained_by_them(two_leaders):
     verdict = {"valid": False, "reason": "x", "checks": [], "violations": [two_leaders], "run": "store/x"}
     text = render_explanation(verdict, width=100, colour=False)
-    assert "n1, line 12   elected: it leads term 4" in text
-    assert "n3, line 140  elected: it leads term 4" in text
+    assert "n1    elected: it leads term 4" in text
+    assert "n3    elected: it leads term 4" in text

@@ -9,10 +9,10 @@ from html.parser import HTMLParser
 import pytest
 
 from splitbrain.checkers.linearizability.check import check_linearizable
-from splitbrain.checkers.models import CasRegister, Mutex
+from splitbrain.checkers.models import CasRegister
 from splitbrain.histories import build_history
 from splitbrain.report import history_data
-from splitbrain.report.witness_page import render_page
+from splitbrain.report.witness.page import render_page
 
 
 class Seen(HTMLParser):
@@ -97,9 +97,10 @@ def test_without_scripts_the_page_still_says_why(stale):
     assert (
         "x=1 was overwritten by write 2 (process 1, position 2) before process 2 began to read" in page.text
     )
-    assert "read 1 before write 2 : read 1 found what write 1 left, which write 2 replaced" in page.text
-    assert "No order that respects real time gets past read 1 (position 4)." in page.text
-    assert "there could only have been 2" in page.text
+    assert (
+        "read 1 must come before write 2 : read 1 found what write 1 left, which write 2 replaced"
+        in page.text
+    )
     assert page.tags.count("svg") == 1
     assert page.tags.count("tr") == 4
     assert "That takes JavaScript" in page.text
@@ -114,12 +115,11 @@ def test_the_page_needs_nothing_from_outside(stale):
     assert "default-src 'none'" in stale
 
 
-def test_the_picture_marks_the_stale_read_the_circle_and_the_furthest_order(stale):
+def test_the_picture_marks_the_stale_read_and_the_cycle(stale):
     assert stale.count('class="operation stuck"') == 1
     assert stale.count('class="operation circle"') == 1
     assert stale.count('class="edge against"') == 1
     assert stale.count('class="edge along"') == 1
-    assert stale.count('class="rank-number"') == 2
 
 
 def test_what_a_history_holds_is_text_and_nothing_else():
@@ -225,9 +225,9 @@ def test_several_violations_each_have_their_section_and_their_spot():
     lines = [line for key in ("x", "y") for line in _calls(("write", 1), ("write", 2), ("read", 1), key=key)]
     lines = [{**line, "process": n // 2} for n, line in enumerate(lines)]
     _, text = _page(lines)
-    assert 'Not linearizable, key "x"' in seen(text).text
+    assert 'Key "x" is not linearizable' in seen(text).text
     assert 'Further violations Key "y" is not linearizable' in seen(text).text
-    assert text.count('<details class="further">') == text.count('<section class="violation"') - 1
+    assert text.count('<details class="further">') == 1
     assert [spot["name"] for spot in data_of(text)["spots"]] == ['key "x"', 'key "y"']
     assert len(set(re.findall(r'id="(v\d-head)"', text))) == 2
 
@@ -236,18 +236,6 @@ def test_no_reason_is_given_twice_for_one_operation(stale):
     for mark in data_of(stale)["spots"][0]["marks"]:
         reasons = mark[2].split("; ")
         assert len(reasons) == len(set(reasons))
-
-
-def test_what_was_there_last_is_told_in_the_words_of_the_type():
-    lines = [
-        {"process": process, "type": kind, "f": "acquire", "value": None}
-        for process in (0, 1)
-        for kind in ("invoke", "ok")
-    ]
-    history = build_history(lines)
-    result = check_linearizable(history, Mutex)
-    verdict = {"valid": False, "violations": [each.to_json() for each in result.violations], "checks": []}
-    assert "there could only have been a held lock" in seen(render_page(verdict, history)).text
 
 
 def test_a_page_without_a_violation_offers_no_way_to_one():

@@ -7,91 +7,86 @@ import sys
 
 import pytest
 
-from splitbrain.report.verdict import render_total, render_verdict
+from splitbrain.report.many import render_total
+from splitbrain.report.text import number, printable
+from splitbrain.report.verdict import render_verdict
 
 INVALID = """\
 INVALID  Key "x" is not linearizable: read 1 (process 2, position 10) is stale.
-  12,345 operations, 0.021 s of checking
-  linearizable     invalid  by zones
-  raft-invariants  invalid  by notes
-  crash            invalid  by exit status
+  n1 answered `read 1` at 2.100 s, during partition (n1 cut off from n2) since 0.500 s.
 
-Violation 1 of 3, LIN
+     time  node  process  position
+  0.100 s  n1          0         0  |---|            write 1
+  0.200 s  n1          4         1    |--.........?  write 9
+  0.500 s  ** partition (n1 cut off from n2) until 3.000 s
+  1.000 s  n2          0         4        |---|      cas 1 -> 2
+  1.100 s  n2          2         5          |--...?  write "a value much longer than anyone needs to
+                                                     see"
+  2.000 s  n1          2        10              |=|  read 1
+  (not to scale; == no order explains this; ..? may take effect later, or never)
 
-  process 0   |-- write 1 --| |-- cas 1 -> 2 --|
-  process 2                     |-- write "a value … to see" ....?
-  process 2                                      |== read 1 ==|
-  process 4     |-- write 9 .....................................?
+  1. cas [1, 2] (process 0, position 4) replaced 1 and had returned before position 10.
+  2. read 1 (process 2, position 10) returned 1, which was there no more.
 
-              in the order of events, not to scale; ....? may take effect later, or never; ==== no
-              order explains this
-
-    1. cas [1, 2] (process 0, position 4) replaced 1 and had returned before position 10.
-    2. read 1 (process 2, position 10) returned 1, which was there no more.
-
-Violation 2 of 3, ES (election safety: two leaders in one term): n1 and n3 were both elected leader
-of term 4.
-
-  n1, line 12   elected: it leads term 4
-                term 4, last 10, digest "ab12"
-  n3, line 140  elected: it leads term 4
-                term 4, last 9, digest "cd"
-
-    1. n2 voted for n1 and for n3 in term 4.
-
-Violation 3 of 3, CRASH (a process that ended by itself): The process of n2 ended by itself (exit
-status 1).
-
-  node: n2
-  status: exit status 1
-  log:
-    first
-    �[31mlast
-
-1 of 2 sanity checks failed, so this run can't be called valid:
-  - operations-overlapped: no two operations overlapped
-
-  operations          12,345
-  length of the run     23.0 s
-  throughput         1,021.3 ok a second
-  median latency        1.20 ms
-  99th percentile      12.50 ms
-  availability        98.12% of operations ok
-  longest outage        0.41 s
-  read               ok 100, fail 0, info 1
-
+Also: n1 and n3 were both elected leader of term 4.
+Also: The process of n2 ended by itself (exit status 1).
+3 violations in all (1 LIN, 1 ES, 1 CRASH); --verbose shows more.
+Checked 12,345 operations, under 2 faults (1 partition, 1 kill).
 remark: torn last line dropped
 
 run:    store/raft/2026-11-21T02-03-04-7
-repeat: splitbrain replay store/raft/2026-11-21T02-03-04-7
-report: splitbrain report store/raft/2026-11-21T02-03-04-7"""
+report: splitbrain report store/raft/2026-11-21T02-03-04-7
+repeat: splitbrain replay store/raft/2026-11-21T02-03-04-7"""
 
 
 def test_an_invalid_verdict_tells_what_broke_where_and_how_to_repeat_it(invalid):
     assert render_verdict(invalid, width=100, colour=False) == INVALID
 
 
+def test_verbose_adds_each_kind_of_violation_the_methods_and_the_measurements(invalid):
+    text = render_verdict(invalid, width=100, colour=False, verbose=True)
+    for part in (
+        "ES (election safety: two leaders in one term): n1 and n3 were both elected",
+        'term 4, last 9, digest "cd"',
+        "    first\n    \ufffd[31mlast",
+        "raft-invariants  invalid  by notes",
+        "- operations-overlapped: no two operations overlapped.",
+        "99th percentile",
+    ):
+        assert part in text
+
+
+@pytest.mark.parametrize("width", [80, 100])
+def test_a_long_witness_among_many_faults_fits_thirty_lines_and_keeps_its_conclusion(invalid, width):
+    invalid["violations"][0]["evidence"]["explanation"] = [f"Step {n}." for n in range(40)]
+    invalid["context"]["faults"] *= 20
+    text = render_verdict(invalid, width=width, colour=False)
+    assert len(text.split("\n")) <= 30
+    assert "40. Step 39." in text
+    assert "--verbose shows" in text
+    assert "1. Step 0." in render_verdict(invalid, width=width, verbose=True)
+
+
 def test_a_valid_run_says_what_was_checked_and_that_the_gates_held():
     verdict = {
         "valid": True,
-        "reason": "120 operations on 3 keys are linearizable.",
+        "reason": "120 operations are linearizable. No node ended by itself.",
         "operations": 120,
-        "seconds": 0.001,
-        "checks": [{"checker": "linearizable", "valid": True, "method": "zones"}],
-        "violations": [],
+        "checks": [
+            {"checker": "linearizable", "valid": True, "reason": "120 operations are linearizable."},
+            {"checker": "crash", "valid": True, "reason": "No node ended by itself."},
+        ],
         "gates": [{"gate": "a", "held": True}, {"gate": "b", "held": True}],
-        "measurements": {},
+        "measurements": {"p50": 1.0},
+        "context": {"faults": []},
         "run": "store/kv/x",
         "replay": "splitbrain replay store/kv/x",
     }
     assert render_verdict(verdict, width=80, colour=False) == (
-        "VALID  120 operations on 3 keys are linearizable.\n"
-        "  120 operations, 0.001 s of checking, by zones\n"
-        "\n"
-        "All 2 sanity checks passed.\n"
+        "VALID  120 operations are linearizable. The crash check passed too.\n"
+        "  Checked 120 operations, without faults. All 2 sanity checks passed.\n"
         "\n"
         "run:    store/kv/x\n"
-        "repeat: splitbrain replay store/kv/x\n"
         "report: splitbrain report store/kv/x"
     )
 
@@ -99,7 +94,7 @@ def test_a_valid_run_says_what_was_checked_and_that_the_gates_held():
 def test_a_checked_file_names_itself_and_its_model():
     verdict = {"file": "a.edn", "model": "kv", "valid": "unknown", "reason": "Out of time.", "operations": 1}
     text = render_verdict(verdict, width=80, colour=False)
-    assert text == "UNKNOWN  Out of time.\n  a.edn, model kv, 1 operation, 0.000 s of checking"
+    assert text == "UNKNOWN  Out of time.\n  Checked 1 operation of a.edn as kv."
 
 
 def test_colour_marks_the_word_alone_and_only_on_request(invalid):
@@ -116,22 +111,16 @@ def test_no_line_is_wider_than_the_terminal_but_what_is_there_to_be_copied(inval
 
 
 def test_violations_beyond_the_first_of_their_kind_get_a_sentence_each_and_the_rest_a_count(two_leaders):
-    more = [two_leaders | {"summary": f"Term {term} had two leaders."} for term in range(8)]
-    text = render_verdict({"valid": False, "reason": "x", "violations": [two_leaders, *more]}, width=100)
+    more = [two_leaders | {"summary": f"Term {term} had two leaders."} for term in range(23)]
+    verdict = {"valid": False, "reason": "x", "violations": [two_leaders, *more]}
+    text = render_verdict(verdict, width=100, verbose=True)
     assert text.count("n2 voted for n1 and for n3") == 1
-    assert "Further violations (8)" in text
-    assert "- ES: Term 4 had two leaders." in text
-    assert "Term 5" not in text
-    assert "and 3 more" in text
+    assert "- Term 19 had two leaders.\n  and 3 more" in text
 
 
-def test_every_kind_of_violation_is_told_in_full_before_more_of_the_same(two_leaders):
-    others = [two_leaders | {"kind": kind, "summary": f"{kind} is broken."} for kind in ("LM", "XX")]
-    verdict = {"valid": False, "reason": "x", "violations": [two_leaders] * 9 + others}
-    text = render_verdict(verdict, width=100)
-    assert "Violation 2 of 11, LM (log matching): LM is broken." in text
-    assert "Violation 3 of 11, XX: XX is broken." in text
-    assert text.index("Violation 3 of 11") < text.index("Further violations (8)")
+def test_a_violation_with_a_short_argument_is_shown_before_one_that_took_a_search(invalid):
+    invalid["violations"][0]["evidence"]["cut"] = {"stuck": 10}
+    assert render_verdict(invalid, width=100, colour=False).startswith("INVALID  n1 and n3 were both elected")
 
 
 def test_evidence_of_a_kind_nobody_knows_is_shown_as_it_is():
@@ -157,23 +146,16 @@ def _scored(**more):
     return {"valid": True, "reason": "x", "sensitivity": score}
 
 
-SENSITIVITY = """\
-Sensitivity: 12 of 40 simulated bugs would have been caught; 7 more had no visible effect; 1 not
-decided in time.
-  old values returned: 12 of 30 caught
-  acknowledged writes lost: 0 of 10 caught
-  - Missed if read 0 had answered 1.
-  - Missed if read 1 had answered 1.
-  - Missed if read 2 had answered 1."""
+def test_an_insensitive_history_says_so_and_on_request_what_it_would_have_missed():
+    assert "Sensitivity: 12 of 40 simulated bugs would" in render_verdict(_scored(), width=100)
+    text = render_verdict(_scored(), width=100, verbose=True)
+    assert "acknowledged writes lost: 0 of 10 caught" in text
+    assert text.endswith("- Missed if read 2 had answered 1.")
 
 
-def test_an_insensitive_history_says_what_it_would_have_missed():
-    assert render_verdict(_scored(), width=100, colour=False).endswith(f"\n\n{SENSITIVITY}")
-
-
-def test_a_good_score_of_a_run_is_one_sentence_and_a_files_names_examples():
+def test_a_good_score_of_a_run_is_left_out_and_a_files_names_examples():
     verdict = _scored(caught=36, share=0.9)
-    assert "Missed if" not in render_verdict(verdict, width=100)
+    assert "Sensitivity" not in render_verdict(verdict, width=100)
     assert "Missed if" in render_verdict(verdict | {"file": "a"}, width=100)
 
 
@@ -182,11 +164,20 @@ def test_a_history_in_which_no_bug_would_have_shown_says_so():
     assert "none of 7 simulated bugs had a visible effect" in text
 
 
-def test_what_a_gate_observed_is_told_in_words():
-    observed = {"healed": 1, "of": 2, "missing": {"kill-1": "it never began"}}
-    gates = [{"gate": "faults-healed", "held": False, "observed": observed}]
-    text = render_verdict({"valid": "unknown", "reason": "x", "gates": gates}, width=100, colour=False)
-    assert "  - faults-healed: healed 1, of 2, missing: kill-1: it never began" in text
+@pytest.mark.parametrize(
+    ("gate", "observed", "told"),
+    [
+        ("operations-completed", {"ok": 0, "fail": 3, "info": 9}, "no operation succeeded: 3 failed, 9 had"),
+        ("operations-completed", {"ok": 5, "fail": 3, "info": 0, "never": ["cas"]}, "no cas succeeded."),
+        ("faults-ended", {"missing": {"a-1": "it was stuck", "a-2": "it was stuck"}}, "a-1 and a-2: it was"),
+        ("served-after-faults", {"missing": {"a-1": ["read", "cas"]}}, "no read or cas succeeded after a-1"),
+        ("served-while-healthy", {"ok": 0, "aborted": 0, "of": 52}, "none of the 52 operations"),
+        ("faults-ended", {"healed": 1, "of": 2}, "healed 1 of 2."),
+    ],
+)
+def test_a_failed_sanity_check_is_a_sentence(gate, observed, told):
+    gates = [{"gate": gate, "held": False, "observed": observed}]
+    assert f"  - {gate}: {told}" in render_verdict({"valid": "unknown", "gates": gates}, width=160)
 
 
 def test_a_missed_bound_is_in_the_headline_and_a_kept_one_is_told():
@@ -194,7 +185,7 @@ def test_a_missed_bound_is_in_the_headline_and_a_kept_one_is_told():
     verdict = {"valid": True, "reason": "x", "requirements": [kept]}
     text = render_verdict(verdict, width=100, colour=False)
     assert text.startswith("VALID  x")
-    assert "Required p50<=2s: kept, it was 0.5." in text
+    assert "Required p50<=2s: met, it was 0.5." in text
     missed = {"requirement": "p99<=2s", "held": False, "observed": None}
     text = render_verdict(verdict | {"requirements": [kept, missed]}, width=100, colour=False)
     assert text.startswith("MISSED  x")
@@ -215,7 +206,7 @@ def test_an_almost_empty_verdict_is_still_a_text():
 
 def test_rendering_imports_neither_rich_nor_networkx():
     program = (
-        "import sys; import splitbrain.report.verdict, splitbrain.report.progress, splitbrain.report.text;"
+        "import sys; import splitbrain.report.verdict, splitbrain.report.progress;"
         "print(sorted({'rich', 'networkx', 'orjson'} & set(sys.modules)))"
     )
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
@@ -225,6 +216,15 @@ def test_rendering_imports_neither_rich_nor_networkx():
 def test_a_verdict_says_under_how_many_faults_the_system_claimed_to_serve():
     gate = {"gate": "served-during-faults", "held": True, "observed": {"asked": 2, "claimed": 3, "of": 12}}
     told = render_verdict({"valid": True, "reason": "", "gates": [gate]}, width=110)
-    assert "The system had to stay available during 3 of 12 faults." in told
-    gate["observed"]["of"] = 0
-    assert "claimed" not in render_verdict({"valid": True, "reason": "", "gates": [gate]}, width=110)
+    assert "Availability was not checked during 9 of the 12 faults" in told
+    gate["observed"]["claimed"] = 12
+    assert "Availability" not in render_verdict({"valid": True, "reason": "", "gates": [gate]}, width=110)
+
+
+@pytest.mark.parametrize(("value", "text"), [(1000.0, "1,000"), (12345.6, "12,346"), (0.000012, "0.000012")])
+def test_a_number_has_no_exponent(value, text):
+    assert number(value) == text
+
+
+def test_line_breaks_and_tabs_become_spaces_and_other_controls_are_marked():
+    assert printable("a\r\n\tb\x1bc") == "a b\ufffdc"

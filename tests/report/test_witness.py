@@ -4,27 +4,20 @@ from __future__ import annotations
 
 import pytest
 
-from splitbrain.report.witness_text import label_of, render_witness
+from splitbrain.report.witness import text as witness_text
+from splitbrain.report.witness.graph import joined_steps
+from splitbrain.report.witness.labels import label_of
+from splitbrain.report.witness.view import witness_of
 
-STALE = """\
-process 0   |-- write 1 --| |-- cas 1 -> 2 --|
-process 2                     |-- write "a value … to see" ....?
-process 2                                      |== read 1 ==|
-process 4     |-- write 9 .....................................?
 
-            in the order of events, not to scale; ....? may take effect later, or never; ==== no
-            order explains this
-
-  1. cas [1, 2] (process 0, position 4) replaced 1 and had returned before position 10.
-  2. read 1 (process 2, position 10) returned 1, which was there no more."""
+def render_witness(evidence, width=100, summary=""):
+    return "\n".join(
+        witness_text.render_witness(witness_of({"summary": summary, "evidence": evidence}), width)
+    )
 
 
 def bars(text):
-    return [line for line in text.split("\n") if line.startswith("process")]
-
-
-def test_a_stale_read_is_drawn_with_its_story(stale_read):
-    assert render_witness(stale_read, 98) == STALE
+    return [line for line in text.split("\n") if "|" in line]
 
 
 def test_bars_keep_the_order_of_events(operation):
@@ -40,21 +33,6 @@ def test_bars_keep_the_order_of_events(operation):
     assert third.index("|") < second.rindex("|") < third.rindex("|")
 
 
-def test_operations_of_one_process_share_its_line_unless_one_is_still_open(operation):
-    evidence = {
-        "operations": [
-            operation(0, 1, 7, "write", 1),
-            operation(2, 3, 7, "write", 2, status="crashed"),
-            operation(4, 5, 7, "read", None, result=1),
-        ]
-    }
-    first, second = bars(render_witness(evidence))
-    assert "write 1" in first
-    assert "write 2" in first
-    assert first.endswith("?")
-    assert "read 1" in second
-
-
 def test_the_operation_where_the_search_was_stuck_is_the_marked_one(operation):
     evidence = {
         "operations": [
@@ -68,22 +46,71 @@ def test_the_operation_where_the_search_was_stuck_is_the_marked_one(operation):
     assert "|== read 4 ==|" in render_witness(evidence)
 
 
-def test_more_than_sixteen_operations_become_a_list(operation):
+def test_too_many_operations_for_bars_become_a_list(operation):
     many = [operation(2 * n, 2 * n + 1, n % 3, "write", n) for n in range(17)]
     many.append(operation(40, 44, 5, "write", 99, status="info"))
     many.append(operation(41, 43, 6, "read", None, result=1))
-    lines = render_witness({"operations": many, "explanation": ["It is so."]}).split("\n")
-    assert lines[0] == "     0..1  process 0  write 0"
-    assert lines[-4] == "    40..?  process 5  write 99"
-    assert lines[-3] == ">> 41..43  process 6  read 1"
-    assert lines[-1] == "  1. It is so."
+    lines = render_witness({"operations": many}).split("\n")
+    assert lines[-3:-1] == ["      5        40   ? write 99", "      6        41  >> read 1"]
 
 
-def test_what_does_not_fit_the_width_becomes_a_list(operation):
-    evidence = {"operations": [operation(2 * n, 2 * n + 1, 0, "write", "v" * 30) for n in range(10)]}
-    text = render_witness(evidence, 60)
-    assert text.startswith("     0..1  process 0  write")
-    assert max(map(len, text.split("\n"))) <= 60
+def test_a_label_too_long_for_its_bar_is_wrapped_and_not_cut(operation):
+    steps = [["append", f"key{n}", n] for n in range(12)]
+    text = render_witness({"operations": [operation(0, 1, 0, "txn", steps)]}, 70)
+    assert "…" not in text
+    assert all(f"append key{n} {n}" in " ".join(text.split()) for n in range(12))
+
+
+def test_a_long_list_keeps_the_elements_that_the_proof_mentions(operation):
+    read = operation(0, 1, 0, "read", None, result=list(range(1000)))
+    assert "read [0, …, 417, …, 999]" in render_witness(
+        {"operations": [read]}, summary="417 was never added."
+    )
+
+
+def test_a_read_of_a_set_names_the_missing_element(operation):
+    read = operation(0, 1, 0, "read", None, result=[3]) | {"found": 38}
+    assert "read 38 elements, with 3, without 17" in render_witness(
+        {"operations": [read], "elements": [3, 17]}
+    )
+
+
+def test_notes_show_their_nodes_and_fields(two_leaders):
+    assert render_witness(two_leaders["evidence"]).split("\n")[:3] == [
+        "node",
+        "n1    elected: it leads term 4",
+        '      term 4, last 10, digest "ab12"',
+    ]
+
+
+def test_a_dependency_joins_the_read_and_the_write_that_its_sentence_names(operation):
+    one = operation(0, 2, 0, "txn", [["r", "x", []], ["r", "y", []], ["append", "z", 1]])
+    other = operation(1, 3, 1, "txn", [["append", "x", 1], ["append", "y", 1], ["append", "y", 7]])
+    text = "transaction 0 read y = [], and missed that transaction 1 appended 1 to y"
+    edge = {"from": 0, "to": 1, "why": "rw", "text": text}
+    witness = witness_of({"evidence": {"operations": [one, other], "circle": [edge]}})
+    assert joined_steps(*witness.cycle, *witness.operations) == (1, 1)
+
+
+@pytest.mark.parametrize(
+    ("faults", "told"),
+    [
+        ([], "in a run without faults."),
+        ([("n1", 5.0, 6.0)], "before any fault."),
+        ([("n1", 0.3, 0.4), ("n2", 0.5, 0.6)], "after kill (n1), which ended at 0.400 s."),
+        (
+            [("n2", 1.0, None), ("n1", 1.5, 4.0)],
+            "during kill (n1) since 1.500 s and kill (n2) since 1.000 s.",
+        ),
+        ([("n1", 0.3, 0.4), ("n2", 1.0, 4.0)], "during kill (n2) since 1.000 s, and after kill (n1), which"),
+    ],
+)
+def test_a_witness_says_where_when_and_under_which_faults(invalid, faults, told):
+    kills = [
+        {"fault": "kill", "nodes": [n], "effect": n, "began": one, "ended": other} for n, one, other in faults
+    ]
+    witness = witness_of(invalid["violations"][0], invalid["context"] | {"faults": kills})
+    assert witness.where.startswith(f"n1 answered `read 1` at 2.100 s, {told}")
 
 
 @pytest.mark.parametrize("width", [50, 70, 100, 130])

@@ -88,7 +88,16 @@ def test_the_invocation_is_journaled_before_its_request_is_handed_out():
     process = lines[0]["process"]
     assert lines == [
         {"index": 0, "time": 5, "process": process, "type": "invoke", "f": "read", "key": "x", "value": None},
-        {"index": 1, "time": 9, "process": process, "type": "ok", "f": "read", "key": "x", "value": 7},
+        {
+            "index": 1,
+            "time": 9,
+            "process": process,
+            "type": "ok",
+            "f": "read",
+            "key": "x",
+            "value": 7,
+            "node": "n2",
+        },
     ]
 
 

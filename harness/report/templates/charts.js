@@ -1,72 +1,121 @@
-// The run on its own time axis: throughput, latencies, faults and leaders; and what the nodes noted at a moment.
-// They tell of the operations that the filters let through, and are worked out anew for what is in view.
+// The overview of a run: latency and throughput over the faults and leaders; and what the nodes noted at a moment.
+// Each operation is drawn when it completes. Only those that the filters let through count.
 const run = data.run, charts = find("charts"), reading = find("reading");
-const RATE = 64, LATENCY = 96, LANE = 17, SPACE = 24, BIN = 7;
-const DASHES = [[], [7, 4], [2, 3]], PERCENTILES = [0.5, 0.95, 0.99];
-const lanesTop = SPACE + RATE + SPACE + LATENCY + SPACE, chartsHeight = lanesTop + run.lanes.length * LANE + 4;
+const LATENCY = 110, RATE = 34, LANE = 16, SPACE = 22, BIN = 7, TIME_AXIS = 20; // pixels
+const OUTCOMES = ["ok-dot", "fail-dot", "info-dot"], SHAPES = ["\u25cf", "\u25a0", "\u25b2", "\u25c6", "\u25bc"];
+const rateTop = SPACE + LATENCY + SPACE, lanesTop = rateTop + RATE + 10;
+const axisTop = lanesTop + run.lanes.length * LANE + 2, chartsHeight = axisTop + TIME_AXIS;
+const picture = document.createElement("canvas"); // all that doesn't move with the pointer
 let bins = null, pointed = null, drawnFor = "";
 
-// The part of the run that the charts show, in microseconds.
-function chartSpan() {
-  return find("follow").checked ? [timeAt(from), Math.max(timeAt(to), timeAt(from) + 1)] : [0, run.ended];
-}
-const chartX = (at, width) => {
-  const [low, high] = chartSpan();
-  return GUTTER + (at - low) / (high - low) * (width - GUTTER - MARGIN);
-};
-const chartTime = (left, width) => {
-  const [low, high] = chartSpan();
-  return low + (left - GUTTER) / (width - GUTTER - MARGIN) * (high - low);
-};
+const chartX = (at, width) => GUTTER + at / run.ended * (width - GUTTER - MARGIN);
+const chartTime = (left, width) => (left - GUTTER) / (width - GUTTER - MARGIN) * run.ended;
+find("function-legend").textContent = data.functions.map((name, f) => SHAPES[f % SHAPES.length] + "\u00a0" + name).join("\u2003");
 
 // The key of a violation is chosen for the reader, who wants to see the whole system at first.
 const told = (i) => (preselected || !filter.key || filter.key.has(data.key[i]))
   && (!filter.process || filter.process.has(data.process[i]))
   && (!filter.function || filter.function.has(data.function[i]));
 
-// For each slice of time: how many operations that began in it were ok, and how long those took.
-function measureBins(width) {
-  const [low, high] = chartSpan(), number = Math.max(1, Math.floor((width - GUTTER - MARGIN) / BIN));
-  const size = (high - low) / number, lengths = new Float64Array(count);
-  let i = first(count, (each) => time[each] >= low);
-  bins = Array.from({ length: number }, (_, at) => {
-    let ok = 0;
-    for (; i < count && time[i] < low + (at + 1) * size; i++) {
-      if (data.status[i] === 0 && data.length[i] >= 0 && told(i)) { lengths[ok++] = data.length[i]; }
-    }
-    const sorted = lengths.subarray(0, ok).sort();
-    const ranked = PERCENTILES.map((share) => sorted[Math.ceil(share * ok) - 1]);
-    return { begin: low + at * size, rate: ok / size * 1e6, ranked };
-  });
-  bins.size = size;
-}
+const completed = (i) => data.length[i] >= 0 && told(i);
 
+// For each slice of time, how many operations completed in it with each outcome.
+function measureBins(width) {
+  const number = Math.max(1, Math.floor((width - GUTTER - MARGIN) / BIN));
+  bins = Array.from({ length: number }, () => [0, 0, 0]);
+  bins.size = run.ended / number;
+  for (let i = 0; i < count; i++) {
+    if (completed(i)) { bins[Math.max(0, Math.min(number - 1, Math.floor(timeEnd[i] / bins.size)))][status(i)]++; }
+  }
+}
+const perSecond = (operations) => Math.round(operations / bins.size * 1e6).toLocaleString("en");
 const readable = (microseconds) =>
   microseconds >= 1e6 ? +(microseconds / 1e6).toPrecision(3) + " s" : +(microseconds / 1e3).toPrecision(3) + " ms";
 
 function drawCharts() {
-  const state = [...chartSpan(), charts.clientWidth, preselected, ...Object.values(filter).map((each) => each && [...each])];
-  const [pen, width] = prepare(charts, chartsHeight);
-  if (String(state) !== drawnFor) { measureBins(width); drawnFor = String(state); }
-  pen.font = "11px system-ui, sans-serif";
-  pen.textBaseline = "middle";
-  const x = (at) => chartX(at, width);
-  drawFaultBands(pen, x);
-  const most = Math.max(1, ...bins.map((bin) => bin.rate));
-  const rateY = (rate) => SPACE + RATE * (1 - rate / most);
-  drawScale(pen, width, "ok a second", SPACE, [[0, "0"], [most, Math.round(most).toLocaleString("en")]], rateY);
-  drawLine(pen, (bin) => x(bin.begin + bins.size / 2), (bin) => rateY(bin.rate), []);
-  const lengths = bins.flatMap((bin) => bin.ranked).filter((each) => each !== undefined);
-  const low = Math.floor(Math.log10(Math.max(1, lengths.reduce((one, other) => Math.min(one, other), 1e9))));
-  const high = Math.max(low + 1, Math.ceil(Math.log10(lengths.reduce((one, other) => Math.max(one, other), 10))));
-  const latencyY = (length) => SPACE + RATE + SPACE + LATENCY * (1 - (Math.log10(Math.max(1, length)) - low) / (high - low));
-  const powers = Array.from({ length: high - low + 1 }, (_, each) => 10 ** (low + each));
-  drawScale(pen, width, "latency", SPACE + RATE + SPACE, powers.map((each) => [each, readable(each)]), latencyY);
-  PERCENTILES.forEach((_, each) => drawLine(
-    pen, (bin) => x(bin.begin + bins.size / 2), (bin) => bin.ranked[each] === undefined ? null : latencyY(bin.ranked[each]), DASHES[each],
-  ));
-  drawLanes(pen, x, width);
+  const state = String([charts.clientWidth, colours.ink, preselected, ...Object.values(filter).map((each) => each && [...each])]);
+  const [pen, width] = prepare(charts, chartsHeight), x = (at) => chartX(at, width);
+  if (!width) { return; }
+  if (state === drawnFor) {
+    pen.drawImage(picture, 0, 0, width, chartsHeight);
+  } else {
+    pen.font = "11px system-ui, sans-serif";
+    pen.textBaseline = "middle";
+    measureBins(width);
+    drawFaultBands(pen, x);
+    drawLatencies(pen, x, width);
+    drawRates(pen, x, width);
+    drawLanes(pen, x, width);
+    drawTimeAxis(pen, x, width);
+    drawViolation(pen, x, width);
+    Object.assign(picture, { width: charts.width, height: charts.height }).getContext("2d").drawImage(charts, 0, 0);
+    drawnFor = state;
+  }
   drawWindow(pen, x, width);
+}
+function drawLatencies(pen, x, width) {
+  let least = 1e9, most = 10;
+  for (let i = 0; i < count; i++) {
+    if (completed(i)) { least = Math.min(least, data.length[i]); most = Math.max(most, data.length[i]); }
+  }
+  const low = Math.floor(Math.log10(Math.max(10, Math.min(least, most)))), high = Math.max(low + 1, Math.ceil(Math.log10(most) - 0.05));
+  const y = (length) => SPACE + LATENCY * (1 - (Math.log10(Math.max(10, length)) - low) / (high - low));
+  const powers = Array.from({ length: high - low + 1 }, (_, each) => 10 ** (low + each));
+  drawScale(pen, width, "latency", SPACE, powers.map((each) => [each, readable(each)]), y);
+  // Failures are drawn last, on top. Of equal marks on one pixel the first is enough.
+  OUTCOMES.forEach((colour, outcome) => {
+    const drawn = new Set(), radius = outcome ? 3 : 1.8;
+    pen.fillStyle = colours[colour]; pen.globalAlpha = outcome ? 0.9 : 0.55;
+    for (let i = 0; i < count; i++) {
+      if (status(i) !== outcome || !completed(i)) { continue; }
+      const left = Math.round(x(timeEnd[i])), top = Math.round(y(data.length[i])), shape = data.function[i] % SHAPES.length;
+      const pixel = (left * 1024 + top) * SHAPES.length + shape;
+      if (!drawn.has(pixel)) { drawn.add(pixel); drawShape(pen, shape, left, top, radius); }
+    }
+  });
+  pen.globalAlpha = 1;
+}
+// The shapes of SHAPES: a circle, and regular polygons as [corners, angle of the first].
+const POLYGONS = [[10, 0], [4, Math.PI / 4], [3, -Math.PI / 2], [4, 0], [3, Math.PI / 2]];
+function drawShape(pen, shape, left, top, radius) {
+  const [corners, first] = POLYGONS[shape], reach = shape ? radius * 1.3 : radius;
+  pen.beginPath();
+  for (let corner = 0; corner < corners; corner++) {
+    const angle = first + corner * 2 * Math.PI / corners;
+    pen.lineTo(left + reach * Math.cos(angle), top + reach * Math.sin(angle));
+  }
+  pen.fill();
+}
+function drawRates(pen, x, width) {
+  const most = Math.max(1, ...bins.map(([ok, fail, info]) => ok + fail + info));
+  const y = (operations) => rateTop + RATE * (1 - operations / most);
+  drawScale(pen, width, "per second", rateTop + 4, [[0, "0"], [most, perSecond(most)]], y);
+  bins.forEach((bin, at) => {
+    let below = 0;
+    bin.forEach((operations, outcome) => {
+      pen.fillStyle = colours[OUTCOMES[outcome]];
+      pen.fillRect(x(at * bins.size), y(below + operations), BIN - 1, y(below) - y(below + operations));
+      below += operations;
+    });
+  });
+}
+function drawTimeAxis(pen, x, width) {
+  pen.strokeStyle = pen.fillStyle = colours.soft; pen.lineWidth = 1;
+  pen.fillText("time", 8, axisTop + 12);
+  pen.textAlign = "center";
+  for (let at = 0, size = tickSize(run.ended, width - GUTTER); at <= run.ended; at += size) {
+    pen.fillRect(x(at), axisTop, 1, 4);
+    if (x(at) < width - 20) { pen.fillText(+(at / 1e6).toPrecision(6) + " s", x(at), axisTop + 12); }
+  }
+  pen.textAlign = "left";
+}
+function drawViolation(pen, x, width) {
+  if (run.moment === null) { return; }
+  const left = x(run.moment), words = "violation at " + (run.moment / 1e6).toFixed(3) + " s";
+  pen.fillStyle = colours["stuck-line"];
+  pen.fillRect(left - 1, 2, 2, axisTop - 2);
+  const wide = pen.measureText(words).width;
+  pen.fillText(words, left + wide + 8 < width ? left + 5 : left - 5 - wide, 9);
 }
 function drawScale(pen, width, name, top, marked, y) {
   pen.strokeStyle = colours.line; pen.lineWidth = 0.7; pen.fillStyle = colours.soft;
@@ -76,20 +125,7 @@ function drawScale(pen, width, name, top, marked, y) {
     pen.fillText(text, GUTTER - 6, y(value));
   }
   pen.textAlign = "left";
-  pen.fillText(name, 8, top - 13);
-}
-function drawLine(pen, x, y, dashes) {
-  pen.strokeStyle = colours.ink; pen.lineWidth = 1.4; pen.setLineDash(dashes); pen.lineJoin = "round";
-  pen.beginPath();
-  let joined = false;
-  for (const bin of bins) {
-    const height = y(bin);
-    if (height === null) { joined = false; continue; }
-    if (joined) { pen.lineTo(x(bin), height); } else { pen.moveTo(x(bin) - 1, height); pen.lineTo(x(bin), height); }
-    joined = true;
-  }
-  pen.stroke();
-  pen.setLineDash([]);
+  pen.fillText(name, 8, top - 14);
 }
 function drawFaultBands(pen, x) {
   pen.fillStyle = colours.fault; pen.globalAlpha = 0.09;
@@ -114,12 +150,12 @@ function drawLanes(pen, x, width) {
     for (const [begin, end, kind, text] of lane.spans) {
       const left = x(begin), wide = Math.max(2, x(end) - left);
       pen.fillStyle = colours[{ fault: "fault", leads: "plain-line", down: "panel" }[kind]];
-      pen.fillRect(left, top + 2, wide, LANE - 5);
+      pen.fillRect(left, top + 1, wide, LANE - 2);
       if (kind === "down") {
         pen.strokeStyle = colours.ink; pen.lineWidth = 1; pen.setLineDash([2, 2]);
-        pen.strokeRect(left, top + 2.5, wide, LANE - 6); pen.setLineDash([]);
+        pen.strokeRect(left, top + 1.5, wide, LANE - 3); pen.setLineDash([]);
       }
-      if (text && wide > text.length * 6 + 6) {
+      if (text && wide > pen.measureText(text).width + 8) {
         pen.fillStyle = kind === "down" ? colours.ink : colours.ground;
         pen.fillText(text, Math.max(left, GUTTER) + 4, top + LANE / 2);
       }
@@ -127,18 +163,12 @@ function drawLanes(pen, x, width) {
   });
   pen.restore();
 }
-// Where the violation is, what the timeline below has in view, and where the reader points.
+// What the timeline has in view, and where the reader points.
 function drawWindow(pen, x, width) {
-  for (const [i, mark] of marks) {
-    pen.fillStyle = colours[mark.role + "-line"];
-    pen.fillRect(x(time[i]) - 1, 0, 2.5, lanesTop);
-  }
   const left = Math.max(GUTTER, x(timeAt(from))), right = Math.min(width - MARGIN, x(timeAt(to)));
-  pen.strokeStyle = colours.focus; pen.lineWidth = 1.5;
-  if (!find("follow").checked) { pen.strokeRect(left - 1, 1, Math.max(3, right - left + 2), chartsHeight - 2); }
-  if (pointed !== null && x(pointed) >= GUTTER && x(pointed) <= width - MARGIN) {
-    pen.lineWidth = 1; pen.beginPath(); pen.moveTo(x(pointed), 0); pen.lineTo(x(pointed), chartsHeight); pen.stroke();
-  }
+  pen.fillStyle = colours.focus;
+  pen.fillRect(left, axisTop - 2, Math.max(3, right - left), 3);
+  if (pointed !== null && pointed !== run.moment && x(pointed) >= GUTTER) { pen.fillRect(x(pointed), SPACE, 1, axisTop - SPACE); }
 }
 
 // What the nodes noted around the moment that the reader points at.
@@ -147,11 +177,9 @@ const NEAR = 8;
 watchers.push((moment) => {
   if (moment === null || !time) { return; }
   pointed = moment;
-  const bin = bins && bins[Math.floor((moment - bins[0].begin) / bins.size)];
-  if (bin) {
-    const told = bin.ranked[0] === undefined ? "nothing was ok" : PERCENTILES.map((share, each) => share * 100 + " % within " + readable(bin.ranked[each])).join(", ");
-    reading.textContent = "At " + seconds(moment) + ": " + Math.round(bin.rate).toLocaleString("en") + " ok a second; " + told + ".";
-  }
+  const bin = bins && bins[Math.floor(moment / bins.size)];
+  reading.textContent = (bin ? "At " + seconds(moment) + ": " + perSecond(bin[0]) + " ok a second, " + perSecond(bin[1]) + " fail, " + perSecond(bin[2]) + " info. " : "")
+    + "Drag across the chart to see that time in the history below.";
   const next = first(noted.time.length, (each) => noted.time[each] > moment);
   const rows = [];
   for (let each = Math.max(0, next - NEAR); each < Math.min(noted.time.length, next + NEAR); each++) {
@@ -175,13 +203,12 @@ charts.addEventListener("pointerdown", (event) => {
 charts.addEventListener("pointermove", (event) => pointAt(chartTime(event.offsetX, charts.clientWidth)));
 charts.addEventListener("pointerup", (event) => {
   const span = [drag, chartTime(event.offsetX, charts.clientWidth)].sort((one, other) => one - other);
-  const inPixels = (span[1] - span[0]) / (chartSpan()[1] - chartSpan()[0]) * charts.clientWidth;
+  const inPixels = (span[1] - span[0]) / run.ended * charts.clientWidth;
   drag = null;
   const place = (at) => begins === time ? at : invoke[Math.min(count - 1, first(count, (i) => time[i] >= at))];
-  if (inPixels > 4) { lookAt(place(span[0]), place(span[1])); return; }
+  if (inPixels > 4) { lookAt(place(span[0]), place(span[1])); find("history").scrollIntoView(); return; }
   const half = (to - from) / 2;
   lookAt(place(span[0]) - half, place(span[0]) + half);
 });
-find("follow").addEventListener("change", schedule);
-find(time ? "overview" : "run-charts").hidden = true;
+find("run-charts").hidden = !time;
 if (time) { layers.push(drawCharts); }

@@ -140,6 +140,8 @@ find("key-names").append(...data.keys.slice(0, 1000).map((name) => new Option(na
 find("filter-key").parentElement.hidden = !data.key;
 
 find("time-choice").hidden = !time;
+find("points-choice").hidden = !data.rank;
+find("points").addEventListener("change", schedule);
 find("by-time").addEventListener("change", (event) => {
   begins = event.target.checked ? time : invoke;
   ends = event.target.checked ? timeEnd : complete;

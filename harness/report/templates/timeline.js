@@ -2,7 +2,7 @@
 const find = (id) => document.getElementById(id);
 const stage = find("stage"), bars = find("bars"), axis = find("axis"), overview = find("overview");
 const tip = find("tip"), says = find("says");
-const GUTTER = 104, MARGIN = 12, AXIS = 34, CHARACTER = 6.7, TAIL = 16;
+const GUTTER = 104, MARGIN = 12, AXIS = 44, CHARACTER = 6.7, TAIL = 16, MOST_POINTS = 5000;
 const STATUS = ["ok", "did not happen (fail)", "may or may not have happened (info)"];
 
 const rowHeight = rowNames.length <= 60 ? 26 : rowNames.length <= 300 ? 16 : 8;
@@ -13,15 +13,16 @@ const layers = []; // what else is drawn whenever the view changes
 const watchers = []; // who is told at which time the reader looks
 // What the reader wants to see: sets of numbers of keys, processes and functions; null: all.
 const filter = { key: null, process: null, function: null };
+let points = null; // the linearization points on the current axis
 let preselected = true; // the key is that of the violation, and not the reader's choice
 const marks = new Map();
-const ranks = new Map();
-const spots = data.spots.length ? data.spots : [{ name: "", key: null, focus: null, order: [], marks: [] }];
+const spots = data.spots.length ? data.spots : [{ name: "", key: null, focus: null, marks: [] }];
 
 function measure() {
   reach = new Float64Array(count);
   let furthest = -Infinity;
   for (let i = 0; i < count; i++) { furthest = Math.max(furthest, ends[i]); reach[i] = furthest; }
+  points = null;
 }
 const lowest = () => begins[0], highest = () => Math.max(reach[count - 1], begins[0] + 1);
 
@@ -43,19 +44,13 @@ const everything = () => lookAt(lowest(), highest());
 
 function show(number) {
   spot = number;
-  marks.clear(); ranks.clear();
+  marks.clear();
   for (const [position, role, why] of spots[spot].marks) {
     const i = indexOf(position);
     if (i >= 0) {
       marks.set(i, { role, why });
     }
   }
-  spots[spot].order.forEach((position, rank) => {
-    const i = indexOf(position);
-    if (i >= 0) {
-      ranks.set(i, rank + 1);
-    }
-  });
   document.querySelectorAll("#spots button").forEach((button, each) => {
     button.setAttribute("aria-pressed", String(each === spot));
   });
@@ -122,7 +117,6 @@ function describe(i) {
   if (data.rank && data.rank[i]) {
     lines.push("number " + data.rank[i] + " in the order that proves the verdict");
   }
-  if (ranks.has(i)) { lines.push("number " + ranks.get(i) + " in the order that came furthest"); }
   if (marks.has(i)) { lines.push(marks.get(i).why); }
   return lines;
 }
@@ -133,7 +127,7 @@ function schedule() { if (!pending) { pending = true; requestAnimationFrame(draw
 function readColours() {
   const style = getComputedStyle(document.documentElement);
   const names = "ground panel line ink soft bar bar-line bar-ink other fail stuck stuck-line stuck-ink"
-    + " circle circle-line circle-ink plain plain-line plain-ink rank rank-ink fault focus shade";
+    + " circle circle-line circle-ink plain plain-line plain-ink rank fault focus shade ok-dot fail-dot info-dot";
   for (const name of names.split(" ")) {
     colours[name] = style.getPropertyValue("--" + name).trim();
   }
@@ -186,6 +180,7 @@ function draw() {
     bar(pen, x, i);
   }
   late.forEach((i) => bar(pen, x, i));
+  if (find("points").checked) { drawPoints(pen, x); }
   pen.restore();
   drawAxis();
   if (!overview.hidden) { drawOverview(); }
@@ -229,7 +224,7 @@ function bar(pen, x, i) {
     pen.stroke();
     pen.setLineDash([]);
   }
-  const badge = ranks.get(i), inset = badge ? 20 : 5, room = Math.floor((wide - inset - 4) / CHARACTER);
+  const inset = 5, room = Math.floor((wide - inset - 4) / CHARACTER);
   if (room >= (role ? Math.min(label(i).length, 18) : 3) && tall >= 12) {
     const words = label(i);
     pen.fillStyle = role ? colours[role + "-ink"] : !ours(i) ? colours.soft : colours["bar-ink"];
@@ -247,13 +242,38 @@ function bar(pen, x, i) {
     pen.globalAlpha = 1;
     pen.fillStyle = colours.ink; pen.fillText(label(i), beside, y + tall / 2 + 0.5);
   }
-  if (badge && tall >= 12) {
-    const middle = wide < 22 ? left - 8 : left + 10;
-    pen.fillStyle = colours.rank; pen.beginPath(); pen.arc(middle, y + tall / 2, 7.5, 0, 7); pen.fill();
-    pen.fillStyle = colours["rank-ink"];
-    pen.textAlign = "center";
-    pen.fillText(String(badge), middle, y + tall / 2 + 0.5);
-    pen.textAlign = "left";
+}
+// The certificate has only an order for each key. An operation's point is put halfway between the earliest and the
+// latest moment that this order allows, which keeps it inside its bar and the points in order.
+function measurePoints() {
+  const orders = [];
+  data.rank.forEach((rank, i) => { if (rank) { (orders[data.key && data.ranked_by_key ? data.key[i] : 0] ??= [])[rank - 1] = i; } });
+  points = { at: new Float64Array(count).fill(NaN), previous: new Int32Array(count).fill(-1) };
+  for (const order of orders.filter(Boolean).map((each) => each.filter(() => true))) {
+    let earliest = -Infinity, latest = highest();
+    order.forEach((i, place) => {
+      points.at[i] = earliest = Math.max(earliest, begins[i]);
+      points.previous[i] = place ? order[place - 1] : -1;
+    });
+    for (const i of order.reverse()) {
+      if (status(i) !== 2 && data.span[i]) { latest = Math.min(latest, ends[i]); }
+      points.at[i] = (points.at[i] + latest) / 2;
+    }
+  }
+}
+function drawPoints(pen, x) {
+  if (!points) { measurePoints(); }
+  const y = (i) => rowOf[i] * rowHeight + 2 + rowHeight / 2, oneKey = !data.key || filter.key?.size === 1;
+  pen.strokeStyle = pen.fillStyle = colours.focus;
+  pen.lineWidth = 1;
+  for (let i = firstInView(), drawn = 0; i < count && begins[i] <= to && drawn < MOST_POINTS; i++) {
+    if (!shown(i) || Number.isNaN(points.at[i])) { continue; }
+    const previous = points.previous[i];
+    pen.fillRect(x(points.at[i]) - 1.5, y(i) - rowHeight / 2, 3, rowHeight);
+    if (oneKey && previous >= 0) {
+      pen.beginPath(); pen.moveTo(x(points.at[previous]), y(previous)); pen.lineTo(x(points.at[i]), y(i)); pen.stroke();
+    }
+    drawn++;
   }
 }
 // A fault is [name, positions of begin and end, their times]; an end of null never came.
@@ -272,10 +292,12 @@ function drawFaults(pen, x, height) {
     pen.globalAlpha = 1;
   }
 }
+function tickSize(span, room) {
+  const rough = span / Math.max(2, room / 110), power = Math.pow(10, Math.floor(Math.log10(rough)));
+  return [1, 2, 5, 10].map((each) => each * power).find((each) => each >= rough);
+}
 function ticks(room) {
-  const rough = (to - from) / Math.max(2, room / 110), power = Math.pow(10, Math.floor(Math.log10(rough)));
-  const round = [1, 2, 5, 10].map((each) => each * power).find((each) => each >= rough);
-  const size = Math.max(round, begins === time ? 0 : 1);
+  const size = Math.max(tickSize(to - from, room), begins === time ? 0 : 1);
   const found = [];
   const first = Math.max(from, lowest()), last = Math.min(to, highest());
   for (let at = Math.ceil(first / size) * size; at <= last; at += size) { found.push(at); }
@@ -291,16 +313,18 @@ function drawAxis() {
   for (const at of ticks(width - GUTTER)) {
     const left = x(at);
     if (left < GUTTER || left > width - 20) { continue; }
-    pen.beginPath(); pen.moveTo(left, 28); pen.lineTo(left, AXIS); pen.stroke();
+    pen.beginPath(); pen.moveTo(left, 4); pen.lineTo(left, 28); pen.stroke();
     const i = Math.min(count - 1, Math.max(0, upper(at)));
     const clock = (at / 1e6).toFixed(to - from < 1e5 ? 4 : 2) + " s";
     pen.fillText(begins === time ? clock : at.toLocaleString("en"), left + 3, 14);
     if (begins !== time && time) { pen.fillText(seconds(time[i]), left + 3, 26); }
   }
   pen.fillStyle = colours.fault;
-  for (const fault of data.faults) {
-    const [begin, right] = faultSpan(fault).map(x), left = Math.max(GUTTER, begin), name = fault[0];
-    if (right > left + name.length * 5.5 && left < width) { pen.fillText(name, left + 3, 33); }
+  const spans = data.faults.map((fault) => [...faultSpan(fault).map(x), fault[0]]).sort((one, other) => one[0] - other[0]);
+  let free = GUTTER;
+  for (const [begin, right, name] of spans) {
+    const left = Math.max(free, begin), wide = pen.measureText(name).width + 8;
+    if (left + wide <= Math.min(right, width)) { pen.fillText(name, left + 3, 40); free = left + wide; }
   }
 }
 const timeAt = (at) => begins === time ? at : time ? time[Math.max(0, Math.min(count - 1, upper(at)))] : null;

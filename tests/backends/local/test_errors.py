@@ -47,4 +47,4 @@ def test_trouble_of_the_machine_is_a_remark_about_the_run_and_no_crash():
     run._deliver(NodeExited("n1", "exit status 1", "", "the disk is full"))
     assert not run.cut_short
     run._deliver(crash)
-    assert (run.remarks, run.exits) == (["the disk is full"], [crash])
+    assert (run.remarks, [each._replace(time=None) for each in run.exits]) == (["the disk is full"], [crash])

@@ -21,8 +21,8 @@ from splitbrain.cli.check import check
 from splitbrain.histories import HistoryError, build_history
 from splitbrain.report.explanation import paragraph, render_explanation
 from splitbrain.report.verdict import render_verdict
-from splitbrain.report.witness_dot import render_dot
-from splitbrain.report.witness_page import render_page
+from splitbrain.report.witness.dot import render_dot
+from splitbrain.report.witness.page import render_page
 
 MODELS = {model.name: model for model in BUILT_IN}
 METHODS = next(each.type.choices for each in check.params if each.name == "method")

@@ -1,0 +1,89 @@
+"""The sanity checks of a verdict in words. `runner/sanity_checks.py` decides them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.values import listed
+
+from .text import as_json, plural, printable
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+
+def _missing(clause: str) -> Callable[[Mapping[str, Any]], str]:
+    """Return what describes the `missing` faults of a check; those with the same problem share a clause."""
+
+    def describe(observed: Mapping[str, Any]) -> str:
+        faults: dict[str, list[str]] = {}
+        for fault, problem in observed["missing"].items():
+            faults.setdefault(problem if isinstance(problem, str) else _kinds(problem), []).append(fault)
+        return "; ".join(clause.format(faults=listed(names), what=what) for what, names in faults.items())
+
+    return describe
+
+
+def _kinds(kinds: Sequence[str]) -> str:
+    return kinds[0].removeprefix("any ") if kinds[0].startswith("any ") else listed(kinds, "or")
+
+
+def _completed(observed: Mapping[str, Any]) -> str:
+    others = f"{observed['fail']:,} failed, {observed['info']:,} had an unknown outcome"
+    return (
+        f"no {listed(observed['never'], 'or')} succeeded"
+        if observed["ok"]
+        else f"no operation succeeded: {others}"
+    )
+
+
+FAILURES: dict[str, Callable[[Any], str]] = {
+    "operations-completed": _completed,
+    "operations-overlapped": lambda seen: f"no two of the {plural(seen['of'], 'operation')} were concurrent",
+    "protocol-moved": lambda seen: (
+        f"no node noted {listed([k for k, count in seen.items() if not count], 'or')}"
+    ),
+    "faults-took-effect": _missing("{faults}: {what}"),
+    "faults-ended": _missing("{faults}: {what}"),
+    "triggers-fired": _missing("{faults}: {what}"),
+    "attempted-during-faults": _missing("no {what} was tried during {faults}"),
+    "served-during-faults": _missing(
+        "no {what} succeeded during {faults}, which the system claims to tolerate"
+    ),
+    "served-after-faults": _missing("no {what} succeeded after {faults} ended"),
+    "served-while-healthy": lambda seen: (
+        f"{'only ' if seen['ok'] else ''}{seen['ok'] or 'none'} of the {plural(seen['of'], 'operation')} "
+        "succeeded that were sent while no fault was on"
+    ),
+    "harness-sound": lambda seen: "; ".join(each.removesuffix(".") for each in seen["errors"]),
+}
+
+
+def observed_text(gate: Mapping[str, Any]) -> str:
+    """Say why a sanity check failed, or what a passed one counted."""
+    if not gate.get("held") and gate.get("gate") in FAILURES:
+        try:
+            return printable(FAILURES[gate["gate"]](gate["observed"]))
+        except (LookupError, TypeError, AttributeError):
+            pass  # stored by a release that observed other fields
+    return printable(_fields(gate.get("observed")))
+
+
+def _fields(value: Any) -> str:
+    if isinstance(value, dict):
+        return ", ".join(
+            f"{name}{':' if isinstance(each, (dict, list, str)) else ''} {_fields(each)}"
+            for name, each in value.items()
+        ).replace(", of ", " of ")
+    if isinstance(value, list):
+        return "; ".join(map(_fields, value)) or "none"
+    return value if isinstance(value, str) else as_json(value)
+
+
+def availability_limit(gates: Sequence[Mapping[str, Any]]) -> str:
+    """Say during how many faults the system was allowed to be unavailable, if during any."""
+    seen = next((each.get("observed") for each in gates if each.get("gate") == "served-during-faults"), None)
+    if not isinstance(seen, dict) or seen.get("claimed") == seen.get("of") or "claimed" not in seen:
+        return ""
+    during = f"{seen['of'] - seen['claimed']} of the {seen['of']} faults" if seen["claimed"] else "the faults"
+    return f"Availability was not checked during {during}: the system doesn't promise it then."

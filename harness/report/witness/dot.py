@@ -1,0 +1,77 @@
+"""A witness in Graphviz's language: operations, and which must come before which.
+
+The text is written here and not by a graph library, so that whatever a history holds (quotes, backslashes,
+line ends, escapes that mean something to Graphviz) is quoted in one place.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ..text import printable, wrap
+from .view import witness_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from .view import Witness
+
+WIDTH = 90
+"""Characters of a line of a heading."""
+STUCK = 'color="#b3261e", penwidth=2.5, fillcolor="#fbe3e1"'
+CRASHED = 'style="rounded,filled,dashed"'
+CYCLE = 'color="#b3261e", fontcolor="#b3261e", penwidth=2.2'
+STYLES = {
+    "real-time": 'color="#5f6368"',
+    "reads": 'color="#1a73a8", style=dashed',
+    "overwrites": 'color="#1a73a8"',
+    "value": 'color="#8a5a00"',
+}
+
+
+def render_dot(verdict: Mapping[str, Any]) -> str | None:
+    """Return a directed graph of each violation that names operations; None if none does."""
+    witnesses = (witness_of(each, verdict.get("context")) for each in verdict.get("violations", ()))
+    shown = [each for each in witnesses if each.operations]
+    if not shown:
+        return None
+    lines = [
+        "digraph witness {",
+        '  graph [charset="UTF-8", rankdir=LR, labelloc=t, labeljust=l, fontname="sans-serif"];',
+        '  node [shape=box, style="rounded,filled", fillcolor="#f1f3f4", fontname="sans-serif"];',
+        '  edge [fontname="sans-serif", fontsize=9];',
+    ]
+    for number, witness in enumerate(shown):
+        heading = _quoted(*wrap(witness.summary, WIDTH), left=True)
+        lines += [
+            f"  subgraph cluster_{number} {{",
+            f'    label={heading}; color="#dadce0";',
+            *(f"    {line}" for line in _violation(f"v{number}", witness)),
+            "  }",
+        ]
+    return "\n".join([*lines, "}", ""])
+
+
+def _violation(prefix: str, witness: Witness) -> Iterator[str]:
+    for operation in witness.operations:
+        crashed = operation.complete is None
+        styles = [*([CRASHED] if crashed else []), *([STUCK] if operation.blamed else [])]
+        where = f"process {operation.process}, position {operation.position}"
+        lines = [*wrap(operation.label, WIDTH), where, *([operation.node] if operation.node else [])]
+        label = _quoted(*lines, *(["may not have happened"] if crashed else []))
+        yield f"{prefix}_{operation.position} [{', '.join([f'label={label}', *styles])}];"
+    reasons: dict[tuple[int, int], dict[str, str]] = {}
+    for edge in witness.edges:
+        reasons.setdefault((edge.source, edge.target), {}).setdefault(edge.why, edge.text)
+    cycle = {(edge.source, edge.target) for edge in witness.cycle}
+    for (source, target), texts in reasons.items():
+        why = ", ".join(texts)
+        style = CYCLE if (source, target) in cycle else STYLES.get(why, "")
+        attributes = f"label={_quoted(why)}, tooltip={_quoted('; '.join(texts.values()))}"
+        yield f"{prefix}_{source} -> {prefix}_{target} [{attributes}{style and ', '}{style}];"
+
+
+def _quoted(*lines: str, left: bool = False) -> str:
+    r"""Return lines as one quoted string; what is special to Graphviz in them stands for itself."""
+    escaped = [printable(line).replace("\\", "\\\\").replace('"', '\\"') for line in lines]
+    return '"' + ("".join(f"{line}\\l" for line in escaped) if left else "\\n".join(escaped)) + '"'

@@ -1,0 +1,152 @@
+"""A witness of transactions in SVG: a box for each, and their dependencies between the very reads and writes.
+
+The boxes stand in the order of the cycle, so each edge but the last joins two neighbours. The last one
+returns below them.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from splitbrain.checkers.values import name_of_key
+
+from ..svg import MONOSPACE_PIXELS, arrow, element, figure, group, text
+from ..text import plural
+from .labels import tokens_of, value_text
+from .view import DEPENDENCIES
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping
+
+    from .view import Edge, Event, Step, Witness
+
+# Sizes in pixels.
+MARGIN, PADDING, LINE, HEAD, GAP, RETURN = 14.0, 10.0, 22.0, 42.0, 110.0, 26.0
+MAX_WHOLE_STEPS = 6
+"""A longer transaction shows only the steps that the proof uses."""
+
+
+class _Box(NamedTuple):
+    operation: Event
+    lines: list[tuple[int | None, str]]
+    """The number of each step that is shown, with its text; None stands for steps that are folded."""
+    left: float
+    right: float
+
+    def y_of(self, step: int | None) -> float:
+        """Return the middle of a step's line; for None, that of the head."""
+        if step is None:
+            return MARGIN + HEAD / 2
+        return MARGIN + HEAD + LINE * ([number for number, _ in self.lines].index(step) + 0.5)
+
+
+def draw_graph(witness: Witness, name: str) -> str:
+    """Return the picture of a witness's transactions; `name` makes its ids unique in a page."""
+    operations = {each.position: each for each in witness.operations}
+    cycle = [edge for edge in witness.cycle if edge.source in operations and edge.target in operations]
+    ends = [joined_steps(edge, operations[edge.source], operations[edge.target]) for edge in cycle]
+    used = {
+        pair for edge, steps in zip(cycle, ends, strict=True) for pair in zip(edge[:2], steps, strict=True)
+    }
+    mentioned = tokens_of([witness.summary, *witness.story])
+    boxes: dict[int | None, _Box] = {}
+    left = MARGIN + (RETURN if cycle else 0)
+    for position in dict.fromkeys([*(edge.source for edge in cycle), *operations]):
+        operation = operations[position]
+        lines = list(_lines(operation, {step for each, step in used if each == position}, mentioned))
+        characters = max(len(operation.caption), len(_title(operation)), *(len(line) for _, line in lines))
+        boxes[position] = _Box(operation, lines, left, left + characters * MONOSPACE_PIXELS + 2 * PADDING)
+        left = boxes[position].right + (GAP if cycle else RETURN)
+    bottom = MARGIN + HEAD + LINE * max(len(box.lines) for box in boxes.values())
+    parts = [_draw(box, used) for box in boxes.values()]
+    parts += [_arrow(edge, steps, boxes, bottom, name) for edge, steps in zip(cycle, ends, strict=True)]
+    width = max(box.right for box in boxes.values()) + RETURN + MARGIN
+    return figure(parts, width, bottom + MARGIN + (RETURN if cycle else 0), name, witness.summary)
+
+
+def joined_steps(edge: Edge, source: Event, target: Event) -> tuple[int | None, int | None]:
+    """Return the two steps that make a dependency; None where an edge joins whole transactions.
+
+    Of the pairs of the right kinds on one key, it is the one whose key and values the edge's sentence names.
+    """
+    named = tokens_of([edge.text])
+    pairs = [
+        (one, other)
+        for one, first in enumerate(source.steps)
+        for other, second in enumerate(target.steps)
+        if edge.why in DEPENDENCIES
+        and (first.reads, second.reads) == (edge.why[0] == "r", edge.why[1] == "r")
+        and first.key == second.key
+    ]
+
+    def fit(pair: tuple[int, int]) -> tuple[bool, int]:
+        steps = source.steps[pair[0]], target.steps[pair[1]]
+        key = name_of_key(steps[0].key)
+        on_key = any(
+            f"{word} {key}{end}" in f"{edge.text} " for word in ("read", "to", "wrote") for end in " ,"
+        )
+        return on_key, _is_named(steps[0], named) + sum(value_text(each.value) in edge.text for each in steps)
+
+    return max(pairs, key=fit) if pairs else (None, None)
+
+
+def _is_named(step: Step, tokens: Collection[str]) -> bool:
+    return all(each in tokens for each in tokens_of([name_of_key(step.key)]))
+
+
+def _title(operation: Event) -> str:
+    return f"transaction {operation.position}{' (outcome unknown)' if operation.complete is None else ''}"
+
+
+def _lines(
+    operation: Event, used: Collection[int | None], mentioned: Collection[str]
+) -> Iterator[tuple[int | None, str]]:
+    folded = 0
+    for number, step in enumerate(operation.steps):
+        if len(operation.steps) > MAX_WHOLE_STEPS and number not in used and not _is_named(step, mentioned):
+            folded += 1
+            continue
+        if folded:
+            yield None, f"({plural(folded, 'step')})"
+        yield number, step.text
+        folded = 0
+    if folded:
+        yield None, f"({plural(folded, 'step')})"
+
+
+def _draw(box: _Box, used: Collection[tuple[object, int | None]]) -> str:
+    operation, width, x = box.operation, box.right - box.left, box.left + PADDING
+    height = HEAD + LINE * len(box.lines)
+    parts = [
+        element("rect", x=box.left, y=MARGIN, width=width, height=height, rx=5, class_="box"),
+        text(_title(operation), x, MARGIN + 17, "title"),
+        text(operation.caption, x, MARGIN + 34, "row"),
+    ]
+    for row, (number, line) in enumerate(box.lines):
+        top = MARGIN + HEAD + row * LINE
+        if number is not None and (operation.position, number) in used:
+            parts.append(element("rect", x=box.left, y=top, width=width, height=LINE, class_="bar circle"))
+        parts.append(text(line, x, top + 15, "row" if number is None else "label"))
+    return group(parts, class_="transaction")
+
+
+def _arrow(
+    edge: Edge,
+    steps: tuple[int | None, int | None],
+    boxes: Mapping[int | None, _Box],
+    bottom: float,
+    name: str,
+) -> str:
+    source, target = boxes[edge.source], boxes[edge.target]
+    y1, y2 = source.y_of(steps[0]), target.y_of(steps[1])
+    if source.left < target.left:
+        x, y = (source.right + target.left) / 2, (y1 + y2) / 2
+        path = f"M{source.right:.1f} {y1:.1f} C{x:.1f} {y1:.1f} {x:.1f} {y2:.1f} {target.left:.1f} {y2:.1f}"
+    else:
+        x, y = (source.right + target.left) / 2, bottom + RETURN * 0.8
+        around = f"h{RETURN * 0.8:.0f} V{y:.1f} H{target.left - RETURN:.1f} V{y2:.1f}"
+        path = f"M{source.right:.1f} {y1:.1f} {around} H{target.left:.1f}"
+    width = len(edge.why) * MONOSPACE_PIXELS + PADDING
+    badge = element("rect", x=x - width / 2, y=y - 9, width=width, height=18, rx=9, class_="edge-badge")
+    label = text(edge.why, x, y + 3.5, "edge-number", anchor="middle")
+    return group([arrow(path, name, "edge along"), badge, label], title=edge.text)

@@ -1,0 +1,106 @@
+"""Labels of operations, such as `write 7` or `cas 1 -> 2`.
+
+A label is never cut at an arbitrary place. A long list loses the elements that no sentence of the witness
+mentions; everything else stays, and the renderer wraps it.
+"""
+
+from __future__ import annotations
+
+import re
+from itertools import groupby
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.values import listed, name_of_key
+
+from ..text import as_json, plural, printable, shorten
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping, Sequence
+
+OBSERVERS = ("read", "get", "cas", "txn")
+SET_OPERATIONS = ("add", "remove", "contains")
+"""These answer [value, whether it changed or was there]."""
+TAKERS = ("dequeue", "pop", "poll", "peek")
+"""Operations whose null says that they found nothing."""
+MAX_WHOLE_LIST = 6
+MAX_VALUE_CHARS = 160
+_TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|-?\w+(?:\.\d+)?')
+
+
+def tokens_of(sentences: Iterable[str]) -> set[str]:
+    """Return the words, numbers and quoted strings of some sentences."""
+    return {token for sentence in sentences for token in _TOKEN.findall(sentence)}
+
+
+def value_text(value: Any, mentioned: Collection[str] = ()) -> str:
+    """Return a value as JSON; a long list keeps its ends and the `mentioned` elements."""
+    if not isinstance(value, (list, tuple)) or len(value) <= MAX_WHOLE_LIST:
+        return as_json(value, MAX_VALUE_CHARS)
+    texts = [as_json(each, MAX_VALUE_CHARS) for each in value]
+    ends = (0, len(texts) - 1)
+    parts: list[str] = []
+    for kept, run in groupby(enumerate(texts), key=lambda each: each[0] in ends or each[1] in mentioned):
+        parts += [text for _, text in run] if kept else ["…"]
+    return shorten(f"[{', '.join(parts)}]", 2 * MAX_VALUE_CHARS)
+
+
+def steps_of(operation: Mapping[str, Any]) -> Sequence[Sequence[Any]]:
+    """Return the [function, key, value] steps of a transaction; none for any other operation."""
+    steps = operation.get("result" if operation.get("status") == "ok" else "value")
+    fits = (
+        operation.get("f") == "txn"
+        and isinstance(steps, (list, tuple))
+        and all(isinstance(each, (list, tuple)) and len(each) == 3 for each in steps)
+    )
+    return steps if fits and steps else ()
+
+
+def step_text(step: Sequence[Any], mentioned: Collection[str] = ()) -> str:
+    """Return a step of a transaction, such as `append x 1`."""
+    f, key, value = step
+    return printable(f"{f} {name_of_key(key)} {value_text(value, mentioned)}")
+
+
+def label_of(
+    operation: Mapping[str, Any], mentioned: Collection[str] = (), elements: Sequence[Any] = ()
+) -> str:
+    """Return what an operation did and saw. `elements` are those of a set that the witness is about."""
+    f = printable(str(operation.get("f")))
+    rest = _arguments(operation, mentioned, elements)
+    if operation.get("key") is not None:
+        return f"{f} {name_of_key(operation['key'])}{rest and ': '}{rest}"
+    return f"{f}: {rest}" if rest == "empty" else f"{f} {rest}".rstrip()
+
+
+def _arguments(operation: Mapping[str, Any], mentioned: Collection[str], elements: Sequence[Any]) -> str:  # noqa: PLR0911 - one return a shape
+    f, value, result = operation.get("f"), operation.get("value"), operation.get("result")
+    returned = operation.get("status") == "ok"
+
+    def text(each: Any) -> str:
+        return value_text(each, mentioned)
+
+    if f == "cas" and isinstance(value, (list, tuple)) and len(value) == 2:
+        return f"{text(value[0])} -> {text(value[1])}{'' if operation.get('applied', True) else ', unequal'}"
+    if steps := steps_of(operation):
+        return ", ".join(step_text(each, mentioned) for each in steps)
+    if returned and f in SET_OPERATIONS and isinstance(result, (list, tuple)) and len(result) == 2:
+        return f"{text(value)} -> {text(result[1])}"
+    if returned and "found" in operation and isinstance(result, (list, tuple)):
+        return _part_of_set(operation["found"], result, elements)
+    if returned and f in OBSERVERS:
+        return text(result)
+    answered = returned and result is not None
+    if value is None:
+        return text(result) if answered else "empty" if returned and f in TAKERS else ""
+    return f"{text(value)} -> {text(result)}" if answered and result != value else text(value)
+
+
+def _part_of_set(found: int, present: Sequence[Any], elements: Sequence[Any]) -> str:
+    """Describe a read of a large set by the elements that matter: `38 elements, without 17`."""
+    missing = [each for each in elements if each not in present]
+    parts = [
+        f"{word} {listed([value_text(each) for each in values])}"
+        for word, values in (("with", present), ("without", missing))
+        if values
+    ]
+    return ", ".join([plural(found, "element"), *parts])

@@ -1,0 +1,138 @@
+"""A verdict as one page for a browser: its witnesses, and the whole history to move about in.
+
+The page needs no network and no other file. The witnesses are text and SVG, and need no script. The history
+is drawn on a canvas, only as far as it is in view, so that 100,000 operations open at once.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ..explanation import paragraph, where_the_proof_is
+from ..history_data import history_data, key_text
+from ..pages import for_script, render
+from ..text import plural, printable
+from ..verdict import UNDECIDED, WORDS
+from .graph import draw_graph
+from .svg import draw_bars
+from .view import POSITIONS, clearest_first, witness_of
+from .where import clock
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from splitbrain.histories import History
+
+    from .view import Event, Witness
+
+MAX_WITNESSES = 10
+SOURCES = ("reads", "overwrites")
+"""The edges that say where a value came from."""
+
+
+def render_page(verdict: Mapping[str, Any], history: History, proof: Mapping[str, Any] | None = None) -> str:
+    """Return the page of a verdict on a history; `proof` is the certificate of a valid one."""
+    parts = common_parts(verdict, history, proof)
+    hint = where_the_proof_is(verdict) if verdict["valid"] != "unknown" else ""
+    return render("witness.html", **parts, proof=hint, facts=list(_facts(verdict, history)))
+
+
+def common_parts(
+    verdict: Mapping[str, Any],
+    history: History,
+    proof: Mapping[str, Any] | None = None,
+    more: Mapping[str, Any] | None = None,
+) -> dict[str, Any]:
+    """Return what the templates need of any verdict; `more` is further data for the script."""
+    violations = clearest_first(verdict.get("violations", ()))
+    kinds = [each.get("kind") for each in violations]
+    firsts = {kinds.index(kind) for kind in set(kinds)}
+    chosen = sorted(range(len(kinds)), key=lambda number: number not in firsts)[:MAX_WITNESSES]
+    sections = [_section(violations[number], verdict.get("context"), f"v{number + 1}") for number in chosen]
+    spots = [_spot(each) for each in sections if each["operations"]]
+    data = history_data(
+        history, spots[0]["focus"] if spots else None, proof if verdict["valid"] is True else None
+    )
+    word = WORDS.get(verdict["valid"], WORDS["unknown"])[0]
+    source = printable(str(verdict.get("file") or verdict.get("run") or "a history"))
+    first = sections[0]["witness"] if sections else None
+    return {
+        "title": f"{word.capitalize()}: {source}",
+        "word": word,
+        "source": source,
+        "paragraph": first.summary if first else printable(paragraph(verdict, with_proof=False)),
+        "where": first.where if first else "",
+        "marked": bool(spots),
+        "violations": sections,
+        "untold": len(violations) - len(sections),
+        "embedded": data["count"],
+        "operations": len(history),
+        "notes": list(history.notes),
+        "positions": POSITIONS,
+        "clock": clock,
+        "data": for_script({**data, "spots": spots, **(more or {})}),
+    }
+
+
+def _facts(verdict: Mapping[str, Any], history: History) -> Iterator[tuple[str, str]]:
+    if verdict.get("model"):
+        yield "model", str(verdict["model"])
+    yield "operations", f"{len(history):,}"
+    if history.keyed:
+        yield "keys", f"{len(history.keys):,}"
+    method = str(verdict.get("method") or UNDECIDED)
+    yield "decided by", "nothing" if method == UNDECIDED else method
+    yield "time to decide", f"{float(verdict.get('seconds') or 0.0):.3f} s"
+
+
+def _section(violation: Mapping[str, Any], context: Mapping[str, Any] | None, name: str) -> dict[str, Any]:
+    """Return what the template needs of one violation."""
+    witness = witness_of(violation, context)
+    labels = {each.position: each.label for each in witness.operations}
+    graph = bool(witness.operations) and all(each.steps for each in witness.operations)
+    cited = [each for each in witness.cited if each.position is not None]
+    return {
+        "name": name,
+        "witness": witness,
+        "graph": graph,
+        "figure": (draw_graph if graph else draw_bars)(witness, name) if witness.operations else "",
+        "labels": labels,
+        "operations": [_row(each, witness, labels) for each in witness.operations or cited],
+    }
+
+
+def _row(operation: Event, witness: Witness, labels: Mapping[int | None, str]) -> dict[str, Any]:
+    on_cycle = any(operation.position in edge[:2] for edge in witness.cycle)
+    return {
+        "event": operation,
+        "why": "; ".join(dict.fromkeys(_reasons(operation, witness, labels))) or "part of the contradiction",
+        "role": "stuck" if operation.blamed else "circle" if on_cycle else "plain",
+    }
+
+
+def _reasons(operation: Event, witness: Witness, labels: Mapping[int | None, str]) -> Iterator[str]:
+    """Say why an operation is part of the witness."""
+    if operation.says:
+        yield operation.says
+    if operation.blamed:
+        yield "no order explains this"
+    for edge in witness.cycle:
+        if edge.source == operation.position:
+            yield f"must come before {labels.get(edge.target, edge.target)}: {edge.text}"
+    for edge in witness.edges:
+        if edge.source == operation.position and edge.why in SOURCES and edge not in witness.cycle:
+            yield edge.text
+    if operation.complete is None and not operation.says:
+        yield "taken as unfinished: it may have taken effect at any later time, or never"
+
+
+def _spot(section: Mapping[str, Any]) -> dict[str, Any]:
+    """Return where the script opens, and what it marks there."""
+    witness, rows = section["witness"], section["operations"]
+    key = None if witness.key is None else key_text(witness.key)
+    return {
+        "name": f"{witness.kind}, {plural(len(rows), 'operation')}" if key is None else f"key {key}",
+        "key": key,
+        "focus": (witness.blamed or rows[-1]["event"]).position,
+        "marks": [[each["event"].position, each["role"], each["why"]] for each in rows],
+    }

@@ -1,0 +1,117 @@
+"""A witness in SVG: a bar for each operation, under the faults that were on.
+
+The layout is that of the text. Arrows are the edges of the cycle, numbered as in the list beside the picture.
+Those that agree with time run left of the bars and the others right of them, so no arrow crosses a label.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ..svg import MONOSPACE_PIXELS, arrow, element, figure, group, text
+from .text import columns_of
+from .where import clock
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from .view import Event, Witness
+
+# Sizes in pixels.
+MARGIN, ROW, BAR, FAULT_ROW = 14.0, 36.0, 24.0, 22.0
+EVENT_GAP, TAIL, BADGE = 20.0, 40.0, 8.5
+MAX_FAULTS = 4
+
+
+class _Bar(NamedTuple):
+    operation: Event
+    left: float
+    right: float
+    top: float
+
+    @property
+    def middle(self) -> float:
+        return self.top + BAR / 2
+
+    @property
+    def end(self) -> float:
+        """The right end, with the tail of an operation that never returned."""
+        return self.right + (TAIL + 14 if self.operation.complete is None else 0)
+
+
+def draw_bars(witness: Witness, name: str) -> str:
+    """Return the picture of a witness's operations; `name` makes its ids unique in a page."""
+    operations, faults = witness.operations, witness.closest_faults[:MAX_FAULTS]
+    captions = [each.caption for each in operations]
+    left = 3 * MARGIN + max(map(len, captions)) * MONOSPACE_PIXELS
+    columns = columns_of(operations)
+    x = {each: left + columns[each] * MONOSPACE_PIXELS + n * EVENT_GAP for n, each in enumerate(columns)}
+    bars: dict[int | None, _Bar] = {}
+    for row, each in enumerate(operations):
+        begin = x[each.position or 0]
+        end = begin + (len(each.label) + 4) * MONOSPACE_PIXELS if each.complete is None else x[each.complete]
+        bars[each.position] = _Bar(each, begin, end, MARGIN + len(faults) * FAULT_ROW + row * ROW)
+    right = max(each.end for each in bars.values()) + (len(witness.cycle) + 1) * EVENT_GAP
+    height = MARGIN * 2 + len(faults) * FAULT_ROW + (len(bars) - 1) * ROW + BAR
+    parts, width = [], right
+    for row, fault in enumerate(sorted(faults, key=lambda each: each.began)):
+        begin = _x_of(fault.began, operations, x, right)
+        end = right if fault.ended is None else _x_of(fault.ended, operations, x, right)
+        top, label = MARGIN / 2 + row * FAULT_ROW, f"{fault.text} {fault.until}"
+        parts += [
+            element("rect", x=begin - 2, y=top, width=end - begin + 4, height=height - top, class_="fault"),
+            text(clock(fault.began), MARGIN, top + 15, "fault-label"),
+            text(label, begin + 4, top + 15, "fault-label"),
+        ]
+        width = max(width, begin + 4 + len(label) * MONOSPACE_PIXELS)
+    on_cycle = {end for edge in witness.cycle for end in edge[:2]}
+    for caption, bar in zip(captions, bars.values(), strict=True):
+        parts += [
+            text(caption, MARGIN, bar.middle + 4, "row"),
+            _draw(bar, on_cycle=bar.operation.position in on_cycle),
+        ]
+    parts += _arrows(witness, bars, name)
+    return figure(parts, width + MARGIN, height, name, "The operations that contradict each other")
+
+
+def _x_of(time: float, operations: Sequence[Event], x: Mapping[int, float], right: float) -> float:
+    """Place a time just before the first invocation or return that is later."""
+    later = [
+        x[position]
+        for each in operations
+        for position, when in ((each.position, each.time), (each.complete, each.end_time))
+        if position is not None and when is not None and when > time
+    ]
+    return min(later) - EVENT_GAP / 2 if later else right
+
+
+def _draw(bar: _Bar, *, on_cycle: bool) -> str:
+    operation, width = bar.operation, bar.right - bar.left
+    kind = "stuck" if operation.blamed else "circle" if on_cycle else "plain"
+    parts = [
+        element("rect", x=bar.left, y=bar.top, width=width, height=BAR, rx=5, class_=f"bar {kind}"),
+        text(operation.label, bar.left + width / 2, bar.middle + 4, "label", anchor="middle"),
+    ]
+    if operation.complete is None:
+        parts.append(element("path", d=f"M{bar.right:.1f} {bar.middle:.1f} h{TAIL:.0f}", class_="tail"))
+        parts.append(text("?", bar.right + TAIL + 4, bar.middle + 4, "label"))
+    return group(parts, title=f"position {operation.position}", class_=f"operation {kind}")
+
+
+def _arrows(witness: Witness, bars: Mapping[int | None, _Bar], name: str) -> Iterator[str]:
+    for number, edge in enumerate(witness.cycle, start=1):
+        if edge.source not in bars or edge.target not in bars:
+            continue
+        source, target = bars[edge.source], bars[edge.target]
+        if source.top < target.top:
+            corner, kind = source.left + BADGE + 2, "along"
+            path = f"M{corner:.1f} {source.top + BAR:.1f} V{target.middle:.1f} H{target.left:.1f}"
+        else:
+            passed = [each.end for each in bars.values() if target.top <= each.top <= source.top]
+            corner, kind = max(passed) + number * EVENT_GAP, "against"
+            path = (
+                f"M{source.end:.1f} {source.middle:.1f} H{corner:.1f} V{target.middle:.1f} H{target.end:.1f}"
+            )
+        badge = element("circle", cx=corner, cy=target.middle, r=BADGE, class_="edge-badge")
+        digit = text(str(number), corner, target.middle + 3.5, "edge-number", anchor="middle")
+        yield group([arrow(path, name, f"edge {kind}"), badge, digit], title=edge.text)

@@ -1,0 +1,187 @@
+"""A witness as text: a row for each operation, note and fault, in the order of time.
+
+       time  node  process  position
+    1.350 s  n3          5       647  |-- write 1 --|
+    1.427 s  partition (n1 cut off from n2 and n3) until 7.191 s
+    2.400 s  n2         10       696                  |-- write 2 --|
+    7.010 s  n1         36      3152                                  |== read 1 ==|
+
+A bar runs from an operation's invocation to its return, in the order of events and not to scale. Labels that
+don't fit into the bars stand beside them and are wrapped, never cut.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ..text import DEFAULT_WIDTH, GAP, plural, shorten, wrap
+from .where import clock
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from .view import Event, Witness
+
+HEADS = ("time", "node", "process", "position")
+MIN_LABEL_COLUMNS = 24
+MAX_LOG_LINES = 12
+BAR_ENDS = len("|--  --|") - 1
+
+
+class Limits(NamedTuple):
+    """How many of each part a short witness shows; None is all."""
+
+    faults: int | None = None
+    events: int | None = None
+    story: int | None = None
+    log: int | None = None
+
+
+def render_witness(witness: Witness, width: int = DEFAULT_WIDTH, max_lines: int | None = None) -> list[str]:
+    """Return the lines of a witness. To fit `max_lines`, what is furthest from the violation is left out."""
+    limits = Limits()
+    lines = _render(witness, width, limits, verbose=max_lines is None)
+    for name, most, least in (
+        ("faults", len(witness.faults), 3),
+        ("log", MAX_LOG_LINES, 6),
+        ("story", len(witness.story), 3),
+        ("events", len(witness.operations) + len(witness.cited), 6),
+        ("faults", 3, 0),
+        ("story", 3, 1),
+    ):
+        for count in range(min(most, max_lines or 0), least - 1, -1):
+            if max_lines is None or len(lines) <= max_lines:
+                return lines
+            limits = limits._replace(**{name: count})
+            lines = _render(witness, width, limits, verbose=False)
+    return lines
+
+
+def _render(witness: Witness, width: int, limits: Limits, *, verbose: bool) -> list[str]:
+    parts = [
+        list(_table(witness, width, limits, verbose=verbose)),
+        list(_story(witness.story, width, limits.story)),
+        list(_details(witness, width, None if verbose else limits.log or MAX_LOG_LINES)),
+    ]
+    return [line for part in parts if part for line in ("", *part)][1:]
+
+
+def _table(witness: Witness, width: int, limits: Limits, *, verbose: bool) -> Iterator[str]:
+    every = [*witness.operations, *witness.cited]
+    kept = sorted(every, key=lambda each: each.blamed)[-(limits.events or len(every)) :]
+    events = [each for each in every if each in kept]
+    if not events:
+        return
+    cells = [_cells(each) for each in events]
+    columns = [
+        (number, max(len(head), *(len(row[number]) for row in cells)))
+        for number, head in enumerate(HEADS)
+        if any(row[number] for row in cells)
+    ]
+
+    def margin(row: Sequence[str]) -> str:
+        return "".join(
+            (row[n].ljust(size) if HEADS[n] == "node" else row[n].rjust(size)) + GAP for n, size in columns
+        )
+
+    operations = [each for each in events if each in witness.operations]
+    bars, labelled = _bars(operations, width - len(margin(HEADS)))
+    rows = []
+    for event, row in zip(events, cells, strict=True):
+        start = margin(row) + bars.get(event.position, "")
+        lines = [start] if labelled and event in operations else wrap(_text(event), width, start)
+        if event.fields and (verbose or not event.says):
+            lines += wrap(event.fields, width, " " * len(start))
+        rows.append((event.time or 0.0, lines))
+    faults = witness.closest_faults[: limits.faults]
+    for fault in faults:
+        began = clock(fault.began).rjust(columns[0][1]) + GAP
+        place = next((n for n, (time, _) in enumerate(rows) if time > fault.began), len(rows))
+        rows.insert(place, (fault.began, wrap(f"** {fault.text} {fault.until}", width, began)))
+    yield margin(HEADS).rstrip()
+    yield from (line for _, lines in rows for line in lines)
+    legend = _legend(operations, drawn=any("-" in bar or "=" in bar for bar in bars.values()))
+    hidden = {"event": len(every) - len(events), "fault": len(witness.faults) - len(faults)}
+    if more := [plural(count, f"more {noun}") for noun, count in hidden.items() if count]:
+        legend.append(f"--verbose shows {' and '.join(more)}")
+    if legend and legend != ["not to scale"]:
+        yield from wrap(f"({'; '.join(legend)})", width)
+
+
+def _cells(event: Event) -> tuple[str, ...]:
+    time = "" if event.time is None else clock(event.time)
+    return time, event.node, *("" if each is None else str(each) for each in (event.process, event.position))
+
+
+def _text(event: Event) -> str:
+    if event.position is None:
+        return f"{event.label}: {event.says}" if event.says else event.label
+    return f"{event.label} ({event.says})" if event.says else event.label
+
+
+def _legend(operations: Sequence[Event], *, drawn: bool) -> list[str]:
+    meanings = ["not to scale"] if drawn else []
+    if any(each.blamed for each in operations):
+        meanings.append(f"{'==' if drawn else '>>'} no order explains this")
+    if any(each.complete is None for each in operations):
+        meanings.append(f"{'..?' if drawn else '?'} may take effect later, or never")
+    return meanings
+
+
+def columns_of(operations: Sequence[Event], *, labelled: bool = True) -> dict[int, int]:
+    """Give each invocation and return (by position) a column: in order, and with room for the labels."""
+    returning = {each.complete: each for each in operations if each.complete is not None}
+    columns: dict[int, int] = {}
+    column = -2
+    for position in sorted({*returning, *(each.position or 0 for each in operations)}):
+        column += 2
+        if labelled and position in returning:
+            operation = returning[position]
+            column = max(column, columns[operation.position or 0] + len(operation.label) + BAR_ENDS)
+        columns[position] = column
+    return columns
+
+
+def _bars(operations: Sequence[Event], width: int) -> tuple[dict[int | None, str], bool]:
+    """Return the bar of each operation by position, and whether the labels are inside the bars."""
+    for labelled in (True, False) if operations else ():
+        columns = columns_of(operations, labelled=labelled)
+        texts = {each.position: f" {each.label} " if labelled else "" for each in operations}
+        open_ends = [
+            columns[each.position or 0] + len(texts[each.position]) + 6
+            for each in operations
+            if each.complete is None
+        ]
+        end = max([*columns.values(), *open_ends]) + 1
+        if end + (0 if labelled else MIN_LABEL_COLUMNS) <= width:
+            bars = {each.position: _bar(each, texts[each.position], columns, end) for each in operations}
+            return (bars if labelled else {n: bar.ljust(end) + GAP for n, bar in bars.items()}), labelled
+    signs = {e.position: ">> " if e.blamed else " ? " if e.complete is None else "   " for e in operations}
+    return signs, False
+
+
+def _bar(operation: Event, text: str, columns: dict[int, int], end: int) -> str:
+    line, begin = "=" if operation.blamed else "-", columns[operation.position or 0]
+    if operation.complete is None:
+        return f"{' ' * begin}|{line * 2}{text}".ljust(end - 1, ".") + "?"
+    return f"{' ' * begin}|{text:{line}^{columns[operation.complete] - begin - 1}}|"
+
+
+def _story(story: Sequence[str], width: int, limit: int | None) -> Iterator[str]:
+    """Number the sentences. The last ones draw the conclusion, so a short story keeps those."""
+    skipped = 0 if limit is None else max(0, len(story) - limit)
+    if skipped:
+        yield f"(--verbose shows {plural(skipped, 'earlier step')})"
+    for number, sentence in enumerate(story[skipped:], start=skipped + 1):
+        yield from wrap(sentence, width, f"{number}. ")
+
+
+def _details(witness: Witness, width: int, log_lines: int | None) -> Iterator[str]:
+    for name, text in witness.details:
+        lines = text.split("\n")
+        if len(lines) == 1:
+            yield from wrap(text, width, f"{name}: ", GAP)
+            continue
+        tail = lines[-(log_lines or len(lines)) :]
+        yield f"{name}:" if tail == lines else f"end of the {name}:"
+        yield from (f"{GAP}{line}" if log_lines is None else shorten(f"{GAP}{line}", width) for line in tail)

@@ -1,0 +1,228 @@
+"""The view of a violation that every renderer draws: its events, the faults around them, and their order.
+
+Checkers give evidence in several shapes: operations, notes of nodes, or plain fields such as a log. This is
+the only module of the reports that reads them. All texts in the view are safe to print.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.systems.contract import SECOND
+
+from ..text import as_json, printable
+from .labels import OBSERVERS, label_of, step_text, steps_of, tokens_of
+from .where import Fault, clock, faults_around, where_and_when
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+DEPENDENCIES = ("ww", "wr", "rw")
+MAX_DETAIL_CHARS = 2_000
+POSITIONS = "A position counts the entries of the history from 0, and names the operation invoked there."
+
+
+class Step(NamedTuple):
+    """A read or write of a transaction."""
+
+    reads: bool
+    key: Any
+    value: Any
+    text: str
+
+
+class Event(NamedTuple):
+    """An operation, or a node's note (which has no `position`). Times are seconds, None if unknown."""
+
+    label: str
+    node: str = ""
+    time: float | None = None
+    end_time: float | None = None
+    process: Any = None
+    position: int | None = None
+    complete: int | None = None
+    """The position at which it returned; None if its outcome is unknown."""
+    blamed: bool = False
+    """No order of the other events explains it."""
+    says: str = ""
+    """Why a checker cites it."""
+    fields: str = ""
+    line: int | None = None
+    steps: Sequence[Step] = ()
+
+    @property
+    def caption(self) -> str:
+        """The time, node and process of an operation, as far as they are known."""
+        time = "" if self.time is None else clock(self.time)
+        return "  ".join(filter(None, [time, self.node, f"process {self.process}"]))
+
+
+class Edge(NamedTuple):
+    """The operation at position `source` must come before the one at `target`."""
+
+    source: int
+    target: int
+    why: str
+    text: str
+
+
+class Witness(NamedTuple):
+    """A violation, ready to be drawn."""
+
+    kind: str
+    summary: str
+    where: str
+    """One sentence: the node, the time and the faults. Empty if none of them is known."""
+    moment: float | None
+    """When the violation showed."""
+    operations: Sequence[Event]
+    """Those that contradict each other, in the order of their invocations."""
+    cited: Sequence[Event]
+    """The notes and operations that a property's checker cites."""
+    faults: Sequence[Fault]
+    edges: Sequence[Edge]
+    cycle: Sequence[Edge]
+    story: Sequence[str]
+    details: Sequence[tuple[str, str]]
+    """Any other evidence, by name; the text may have several lines."""
+    key: Any = None
+
+    @property
+    def blamed(self) -> Event | None:
+        """The operation that no order explains."""
+        return next((each for each in self.operations if each.blamed), None)
+
+    @property
+    def closest_faults(self) -> list[Fault]:
+        """The faults by their bearing: those on the witness's nodes first, and of these the latest."""
+        nodes = {each.node for each in (*self.operations, *self.cited)}
+        return sorted(self.faults, key=lambda each: (nodes.isdisjoint(each.nodes), -each.began))
+
+
+def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None = None) -> Witness:
+    """Return the view of a violation; `context` is that of its verdict (`runner/context.py`)."""
+    evidence, context = violation.get("evidence") or {}, context or {}
+    summary = printable(str(violation.get("summary")))
+    story = [printable(str(each)) for each in evidence.get("explanation", ())]
+    edges, cycle = (
+        [
+            Edge(each["from"], each["to"], each["why"], printable(each["text"]))
+            for each in evidence.get(name, ())
+        ]
+        for name in ("edges", "circle")
+    )
+    mentioned = tokens_of([summary, *story, *(edge.text for edge in edges)])
+    placed = {each["position"]: each for each in context.get("operations", ())}
+    blamed = None if any(edge.why in DEPENDENCIES for edge in cycle) else _blamed(evidence)
+    operations = [
+        _operation({**placed.get(each["position"], {}), **each}, mentioned, evidence.get("elements", ()))
+        for each in sorted(evidence.get("operations", ()), key=lambda each: each["position"])
+    ]
+    operations = [each._replace(blamed=each.position == blamed) for each in operations]
+    cited = [
+        *_notes(evidence, context),
+        *(
+            _operation({**placed.get(each["position"], {}), **each}, mentioned)
+            for each in evidence.get("cited_operations", ())
+        ),
+    ]
+    if all(each.time is not None for each in cited):
+        cited.sort(key=lambda each: each.time or 0.0)
+    events = [*operations, *cited] or _crash(evidence)
+    faults = [Fault.of(each) for each in context.get("faults", ())]
+    where, moment = where_and_when(events, edges, faults if "faults" in context else None)
+    plain = not operations and "notes" not in evidence
+    return Witness(
+        kind=printable(str(violation.get("kind"))),
+        summary=summary,
+        where=where,
+        moment=moment,
+        operations=operations,
+        cited=cited,
+        faults=faults_around(events, faults),
+        edges=edges,
+        cycle=cycle,
+        story=story,
+        details=list(_details(evidence, mentioned)) if plain else [],
+        key=evidence.get("key"),
+    )
+
+
+def clearest_first(violations: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Move the violations that only a search could show behind the others, which have a short argument."""
+
+    def searched(violation: Mapping[str, Any]) -> bool:
+        evidence = violation.get("evidence") or {}
+        return "cut" in evidence and not evidence.get("circle")
+
+    return (
+        sorted(violations, key=searched)
+        if len({each.get("kind") for each in violations}) > 1
+        else [*violations]
+    )
+
+
+def _blamed(evidence: Mapping[str, Any]) -> int | None:
+    """Return the operation that the checker names, or else the last one that observed something."""
+    for named in (evidence, evidence.get("cut") or {}):
+        if named.get("stuck") is not None:
+            return int(named["stuck"])
+    done = [each for each in evidence.get("operations", ()) if _completion(each) is not None]
+    observers = [each for each in done if each.get("f") in OBSERVERS]
+    last = max(observers or done, key=lambda each: int(each["complete"]), default=None)
+    return None if last is None else int(last["position"])
+
+
+def _completion(operation: Mapping[str, Any]) -> int | None:
+    return operation.get("complete") if operation.get("status") == "ok" else None
+
+
+def _operation(
+    operation: Mapping[str, Any], mentioned: Collection[str], elements: Sequence[Any] = ()
+) -> Event:
+    return Event(
+        label=label_of(operation, mentioned, elements),
+        node=printable(operation.get("node") or ""),
+        time=operation.get("time"),
+        end_time=operation.get("end_time"),
+        process=operation.get("process"),
+        position=operation["position"],
+        complete=_completion(operation),
+        says=printable(operation.get("says") or ""),
+        steps=[
+            Step(f == "r", key, value, step_text((f, key, value), mentioned))
+            for f, key, value in steps_of(operation)
+        ],
+    )
+
+
+def _notes(evidence: Mapping[str, Any], context: Mapping[str, Any]) -> Iterator[Event]:
+    times = {(each["node"], each["line"]): each["time"] for each in context.get("notes", ())}
+    for note in evidence.get("notes", ()):
+        fields = (
+            f"{name} {as_json(value, MAX_DETAIL_CHARS)}" for name, value in note.get("fields", {}).items()
+        )
+        yield Event(
+            label=printable(str(note.get("kind"))),
+            node=printable(str(note.get("node"))),
+            time=times.get((note.get("node"), note.get("line"))),
+            says=printable(note.get("says") or ""),
+            fields=printable(", ".join(fields)),
+            line=note.get("line"),
+        )
+
+
+def _crash(evidence: Mapping[str, Any]) -> list[Event]:
+    """Return the end of a node's process as an event, if its time is known."""
+    known = isinstance(evidence.get("node"), str) and isinstance(evidence.get("time"), int)
+    return [Event("", printable(evidence["node"]), evidence["time"] / SECOND)] if known else []
+
+
+def _details(evidence: Mapping[str, Any], mentioned: Collection[str]) -> Iterator[tuple[str, str]]:
+    for name, value in evidence.items():
+        text = value if isinstance(value, str) else as_json(value, MAX_DETAIL_CHARS)
+        repeats_summary = name in ("node", "status", "time") and (
+            name == "time" or tokens_of([text]) <= set(mentioned)
+        )
+        if name != "explanation" and text.strip() and not repeats_summary:
+            yield printable(name), "\n".join(map(printable, text.rstrip("\n").expandtabs().split("\n")))

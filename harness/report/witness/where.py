@@ -1,0 +1,127 @@
+"""Says where and when a violation showed, and picks the faults that surround it.
+
+A fault that was on is not claimed to be the cause: `splitbrain shrink` finds the faults that a failure needs.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.checkers.values import listed
+
+from ..text import printable
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from .view import Edge, Event
+
+MAX_NAMED_FAULTS = 2
+MAX_LABEL_CHARS = 48
+"""An operation with a longer label is named by its position."""
+
+
+class Fault(NamedTuple):
+    """A fault that was on from `began` to `ended` (seconds; None: to the end of the run)."""
+
+    name: str
+    nodes: Sequence[str]
+    text: str
+    began: float
+    ended: float | None
+
+    @classmethod
+    def of(cls, fault: Mapping[str, Any]) -> Fault:
+        """Read an entry of a verdict's `context`."""
+        text = f"{fault['fault']} ({fault['effect']})" if fault["effect"] else fault["fault"]
+        return cls(printable(fault["fault"]), fault["nodes"], printable(text), fault["began"], fault["ended"])
+
+    def is_on(self, begin: float, end: float) -> bool:
+        """Whether it was on at some time between the two."""
+        return self.began <= end and (self.ended is None or begin <= self.ended)
+
+    @property
+    def until(self) -> str:
+        """Its end, as the end of a sentence."""
+        return "until the end" if self.ended is None else f"until {clock(self.ended)}"
+
+
+def clock(seconds: float) -> str:
+    """Return a time of the run, to the millisecond."""
+    return f"{seconds:,.3f} s"
+
+
+def faults_around(events: Sequence[Event], faults: Sequence[Fault]) -> list[Fault]:
+    """Return the faults that were on between the first event and the last, or else the last one before."""
+    times = [time for each in events for time in (each.time, each.end_time) if time is not None]
+    if not times:
+        return []
+    during = [each for each in faults if each.is_on(min(times), max(times))]
+    earlier = [each for each in faults if each.ended is not None and each.ended < min(times)]
+    return during or sorted(earlier, key=lambda each: each.ended or 0.0)[-1:]
+
+
+def where_and_when(
+    events: Sequence[Event], edges: Sequence[Edge], faults: Sequence[Fault] | None
+) -> tuple[str, float | None]:
+    """Return the sentence, and the time at which the violation showed. `faults` is None if unknown."""
+    timed = [each for each in events if each.time is not None]
+    if not timed:
+        return "", None
+    last = next((each for each in timed if each.blamed), max(timed, key=_end))
+    begin, moment = last.time or 0.0, _end(last)
+    nodes = [last.node]
+    if last.blamed or last.says or last.position is None:
+        sentence = _happened(last)
+    else:
+        begin, nodes = min(each.time or 0.0 for each in timed), sorted({each.node for each in timed} - {""})
+        on = f" on {listed(nodes)}" if nodes else ""
+        sentence = f"These operations ran{on} from {clock(begin)} to {clock(moment)}"
+    if faults is None:
+        return (f"{sentence}." if last.node else ""), moment
+    sentence += f", {_faults_then(begin, moment, nodes, faults, faults_around(events, faults))}."
+    before = {edge.source for edge in edges if edge.why == "real-time" and edge.target == last.position}
+    earlier = [each for each in timed if each.position in before and each.node]
+    if last.blamed and earlier:
+        sentence += f" Before that, {_happened(max(earlier, key=_end))}."
+    return sentence, moment
+
+
+def _end(event: Event) -> float:
+    """Return when an operation returned; for a note, or an operation that never did, when it began."""
+    return (event.end_time if event.complete is not None else None) or event.time or 0.0
+
+
+def _happened(event: Event) -> str:
+    at = f"at {clock(_end(event))}"
+    if event.position is None:
+        return f"{event.node} noted `{event.label}` {at}" if event.label else f"{event.node} ended {at}"
+    name = (
+        f"`{event.label}`"
+        if len(event.label) <= MAX_LABEL_CHARS
+        else f"the operation at position {event.position}"
+    )
+    if event.complete is None:
+        return f"A client sent {name}{event.node and ' to '}{event.node} {at}"
+    return f"{event.node or 'The system'} answered {name} {at}"
+
+
+def _faults_then(
+    begin: float, end: float, nodes: Sequence[str], faults: Sequence[Fault], around: Sequence[Fault]
+) -> str:
+    """Name the faults that were on, those that hit the nodes first; and the last one that had hit them."""
+    if not faults:
+        return "in a run without faults"
+
+    def hits(fault: Fault) -> bool:
+        return any(node in fault.nodes for node in nodes)
+
+    on = sorted((each for each in faults if each.is_on(begin, end)), key=lambda each: not hits(each))
+    named = [f"{each.text} since {clock(each.began)}" for each in on[:MAX_NAMED_FAULTS]]
+    more = [f"{len(on) - len(named)} more"] if len(on) > len(named) else []
+    clauses = [f"during {listed([*named, *more])}"] if on else []
+    over = [each for each in around if each not in on and each.began <= end]
+    last = max(over, key=lambda each: (hits(each), each.ended or 0.0), default=None)
+    if last is not None and (not on or (hits(last) and not hits(on[0]))):
+        clauses.append(f"after {last.text}, which ended at {clock(last.ended or 0.0)}")
+    return ", and ".join(clauses) or "before any fault"

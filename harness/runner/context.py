@@ -1,0 +1,148 @@
+"""The context of a verdict: where and when the evidence was observed, and which faults were on.
+
+Checkers know positions in the history and lines of notes. This module adds nodes and times, as the `context`
+of a verdict's JSON. Times are seconds since the run began.
+
+    faults        `fault`, `nodes`, `effect` (in words), `began`, `ended` (null: never)
+    operations    those in the evidence: `position`, `node`, `time`, `end_time`
+    notes         those in the evidence: `node`, `line`, `time`
+"""
+
+from __future__ import annotations
+
+import json
+from bisect import bisect_left
+from collections import defaultdict
+from contextlib import suppress
+from itertools import islice
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.isolation.evidence import described
+from splitbrain.checkers.values import listed
+from splitbrain.systems.contract import SECOND
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+
+    from splitbrain.checkers.result import Violation
+    from splitbrain.histories import History
+    from splitbrain.systems.promise import NodeNote
+
+    from ..backends.sim.overrides import CrashPoint
+    from ..faults.occurrence import FaultRecord
+
+
+def context_of(
+    violations: Sequence[Violation],
+    history: History,
+    *,
+    notes: Mapping[str, Sequence[NodeNote]] | None = None,
+    faults: Sequence[FaultRecord] = (),
+    crashes: Iterable[tuple[CrashPoint, int]] = (),
+    lines: Sequence[Mapping[str, Any]] | None = None,
+) -> dict[str, Any]:
+    """Return the context of some violations. `lines` are those of a history that has no file."""
+    evidence = [each.evidence for each in violations]
+    drawn, cited = (
+        {each["position"] for one in evidence for each in one.get(name, ())}
+        for name in ("operations", "cited_operations")
+    )
+    places = {(each.get("node"), each.get("line")) for one in evidence for each in one.get("notes", ())}
+    every = [*map(_fault, (each for each in faults if each.began is not None))]
+    every += [_crash(*each) for each in crashes]
+    return {
+        "faults": sorted(every, key=lambda each: each["began"]),
+        "operations": list(_operations(history, drawn, cited, lines)),
+        "notes": [
+            {"node": note.node, "line": note.line, "time": _seconds(note.time)}
+            for own in (notes.values() if notes and places else ())
+            for note in own
+            if (note.node, note.line) in places
+        ],
+    }
+
+
+def _seconds(nanoseconds: int | None) -> float | None:
+    return None if nanoseconds is None else round(nanoseconds / SECOND, 6)
+
+
+def _operations(
+    history: History, drawn: set[int], cited: set[int], lines: Sequence[Mapping[str, Any]] | None
+) -> Iterator[dict[str, Any]]:
+    """Yield node and times of each operation; the evidence has only the position of a cited one."""
+    indices = {position: bisect_left(history.invoke, position) for position in sorted(drawn | cited)}
+    operations = [
+        history[index]
+        for position, index in indices.items()
+        if index < len(history) and history.invoke[index] == position
+    ]
+    completions = {each.complete for each in operations if each.complete is not None}
+    entries = _read_entries(history, completions) if lines is None else {n: lines[n] for n in completions}
+    for each in operations:
+        node = None if each.complete is None else entries.get(each.complete, {}).get("node")
+        yield {
+            **(described(each) if each.invoke in cited else {"position": each.invoke}),
+            "node": node if isinstance(node, str) else None,
+            "time": _seconds(each.time),
+            "end_time": _seconds(each.end_time),
+        }
+
+
+def _read_entries(history: History, positions: Collection[int]) -> dict[int, Mapping[str, Any]]:
+    """Read some entries again from a file of JSON lines: a `History` doesn't keep their nodes."""
+    entries: dict[int, Mapping[str, Any]] = {}
+    if not positions or history.lines is None or history.format != "jsonl":
+        return entries
+    wanted = {history.lines[position]: position for position in positions}
+    with suppress(OSError, ValueError, RecursionError):  # gone, compressed or in another encoding
+        if Path(history.source).is_file():
+            with Path(history.source).open("rb") as file:
+                for number, line in enumerate(islice(file, max(wanted)), start=1):
+                    if number in wanted and isinstance(entry := json.loads(line), dict):
+                        entries[wanted[number]] = entry
+    return entries
+
+
+def _fault(record: FaultRecord) -> dict[str, Any]:
+    cut = set(record.impaired) - set(record.strained)
+    return {
+        "fault": record.fault,
+        "nodes": list(record.nodes),
+        "effect": _cut_in_words(cut) if cut and not record.silent else ", ".join(record.nodes),
+        "began": _seconds(record.began),
+        "ended": _seconds(record.cleared),
+    }
+
+
+def _cut_in_words(links: Collection[tuple[str, str]]) -> str:
+    """Describe cut links, such as "n1 cut off from n2 and n3" or "n1 can't send to n2"."""
+    if all((target, source) in links for source, target in links):
+        clauses, told = [], set[str]()
+        for sources, targets in _by_targets(links):
+            if left := [each for each in targets if each not in told]:
+                clauses.append(f"{listed(sources)} cut off from {listed(left)}")
+            told.update(sources)
+        return "; ".join(clauses)
+    return "; ".join(f"{listed(one)} can't send to {listed(other)}" for one, other in _by_targets(links))
+
+
+def _by_targets(links: Iterable[tuple[str, str]]) -> list[tuple[list[str], tuple[str, ...]]]:
+    """Group the sources that have the same targets; those with the most targets come first."""
+    targets = defaultdict(list)
+    for source, target in sorted(links):
+        targets[source].append(target)
+    groups = defaultdict(list)
+    for source, own in targets.items():
+        groups[tuple(own)].append(source)
+    return sorted(((sources, own) for own, sources in groups.items()), key=lambda group: -len(group[1]))
+
+
+def _crash(point: CrashPoint, time: int) -> dict[str, Any]:
+    return {
+        "fault": "power-cut" if point.power else "kill",
+        "nodes": [point.node],
+        "effect": f"{point.node}, right after `{point.label}`",
+        "began": _seconds(time),
+        "ended": _seconds(time + point.lasts),
+    }
