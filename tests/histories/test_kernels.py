@@ -17,7 +17,11 @@ from splitbrain.kernels import runtime as kernels
 from splitbrain.limits import resident_megabytes
 
 ROOT = Path(__file__).parents[2]
-FOLDERS = {"splitbrain.checkers": ROOT / "checkers", "splitbrain.histories": ROOT / "histories"}
+FOLDERS = {
+    "splitbrain": ROOT / "harness",
+    "splitbrain.checkers": ROOT / "checkers",
+    "splitbrain.histories": ROOT / "histories",
+}
 
 SAMPLE = """
 from __future__ import annotations
@@ -108,6 +112,7 @@ def project(tmp_path_factory):
         from kernel_build.command import BuildKernels, extensions
         folders = {{"splitbrain_sample": Path("splitbrain_sample")}}
         folders["splitbrain.histories"] = Path({str(ROOT / "histories")!r})
+        folders["splitbrain.kernels"] = Path({str(ROOT / "harness/kernels")!r})
         ours = [each for each in extensions(folders) if "sample" in each.name]
         setup(name="sample", packages=[], ext_modules=ours, cmdclass={{"build_ext": BuildKernels}})
         """)

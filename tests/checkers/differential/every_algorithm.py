@@ -47,7 +47,7 @@ def _necessary(calls, kinds, _model, _initial):
 
 
 def _single_key(calls, kinds, model, initial):
-    with patch.object(transactions_by_key, "MANY", 0):
+    with patch.object(transactions_by_key, "SPLIT_MIN_CALLS", 0):
         seen = transactions_by_key.refuted(calls, kinds, model, initial, Budget())
     return Undecided("no key refutes it") if seen is None else seen.outcome
 

@@ -31,7 +31,7 @@ def columns_of(history, model):
 @pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_what_is_refuted_by_one_key_is_refuted(name, monkeypatch):
-    monkeypatch.setattr(transactions_by_key, "MANY", 0)
+    monkeypatch.setattr(transactions_by_key, "SPLIT_MIN_CALLS", 0)
     told = 0
     for seed in range(1500):
         history = build_history(lines_of(TYPES[name], drawn(f"{name} {seed}"), reuse=False), keyed="no")
@@ -56,7 +56,7 @@ def test_what_is_refuted_by_one_key_is_refuted(name, monkeypatch):
 
 def test_a_view_that_forgets_something_else_would_be_found_out(monkeypatch):
     """If reads lost their answers' last elements, histories without a fault would be refuted."""
-    monkeypatch.setattr(transactions_by_key, "MANY", 0)
+    monkeypatch.setattr(transactions_by_key, "SPLIT_MIN_CALLS", 0)
 
     def forgetful(self, call, key):
         return call._replace(value=call.value[:1], result=call.value[:1])
@@ -145,7 +145,7 @@ def test_a_history_of_few_transactions_is_walked_over_as_it_is():
 
 def test_only_so_many_calls_are_shown_element_by_element(monkeypatch):
     """Then the key as a whole is what is refuted, by as many transactions as it takes."""
-    monkeypatch.setattr(transactions_by_key, "MANY", 0)
+    monkeypatch.setattr(transactions_by_key, "SPLIT_MIN_CALLS", 0)
     history, _ = certificate()
     normalised, model, state = columns_of(history, ListAppend)
     key = (normalised.keys[0], normalised.kinds, model, state)
@@ -155,7 +155,7 @@ def test_only_so_many_calls_are_shown_element_by_element(monkeypatch):
 
 
 def test_a_deadline_that_passes_while_keys_are_looked_at_is_told_so(monkeypatch):
-    monkeypatch.setattr(transactions_by_key, "MANY", 0)
+    monkeypatch.setattr(transactions_by_key, "SPLIT_MIN_CALLS", 0)
     history, _ = certificate()
     ticks = itertools.count()
     reasons = set()
@@ -170,7 +170,7 @@ def test_a_deadline_that_passes_while_keys_are_looked_at_is_told_so(monkeypatch)
 
 def test_other_models_are_not_looked_at_by_keys(monkeypatch):
     """A register's calls touch nothing but the register; to ask each of a million costs a second."""
-    monkeypatch.setattr(transactions_by_key, "MANY", 0)
+    monkeypatch.setattr(transactions_by_key, "SPLIT_MIN_CALLS", 0)
     monkeypatch.setattr(transactions_by_key, "_Keys", None)
     lines = [{"process": 0, "type": kind, "f": "write", "value": 1} for kind in ("invoke", "ok")]
     normalised, model, state = columns_of(build_history(lines), CasRegister)

@@ -20,7 +20,7 @@ def test_a_file_is_what_was_stored_last(resource):
     )
 
 
-@pytest.mark.parametrize("life", [lambda node: node, lambda node: node.power_cut()])
+@pytest.mark.parametrize("incarnation", [lambda node: node, lambda node: node.power_cut()])
 def test_whoever_has_fetched_a_file_is_safe_from_its_former_holders(resource, incarnation):
     """Else it would work on a file that changes behind its back."""
     resource.hear("worker1", "fetch", file="x", token=1)

@@ -417,7 +417,7 @@ def test_an_order_is_replayed_before_it_is_believed(small):
 
 
 def test_a_long_history_goes_to_the_kernel(monkeypatch):
-    monkeypatch.setattr(choose, "LONG", 100)
+    monkeypatch.setattr(choose, "COMPILED_SEARCH_MIN_CALLS", 100)
     monkeypatch.setattr(configuration_graph, "decide", None)
     history = build_history(busy_lines(random.Random(5), 300, 5))
     columns = normalise(history, CasRegister(), 0, keyed=False)

@@ -234,7 +234,7 @@ def _by_search(copies, calls, kinds):
     )
     if isinstance(answer, search.Stopped):
         return "undecided"
-    return rates.write_out(relaxed, answer.path) if isinstance(answer, search.Found) else None
+    return rates.write_out(relaxed, answer.path) if isinstance(answer, search.FeasiblePath) else None
 
 
 def test_the_unchanged_algorithm_is_right_on_the_histories_that_convict_the_mutants(small):
