@@ -69,6 +69,7 @@ class Entry(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, renam
     on: Choices | None = None
     workload: Choices | None = None
     faults: Choices | None = None
+    plan: str | None = None
     bug: Choices | None = None
     nodes: Positive | str | None = None
     promise: Several = ()
@@ -139,6 +140,8 @@ class Test(Struct, frozen=True, kw_only=True):
     canary: bool = False
     settings: tuple[str, ...] = ()
     """As after --setting."""
+    plan: str | None = None
+    """The path of a fault plan."""
 
     @property
     def limits(self) -> Limits:
@@ -166,6 +169,7 @@ class Test(Struct, frozen=True, kw_only=True):
             seed=seed,
             bugs=self.bugs,
             promises=self.promises,
+            plan=self.plan,
             hosts=self.hosts,
         )
 
@@ -186,7 +190,7 @@ OPTION = re.compile(r"--([a-z][a-z-]+)")
 COMBINED = ("system", "on", "bug", "workload", "faults")
 """The words of an entry that may be several, in the order in which they are tried out."""
 
-REAL_ONLY = ("bounds", "hosts", "time-limit", "rate", "concurrency", "operation-timeout")
+REAL_ONLY = ("plan", "bounds", "hosts", "time-limit", "rate", "concurrency", "operation-timeout")
 """The words of an entry that say nothing about simulated runs."""
 
 USUAL_CANARY = ("kv", "ack-before-sync")
@@ -331,6 +335,13 @@ class _Reader:
                 ("tests", number, real_only[0]),
                 key=True,
             )
+        if entry.plan is not None:
+            with self._at("tests", number, "plan"):
+                found = [
+                    replace(each, plan=str((self._path.parent / entry.plan).resolve())) for each in found
+                ]
+                for each in found:
+                    each.check()
         for each in found:
             yield replace(each, weight=entry.weight / len(found))
 

@@ -5,13 +5,19 @@ Whatever its system does to it is then a line in the journal.
 
 from __future__ import annotations
 
+import dataclasses
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from ..findings.fingerprint import fingerprint
 from ..matrix.searches import GRACE, command
+from ..plugins import registry
 from ..runner.prepare import prepare
+from ..search.real.generate import case_of
+from ..search.real.runs import run_words, write_plan
+from ..search.real.space import open_space
+from ..servers import Servers
 from .bounds import read_bound
 from .journal import FAILED
 
@@ -19,6 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from ..runner.prepare import RunOptions
     from .journal import Run
     from .plan import Test
 
@@ -26,11 +33,12 @@ WORDS = {True: "valid", False: "invalid"}
 
 
 def deploy_one(test: Test, run: Run, store: Path) -> Run:
-    """Deploy the system of a test, hurt it and judge it; the run is left in `store`."""
-    spec = prepare(test.options(run.seed)).spec
+    """Carry out one run of a test and check it; the run is left in `store`."""
+    options = _options(test, run.seed, store)
+    spec = prepare(options).spec
     run = replace(run, workload=spec.workload, faults=tuple(sorted(spec.faults)))
     limit = spec.plan.duration + spec.plan.recovery + GRACE
-    verdict, late = command([*words(test), "--seed", str(run.seed)], store, limit)
+    verdict, late = command(list(run_words(options)), store, limit)
     if "valid" not in verdict or verdict.get("error"):
         reason = str(verdict.get("reason") or verdict.get("error") or "It printed no verdict.")
         return replace(run, verdict=FAILED, reason=f"It did not end in time. {reason}" if late else reason)
@@ -49,20 +57,18 @@ def deploy_one(test: Test, run: Run, store: Path) -> Run:
 
 def words(test: Test) -> Iterator[str]:
     """Yield the words of the command that carries out a run, but for its seed."""
-    yield from ("run", test.system, "--on", test.on)
-    for flag, value in (
-        ("--workload", test.workload),
-        ("--faults", None if test.faults is None else ",".join(test.faults) or "none"),
-        ("--nodes", test.nodes),
-        ("--time-limit", test.time_limit),
-        ("--rate", test.rate),
-        ("--concurrency", test.concurrency),
-        ("--operation-timeout", test.operation_timeout),
-    ):
-        if value is not None:
-            yield from (flag, str(value))
-    for flag, several in (("--bug", test.bugs), ("--promise", test.promises), ("--setting", test.settings)):
-        for each in several:
-            yield from (flag, each)
-    for host in test.hosts:
-        yield from ("--host", host.line())
+    return run_words(dataclasses.replace(test.options(0), seed=None))
+
+
+def _options(test: Test, seed: int, store: Path) -> RunOptions:
+    """Return what to run. Servers for which the test names no faults get a case of `explore`'s generator.
+
+    Bounds compare runs with each other, so a test that has some keeps the adapter's usual faults and load.
+    """
+    options = test.options(seed)
+    system = registry.find("systems", test.system).value
+    if test.faults is not None or test.plan or test.bounds or not issubclass(system, Servers):
+        return options
+    space = open_space(dataclasses.replace(options, time_limit=None, workload=prepare(options).spec.workload))
+    case = case_of(space, seed, test.time_limit or float("inf"))
+    return dataclasses.replace(case.options(space), plan=write_plan(store / "plan.json", case.plan(space)))

@@ -144,6 +144,8 @@ def summarise(
     if interrupted:
         doubts.insert(0, f"{why or 'It was interrupted'}; the same command resumes it.")
     code, reason = _conclude(runs, found, broken, doubts, bounds)
+    if code != UNKNOWN and (unknown := sum(each.outcomes["unknown"] for each in tests)):
+        reason += f" {unknown:,} of the runs {'was' if unknown == 1 else 'were'} UNKNOWN."
     if code in (VALID, MISSED):
         reason += _barely_searched([each for each in tests if each.too_few])
     return {

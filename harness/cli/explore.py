@@ -34,14 +34,28 @@ HOUR = 3600 * 1_000_000_000
 @click.command()
 @click.argument("system")
 @click.option("--bug", "bugs", multiple=True, metavar="NAME", help="Seed a bug into the system (see `bugs`).")
+@click.option(
+    "--on",
+    type=click.Choice(["sim", "local", "netns"]),
+    help="Where the nodes run [default: sim if SYSTEM can be simulated, else as for `run`].",
+)
 @click.option("--seeds", type=click.IntRange(min=1), metavar="N", help="How many runs at most.")
 @click.option(
-    "--time", "seconds", type=SECONDS, metavar="S", help="Seconds at most [default: 60 without --seeds]."
+    "--time",
+    "seconds",
+    type=SECONDS,
+    metavar="S",
+    help="Seconds at most [default without --seeds: 60, on processes 300].",
 )
 @click.option(
     "--seed", "first", type=click.IntRange(min=0), default=0, show_default=True, help="The first seed."
 )
-@click.option("--jobs", type=JOBS, metavar="J", help="Processes [default: one a core].")
+@click.option(
+    "--jobs",
+    type=JOBS,
+    metavar="J",
+    help="Runs at a time [default: one a core; on processes, as the load allows].",
+)
 @click.option("--nodes", metavar="N|ROLE=N,...", help="How many nodes [default: random].")
 @setting_option
 @click.option("--workload", help="Which operations [default: any of the system's].")
@@ -57,6 +71,12 @@ HOUR = 3600 * 1_000_000_000
 @click.option("--guided", is_flag=True, help="Let Hypothesis steer towards what was not reached yet.")
 @click.option("--keep-going", is_flag=True, help="Go on after the first violation.")
 @click.option(
+    "--shrink",
+    type=click.FloatRange(min=0, max=86_400),
+    metavar="S",
+    help="On processes: seconds for repeating and shrinking each finding, 0 for none [default: 300].",
+)
+@click.option(
     "--coverage",
     is_flag=True,
     help="Count in every run, and show, how often each rule ran while each fault was on. Half as fast.",
@@ -70,12 +90,20 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
     Each seed generates a cluster, a workload and faults, and repeats exactly. The first run of each
     finding is kept in the store, with a file for `splitbrain replay` and `splitbrain shrink`. Without a
     violation the campaign is valid only if it saw what the system is about (elections, say).
+
+    A server or an executable runs for real instead, in short runs that vary its settings, load and faults.
+    A finding is then repeated and shrunk to a small fault plan.
     """
     from ..runner.prepare import find_promises, named_bugs  # noqa: PLC0415  as above
     from ..search.generate.space import Limits  # noqa: PLC0415  as above
     from ..support.workers import cores  # noqa: PLC0415  keeps --help fast
+    from .explore_real import explore_real, usual_backend  # noqa: PLC0415  as above
 
     system = registry.find("systems", options["system"]).value
+    if (options["on"] or usual_backend(system)) != "sim":
+        return explore_real(store, options, json_output=json_output)
+    if options["shrink"] is not None:
+        raise UsageError("--shrink is for runs on processes; use `splitbrain shrink` on a simulated failure.")
     options["bugs"] = tuple(bug.name for bug in named_bugs(system, options["bugs"]))
     promises = find_promises(options["promises"])
     limits = Limits(options["nodes"], options["workload"], options["faults"], promises, options["settings"])

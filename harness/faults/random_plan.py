@@ -110,7 +110,7 @@ def draw_plan(
     rest = recovery + SLACK_GAP
     if not named:
         return Plan(seed, duration, rest)
-    rooms = _rooms(cluster, serves, clock_bound)
+    rooms = rooms_of(cluster, serves, clock_bound)
     slots = _arrange(named, random, duration, recovery, may_pair=all(room.spare >= 2 for room in rooms))
     entries: list[PlannedFault] = []
     start = QUIET_START + _spread(slots, duration - _total(slots) - 0.001, random)
@@ -130,7 +130,7 @@ def draw_plan(
     return Plan(seed, duration, rest, tuple(named_entries))
 
 
-def _rooms(cluster: Cluster, serves: Callable[[Up], bool], clock_bound: float) -> list[Room]:
+def rooms_of(cluster: Cluster, serves: Callable[[Up], bool], clock_bound: float) -> list[Room]:
     """Return what there is room for, role by role."""
     roles = dict.fromkeys(each.role for each in cluster.members)
     rooms = []

@@ -123,7 +123,7 @@ def check_simulable(system: type) -> None:
     if issubclass(system, Servers):
         raise UsageError(
             f"{system.name} is a real server, which can't be simulated. Use `splitbrain run` or "
-            "`splitbrain campaign` to find a failure, and `splitbrain shrink RUN` to make it small."
+            "`splitbrain explore` on real processes."
         )
 
 

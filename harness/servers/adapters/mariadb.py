@@ -6,7 +6,7 @@ from typing import Any
 
 import pymysql
 
-from splitbrain.servers import Aborted, ServerNode, Servers
+from splitbrain.servers import Aborted, ServerNode, Servers, maintenance
 
 STATEMENTS = {
     "r": "SELECT value FROM test.cells WHERE name = %(name)s",
@@ -80,3 +80,9 @@ class MariaDB(Servers):
             db.rollback()
             raise Aborted(CONFLICTS[error.args[0]]) from error
         return done
+
+    @maintenance
+    def flush_logs(self, db: Any) -> None:
+        with db.cursor() as cursor:
+            cursor.execute("FLUSH LOCAL LOGS")
+            cursor.execute("FLUSH LOCAL TABLES")

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 from pymongo import MongoClient
 from pymongo.errors import ServerSelectionTimeoutError
 
-from splitbrain.servers import Aborted, Failed, ServerNode, Servers
+from splitbrain.servers import Aborted, Failed, ServerNode, Servers, maintenance
 
 
 class Db(NamedTuple):
@@ -90,6 +90,10 @@ class MongoDB(Servers):
 
     def final_read(self, db: Db, key: str) -> Any:
         return self.read(db, key) or []
+
+    @maintenance(on="leader")
+    def step_down(self, db: Db) -> Any:
+        return db.own.admin.command("replSetStepDown", 3, secondaryCatchUpPeriodSecs=2)["ok"]
 
     def _update(self, db: Db, which: dict[str, Any], change: dict[str, Any], *, upsert: bool = False) -> Any:
         try:

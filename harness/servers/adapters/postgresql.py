@@ -5,7 +5,7 @@ from typing import Any, TypeAlias
 
 import psycopg
 
-from splitbrain.servers import Aborted, ServerNode, Servers
+from splitbrain.servers import Aborted, ServerNode, Servers, maintenance
 
 Db: TypeAlias = psycopg.Connection[Any]
 STATEMENTS = {
@@ -80,3 +80,11 @@ class PostgreSQL(Servers):
 
     def final_read(self, db: Db, key: str) -> list[int]:
         return [value for (value,) in db.execute("SELECT value FROM sets WHERE name = %s", (key,))]
+
+    @maintenance
+    def checkpoint(self, db: Db) -> Any:
+        return db.execute("CHECKPOINT").statusmessage
+
+    @maintenance
+    def vacuum(self, db: Db) -> Any:
+        return db.execute("VACUUM (FULL, FREEZE) cells, sets").statusmessage

@@ -7,7 +7,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 from redis.sentinel import MasterNotFoundError, Sentinel
 
-from splitbrain.servers import Failed, ServerNode, Servers
+from splitbrain.servers import Failed, ServerNode, Servers, maintenance
 
 
 class Db(NamedTuple):
@@ -84,3 +84,13 @@ class RedisSentinel(Servers):
     def final_read(self, db: Db, key: str) -> list[int]:
         db.primary.connection_pool.disconnect()  # ask the sentinels again: a former primary may still answer
         return sorted(map(int, db.primary.smembers(key)))
+
+    @maintenance
+    def rewrite_aof(self, db: Db) -> Any:
+        before = db.own.info("persistence")["aof_rewrites"]
+        db.own.bgrewriteaof()
+        return {"aof_rewrites": before + 1} if db.own.info("persistence")["aof_rewrites"] > before else False
+
+    @maintenance(on="leader")
+    def failover(self, db: Db) -> Any:
+        return db.sentinels[0].execute_command("SENTINEL", "FAILOVER", "test")

@@ -1,0 +1,80 @@
+"""`splitbrain explore` for a system that runs as real processes: search, then shrink what was found."""
+
+from __future__ import annotations
+
+import json
+import signal
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from ..backends.capabilities import LOCAL, NETNS, SIM
+from ..backends.netns.network import become_root
+from ..errors import UsageError
+from ..maelstrom.system import Executable
+from ..report.progress import LiveLine
+from ..report.real_search import progress_line, render_search
+from ..runner.prepare import RunOptions
+from ..search.real.search import Budget, Search
+from ..search.real.space import open_space
+from ..search.real.verdict import count_runs, verdict_of
+from ..servers import Servers
+from ..shrink.real import DEFAULT_TIME
+from ..store.directory import RunDirectory
+from ..verdict import exit_code
+from .options import emit
+from .shrink_real import shrink_run
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from splitbrain.systems.system import System
+
+    from ..search.real.search import Progress
+
+DEFAULT_SECONDS = 300.0
+SIMULATION_ONLY = ("every_crash", "case", "guided", "coverage")
+
+
+def usual_backend(system: type[System]) -> str:
+    """Return where a system is explored unless `--on` says otherwise: in simulation, if it can be."""
+    if issubclass(system, Servers):
+        return NETNS
+    return LOCAL if issubclass(system, Executable) else SIM
+
+
+def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) -> int:
+    """Search, shrink each finding and print the verdict; return the exit code."""
+    for name in filter(options.get, SIMULATION_ONLY):
+        raise UsageError(f"--{name.replace('_', '-')} works only in simulation; leave it out.")
+    given = ("system", "on", "nodes", "settings", "workload", "faults", "bugs", "promises")
+    space = open_space(RunOptions(**{name: options[name] for name in given}))
+    if space.fixed.on == NETNS:
+        become_root()
+    seconds = options["seconds"] or (None if options["seeds"] else DEFAULT_SECONDS)
+    search = Search(space, store, Budget(seconds, options["seeds"], options["jobs"]), options["first"])
+    with LiveLine() as line:
+
+        def is_enough(now: Progress) -> bool:
+            counts = {"runs": len(now.trials), "findings": len(now.findings), "seen": len(now.seen)}
+            line.say(progress_line(seconds=now.seconds, running=now.running, **counts), now.seconds)
+            return bool(now.findings) and not options["keep_going"]
+
+        before = signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the clusters are stopped
+        try:
+            progress = search.run(is_enough)
+        finally:
+            signal.signal(signal.SIGTERM, before)
+    count_runs(space, progress, store)
+    verdict = verdict_of(space, progress, options["first"])
+    shrink_seconds = DEFAULT_TIME if options["shrink"] is None else options["shrink"]
+    for found in verdict["violations"] if shrink_seconds and not progress.interrupted else ():
+        click.echo(
+            f"Found {found['finding']} in {found['run']}. Shrinking for up to {shrink_seconds:g} s.", err=True
+        )
+        found["shrunk"] = shrink_run(RunDirectory(Path(found["run"])), found["kind"], seconds=shrink_seconds)
+        if found["shrunk"]["interrupted"]:
+            break
+    emit(json.dumps(verdict) if json_output else render_search(verdict))
+    return exit_code(verdict)

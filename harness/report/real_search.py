@@ -1,0 +1,125 @@
+"""A search on real processes, and a shrunk fault plan, as text."""
+
+from __future__ import annotations
+
+import shlex
+from typing import TYPE_CHECKING, Any
+
+from ..runner.members import as_typed
+from .text import plural, printable, shorten, terminal_width, wrap
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+WORDS = {True: "VALID", False: "INVALID", "unknown": "UNKNOWN"}
+FINDINGS_IN_FULL = 2
+FAULTS_SHOWN = 5
+SUMMARY_CHARACTERS = 300
+
+
+def progress_line(*, seconds: float, runs: int, running: int, findings: int, seen: int) -> str:
+    """Return the state of a search as one line."""
+    return (
+        f"{seconds:5.0f} s  {plural(runs, 'run')}, {running} under way  {plural(seen, 'behaviour')} seen  "
+        f"{plural(findings, 'finding')}"
+    )
+
+
+def render_search(verdict: Mapping[str, Any]) -> str:
+    """Return the verdict of a search for people: its findings, or else what it covered."""
+    width = terminal_width()
+    lines = wrap(f"{WORDS[verdict['valid']]}  {verdict['reason']}", width)
+    for each in verdict["violations"][:FINDINGS_IN_FULL]:
+        lines += ["", *_finding(each, width)]
+    for each in verdict["violations"][FINDINGS_IN_FULL:]:
+        lines.append(f"Also {each['finding']}: splitbrain report {shlex.quote(each['run'])}")
+    if not verdict["violations"]:
+        for sentence in _covered(verdict):
+            lines += wrap(sentence, width)
+        for each in verdict["undecided"]["seeds"][:1]:
+            lines += wrap(f"The first undecided run: {_brief(each['reason'])}", width)
+            lines += [f"report: splitbrain report {shlex.quote(each['run'])}"] if each["run"] else []
+    return "\n".join(lines)
+
+
+def _finding(found: Mapping[str, Any], width: int) -> list[str]:
+    settings = f" and {as_typed(found['settings'])}" if found["settings"] else ""
+    lines = wrap(f"{found['finding']}: {_brief(found['summary'])}", width)
+    lines += wrap(
+        f"Found after {found['found_after']:.0f} s, with the workload {found['workload']}{settings}.", width
+    )
+    if shrunk := found.get("shrunk"):
+        run = shlex.quote(shrunk["files"][1] if shrunk["repeated"] else found["run"])
+        lines += [*render_shrunk(shrunk, "--shrink").splitlines(), f"plan:   {shrunk['files'][0]}"]
+    else:
+        run = shlex.quote(found["run"])
+        lines.append(f"shrink: splitbrain shrink {run}")
+    return [*lines, f"repeat: splitbrain replay {run}", f"report: splitbrain report {run}"]
+
+
+def _brief(text: str) -> str:
+    return printable(shorten(" ".join(text.split()), SUMMARY_CHARACTERS))
+
+
+def _covered(verdict: Mapping[str, Any]) -> list[str]:
+    coverage = verdict["coverage"]
+    if not coverage["workloads"]:
+        return []
+    varied = [f"{count} with another {name}" for name, count in coverage["settings"].items()]
+    varied += [f"{coverage['heavy_load']} under heavy load"] if coverage["heavy_load"] else []
+    sizes = " or ".join(sorted(coverage["nodes"], key=int))
+    sentences = [f"Valid runs, on {sizes} nodes: {'; '.join([_counts(coverage['workloads']), *varied])}."]
+    if coverage["fault_seconds"]:
+        shortest, longest = coverage["fault_seconds"]
+        sentences.append(f"Faults, of {shortest:.1f} to {longest:.1f} s: {_counts(coverage['faults'])}.")
+    seen = [
+        f"{plural(coverage['log_line_kinds'], 'kind')} of log line",
+        f"{plural(coverage['error_kinds'], 'kind')} of error",
+        *([plural(coverage["crash_points"], "crash point")] if coverage["crash_points"] else []),
+        plural(coverage["leader_changes"], "leader change"),
+    ]
+    last = coverage["last_new_run"]
+    more = ", so a longer search may find more" if 2 * last > verdict["runs"] else ""
+    return [*sentences, f"Seen: {', '.join(seen)}. Run {last} was the last to show something new{more}."]
+
+
+def _counts(counts: Mapping[str, int]) -> str:
+    return ", ".join(f"{count} {name}" for name, count in counts.items())
+
+
+def size_in_words(size: Mapping[str, float], faults: Sequence[Mapping[str, Any]] = ()) -> str:
+    """Say how large a plan is. A single fault is named, if `faults` has it."""
+    if len(faults) == 1:
+        return f"{faults[0]['fault']} for {faults[0]['for']:g} s in {size['seconds']:g} s"
+    return (
+        f"{plural(int(size['faults']), 'fault') if size['faults'] else 'no faults'} in {size['seconds']:g} s"
+    )
+
+
+def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time") -> str:
+    """Return what shrinking a plan came to. `option` is the flag that gives it more time."""
+    kind, runs, faults = shrunk["kind"], plural(shrunk["runs"], "run"), shrunk["faults"]
+    if not shrunk["repeated"]:
+        return f"{kind} did not show again in {runs}, so the plan is unchanged. Allow more with {option}."
+    how = (
+        "no smaller plan failed reliably" if shrunk["complete"] else f"more {option} may find a smaller plan"
+    )
+    lines = [
+        f"{size_in_words(shrunk['before'])} -> {size_in_words(shrunk['after'], faults)} ({runs}; {how})",
+        f"It shows {kind} in {shrunk['failed']} of {shrunk['of']} runs."
+        if shrunk["of"]
+        else f"It showed {kind} during the search; the budget ended before it was measured.",
+        *map(_fault, faults[:FAULTS_SHOWN]),
+    ]
+    more = len(faults) - FAULTS_SHOWN
+    return "\n".join([*lines, f"  and {more} more"] if more > 0 else lines)
+
+
+def _fault(fault: Mapping[str, Any]) -> str:
+    target, when = fault.get("target"), fault.get("when")
+    named = target if isinstance(target, str) else ", ".join(target or ())
+    parameters = (f"{name} {value}" for name, value in fault.get("parameters", {}).items())
+    details = ", ".join(filter(None, [named, *parameters]))
+    moment = when["effect"] if when else f"{fault['at']:g} s"
+    line = f"  at {moment}, for {fault['for']:g} s: {fault['fault']}"
+    return f"{line} ({details})" if details else line

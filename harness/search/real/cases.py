@@ -1,0 +1,95 @@
+"""A case of a search on real processes: a cluster, a load and a few episodes of faults.
+
+An episode is one main fault and the faults that overlap it. A plan is a row of episodes with short gaps:
+
+    main         AAAAAAAAAAAA              DDDD
+    second              BBBBBBBBB
+    maintenance   mmmmmmmmmmmmmmmm         mmmmm
+
+Each fault has some time to itself, in which it can be seen to take effect.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+from msgspec import structs
+
+from ...faults.plan import Plan
+from ...faults.random_plan import QUIET_START, SLACK_GAP
+from ...runner.members import as_typed
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...faults.plan import PlannedFault
+    from ...runner.prepare import RunOptions
+    from .space import Space
+
+GAP_SHARE = 0.4
+"""The gap between episodes, as a share of the system's recovery time: enough to elect a leader."""
+TAIL_SECONDS = 0.3
+HEAVY_RATE_FACTOR, HEAVY_CLIENTS_FACTOR = 10, 3
+
+
+@dataclass(frozen=True)
+class Episode:
+    """Faults that overlap, the main one first. Their times count from the start of the episode."""
+
+    faults: tuple[PlannedFault, ...]
+    length: str
+    """The class of the main fault's length, such as "blink"."""
+    is_last: bool = False
+    """Whether it ends in a way that no other fault may disturb, such as a node that joins."""
+
+    @property
+    def seconds(self) -> float:
+        """The time until its last fault ends."""
+        return max(each.instant + each.lasts for each in self.faults)
+
+
+@dataclass(frozen=True)
+class Case:
+    """Everything that a search chooses for one run. `settings` are the variations that it uses."""
+
+    seed: int
+    workload: str
+    nodes: str | None
+    settings: Mapping[str, Any]
+    is_heavy: bool
+    episodes: tuple[Episode, ...] = ()
+
+    def options(self, space: Space) -> RunOptions:
+        """Return the options of its run, except for the plan."""
+        settings = (*space.fixed.settings, *(as_typed({name: each}) for name, each in self.settings.items()))
+        options = replace(
+            space.fixed, seed=self.seed, workload=self.workload, nodes=self.nodes, settings=settings
+        )
+        if not self.is_heavy:
+            return options
+        usual = space.usual[self.workload].spec
+        return replace(
+            options, rate=HEAVY_RATE_FACTOR * usual.rate, concurrency=HEAVY_CLIENTS_FACTOR * usual.concurrency
+        )
+
+    def plan(self, space: Space) -> Plan:
+        """Lay its episodes out in time."""
+        system = space.usual[self.workload].resolved.system
+        if not self.episodes:
+            return Plan(self.seed, 2 * system.recovery, 0.0)
+        faults: list[PlannedFault] = []
+        numbers: Counter[str] = Counter()
+        start = end = QUIET_START
+        for episode in self.episodes:
+            for each in episode.faults:
+                name = space.faults[each.fault].name
+                numbers[name] += 1
+                at = round(start + each.instant, 3)
+                faults.append(structs.replace(each, id=f"{name}-{numbers[name]}", at=at))
+            end = start + episode.seconds
+            start = end + GAP_SHARE * system.recovery
+        if system.defaults.get("end_under_faults"):  # later operations could repair what only a retry should
+            return Plan(self.seed, round(end, 3), 0.0, tuple(faults))
+        return Plan(self.seed, round(end + TAIL_SECONDS, 3), system.recovery + SLACK_GAP, tuple(faults))

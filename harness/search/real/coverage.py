@@ -1,0 +1,61 @@
+"""What a real run showed of a server's behaviour, read from its files.
+
+An unmodified server reports no code coverage. Its log is the next best thing: a new kind of line means that
+code ran which had not run before. Clients' errors, leader changes and crash points complete the picture.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from contextlib import suppress
+from itertools import islice
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+    from pathlib import Path
+
+LOG_LINE, ERROR, LEADER_CHANGES, CRASH_POINT = "log lines", "errors", "leader changes", "crash points"
+MOST_LOG_LINES = 50_000
+"""Lines that are read of each node's log."""
+MOST_WORDS = 20
+WORD = re.compile(r"(?<![\w.-])(?:[A-Za-z][a-z]+|[A-Z]{2,})(?![\w-])")
+"""A plain word. What has digits or mixed case is a time, an address, a number or a generated name."""
+
+
+class Feature(NamedTuple):
+    """One thing that a run showed: its sort, such as `LOG_LINE`, and what tells it from others."""
+
+    sort: str
+    name: str
+
+
+def features_of(run: Path, verdict: Mapping[str, Any]) -> frozenset[Feature]:
+    """Return what the run in a directory showed."""
+    found = {Feature(ERROR, each) for each in _errors(run / "history.jsonl")}
+    for log in run.glob("nodes/*/node.log"):
+        with log.open(encoding="utf-8", errors="replace") as lines:
+            found.update(Feature(LOG_LINE, kind_of(line)) for line in islice(lines, MOST_LOG_LINES))
+    # Counts matter only by their order of magnitude, as in AFL.
+    found.add(Feature(LEADER_CHANGES, str(leader_changes(verdict).bit_length())))
+    return frozenset(each for each in found if each.name)
+
+
+def leader_changes(verdict: Mapping[str, Any]) -> int:
+    """Return how often a node was seen to take over. Each change is two notes, after the first leader's."""
+    return int(verdict.get("coverage", {}).get("notes", {}).get("leads", 0)) // 2
+
+
+def kind_of(text: str) -> str:
+    """Return a line of a log, or an error, without what differs from one occurrence to the next."""
+    return " ".join(WORD.findall(text[:1000])[:MOST_WORDS])
+
+
+def _errors(history: Path) -> Iterator[str]:
+    with suppress(FileNotFoundError), history.open("rb") as lines:
+        for line in lines:
+            if b'"error"' in line and line.endswith(b"\n"):
+                operation = json.loads(line)
+                if "error" in operation:
+                    yield f"{operation['f']} {operation['type']}: {kind_of(str(operation['error']))}"

@@ -1,0 +1,193 @@
+"""Generates and mutates cases. No rule here knows a server or a bug.
+
+A real run takes half a minute, so a search has dozens of them, not thousands, and plain random choice would
+repeat itself before it had tried everything once. Two techniques make the most of few runs:
+
+- Combinatorial testing (AETG, Cohen et al. 1997): of several random episodes, the one is taken whose
+  combinations of fault, target, length, companions and load were tried least.
+- Swarm testing (Groce et al. 2012): each case uses only some maintenance tasks, since one that always runs
+  can hide a bug, as compaction hides those that need a long log.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from itertools import count
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from ...faults.kinds.administration import Maintenance
+from ...faults.plan import PlannedFault
+from .cases import Case, Episode
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from .space import Space
+
+LENGTHS = {"blink": (0.05, 0.12), "short": (0.2, 0.6), "long": (1.2, 2.0), "very long": (4.0, 6.0)}
+"""How long a main fault lasts, in multiples of the system's recovery time. A long one outlasts the server's
+timeouts, and a very long one what it keeps for a replica that has fallen behind."""
+SHORTEST_SECONDS, LONGEST_SECONDS = 0.25, 40.0
+CASE_LENGTH = 2.0
+"""A case gets episodes until they last this many times the recovery time, or there are `MOST_EPISODES`."""
+MOST_EPISODES = 4
+CANDIDATES = 6
+BLOCK_SEEDS = 100
+ALONE_SECONDS = 0.6
+"""A fault is on for this long before the next one begins."""
+STALLS = {"slow-disk": "delay"}
+"""Faults with a parameter that, set to the fault's whole length, turns a slowdown into a stall."""
+
+
+class Generator:
+    """Makes the cases of one search. It remembers which combinations it has handed out."""
+
+    def __init__(self, space: Space, seed: int) -> None:
+        self.tried: Counter[tuple[object, ...]] = Counter()
+        self._space = space
+        self._random = Random(f"real-search/{seed}")
+        self._seeds = count(seed)
+        self._tasks = [name for name, each in space.faults.items() if isinstance(each, Maintenance)]
+        self._others = [name for name in space.faults if name not in self._tasks]
+
+    def fresh(self, seconds: float = float("inf")) -> Case:
+        """Return a new case. It avoids episodes of more than `seconds`."""
+        space, random = self._space, self._random
+        usual_size, *other_sizes = space.rooms
+        case = Case(
+            seed=next(self._seeds),
+            workload=min(_shuffled(space.workloads, random), key=lambda each: self.tried["workload", each]),
+            nodes=random.choice(other_sizes) if other_sizes and random.random() < 0.15 else usual_size,
+            settings=self._settings(),
+            is_heavy=space.varies_load and random.random() < 0.4,
+        )
+        self.tried["workload", case.workload] += 1
+        tasks = self._some_tasks()
+        enough = min(CASE_LENGTH * space.system.recovery, seconds / 2)
+        while space.faults and len(case.episodes) < MOST_EPISODES:
+            case = _arranged(case, (*case.episodes, self._least_tried(case, tasks, seconds)))
+            if case.episodes[-1].is_last or sum(each.seconds for each in case.episodes) >= enough:
+                break
+        return case
+
+    def mutate(self, parent: Case, seconds: float = float("inf")) -> Case:
+        """Return a case that keeps one episode of its parent, with another load, company or neighbour."""
+        random, case = self._random, replace(parent, seed=next(self._seeds))
+        fitting = [each for each in parent.episodes if each.seconds <= seconds]
+        if not fitting:
+            return self.fresh(seconds)
+        kept = random.choice(fitting)
+        change = random.choice(["load", "company", "length", "neighbour"])
+        if change == "load":
+            is_heavy = self._space.varies_load and not case.is_heavy
+            case = replace(case, is_heavy=is_heavy, settings=self._settings())
+        elif change == "company":
+            kept = self._episode(case, kept.faults[0], kept.length, self._some_tasks())
+        elif change == "length":
+            names = list(LENGTHS)
+            longer = names[min(names.index(kept.length) + 1, len(names) - 1)]
+            main = self._fault(case, kept.faults[0].fault, 0.0, min(self._seconds(longer), seconds))
+            kept = self._episode(case, main, longer, self._some_tasks())
+        self.tried.update(combinations(case, kept))
+        episodes = [kept]
+        if change == "neighbour" or kept.seconds < self._space.system.recovery:
+            episodes.append(self._least_tried(case, self._some_tasks(), seconds - kept.seconds))
+        return _arranged(case, _shuffled(episodes, random))
+
+    def _settings(self) -> dict[str, Any]:
+        """Vary most settings: their usual values have been tested by everyone who runs the server."""
+        variations = self._space.variations.items()
+        return {name: self._random.choice(each) for name, each in variations if self._random.random() < 0.7}
+
+    def _some_tasks(self) -> list[str]:
+        return [name for name in self._tasks if self._random.random() < 0.4]
+
+    def _least_tried(self, case: Case, tasks: Sequence[str], seconds: float) -> Episode:
+        def novelty(episode: Episode) -> tuple[bool, float]:
+            scores = [1 / (1 + self.tried[each]) for each in combinations(case, episode)]
+            return episode.seconds <= seconds, sum(scores) / len(scores)
+
+        best = max((self._random_episode(case, tasks) for _ in range(CANDIDATES)), key=novelty)
+        self.tried.update(combinations(case, best))
+        return best
+
+    def _random_episode(self, case: Case, tasks: Sequence[str]) -> Episode:
+        name = self._random.choice(self._others or self._tasks)
+        # A node that is down is no more down after half a minute, unless the others write a lot meanwhile.
+        is_light = self._space.varies_load and not case.is_heavy
+        length = self._random.choice([each for each in LENGTHS if not (is_light and each == "very long")])
+        main = self._fault(case, name, 0.0, self._seconds(length))
+        return self._episode(case, main, length, [each for each in tasks if each != name])
+
+    def _seconds(self, length: str) -> float:
+        seconds = self._space.system.recovery * self._random.uniform(*LENGTHS[length])
+        return min(max(seconds, SHORTEST_SECONDS), LONGEST_SECONDS)
+
+    def _episode(self, case: Case, main: PlannedFault, length: str, tasks: Sequence[str]) -> Episode:
+        """Give a main fault company: up to two faults that each outlast the one before, and maintenance."""
+        random, recovery = self._random, self._space.system.recovery
+        faults = [main]
+        while self._others and len(faults) < 3 and self._overlaps(faults[-1]) and random.random() < 0.35:
+            before = faults[-1]
+            ends = before.instant + before.lasts
+            at = max(before.instant + ALONE_SECONDS, ends - random.uniform(0, min(before.lasts, recovery)))
+            lasts = max(at, ends) - at + recovery * random.uniform(0.3, 0.6)
+            faults.append(self._fault(case, random.choice(self._others), at, lasts))
+        is_last = not self._overlaps(faults[-1])
+        ends = faults[-1].instant + faults[-1].lasts + ALONE_SECONDS
+        for name in tasks:
+            at = random.uniform(0, min(main.lasts / 2, ALONE_SECONDS))
+            faults.append(self._fault(case, name, at, max(ends - at, 0.6 * recovery)))
+        return Episode(tuple(faults), length, is_last)
+
+    def _overlaps(self, entry: PlannedFault) -> bool:
+        return self._space.faults[entry.fault].overlaps
+
+    def _fault(self, case: Case, name: str, at: float, lasts: float) -> PlannedFault:
+        """Let a fault draw its target and parameters, and push them further than a routine run would."""
+        random, fault = self._random, self._space.faults[name]
+        room = random.choice(self._space.rooms[case.nodes])
+        wild = random.random() < 0.2
+        spare = len(room.nodes) if wild else max(1, room.spare)
+        target, drawn = fault.draw(random, room._replace(spare=spare, turn=random.randrange(2), wild=wild))
+        parameters = dict(drawn)
+        if isinstance(fault, Maintenance):
+            if isinstance(target, str) and random.random() < 0.5:
+                target = target.replace("one", "all", 1)  # so that it also meets the node that a fault hits
+        elif target in ("one", "minority") and not fault.stops_nodes and random.random() < 0.5:
+            target = next(iter(room.cluster.leaders), target) if not parameters.get("shape") else target
+        if fault.name in STALLS and not wild and random.random() < 0.6:
+            parameters[STALLS[fault.name]] = round(lasts, 3)
+        return PlannedFault("", name, round(lasts, 3), round(at, 3), target=target, parameters=parameters)
+
+
+def case_of(space: Space, seed: int, seconds: float) -> Case:
+    """Return the case of a seed, for runs that know nothing of each other, such as those of a campaign.
+
+    The seeds of one block share a generator, so together they cover its combinations as a search does.
+    """
+    generator = Generator(space, seed - seed % BLOCK_SEEDS)
+    return [generator.fresh(seconds) for _ in range(seed % BLOCK_SEEDS + 1)][-1]
+
+
+def combinations(case: Case, episode: Episode) -> Iterator[tuple[object, ...]]:
+    """Yield the combinations of choices that an episode tries. The search wants each at least once."""
+    main, *company = episode.faults
+    stalls = main.parameters.get(STALLS.get(main.fault, "")) == main.lasts
+    how = (main.target, main.parameters.get("shape"), stalls)
+    yield case.workload, main.fault
+    yield case.workload, main.fault, episode.length, *how
+    yield case.workload, main.fault, episode.length, case.is_heavy, *sorted(case.settings)
+    yield case.workload, main.fault, frozenset(each.fault for each in company)
+
+
+def _arranged(case: Case, episodes: Sequence[Episode]) -> Case:
+    """Return a case with these episodes, of which at most one has to be the last."""
+    last = [each for each in episodes if each.is_last][:1]
+    return replace(case, episodes=(*(each for each in episodes if not each.is_last), *last))
+
+
+def _shuffled(values: Sequence[Any], random: Random) -> list[Any]:
+    return random.sample(values, len(values))

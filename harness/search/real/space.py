@@ -1,0 +1,108 @@
+"""What a search on real processes may vary, given the system and what the user fixed."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+from ...errors import UsageError
+from ...faults.base import check_usable
+from ...faults.lookup import find_fault
+from ...faults.random_plan import rooms_of
+from ...maelstrom.system import ProgramSystem
+from ...runner.prepare import prepare
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.systems.system import System
+
+    from ...faults.base import Fault, Room
+    from ...runner.prepare import Prepared, RunOptions
+
+OTHER_SIZE = 5
+"""A cluster of three nodes of one role is also tried with this many."""
+
+
+@dataclass(frozen=True)
+class Space:
+    """The choices of a search. `fixed` holds what the user gave; its `faults` and `plan` are unset."""
+
+    fixed: RunOptions
+    system: type[System]
+    workloads: tuple[str, ...]
+    rooms: Mapping[str | None, Sequence[Room]]
+    """What faults can aim at, by the value of `--nodes`. The first is the system's usual size."""
+    variations: Mapping[str, Sequence[Any]]
+    faults: Mapping[str, Fault]
+    usual: Mapping[str, Prepared]
+    """A run without faults of each workload, which has its usual rate and number of clients."""
+    varies_load: bool
+
+
+def open_space(options: RunOptions) -> Space:
+    """Return the space of a search. Whatever `options` leaves out is varied.
+
+    Raises:
+        UsageError: the options don't describe a run that can be carried out.
+    """
+    fixed = replace(options, faults=None, plan=None)
+    quiet = replace(fixed, faults=(), seed=0)
+    first = prepare(quiet)
+    system, spec = first.resolved.system, first.spec
+    # A Maelstrom program lists every workload but speaks one, and was written for a certain size and rate.
+    is_program = issubclass(system, ProgramSystem)
+    workloads = (spec.workload,) if options.workload or options.bugs or is_program else system.workloads
+    sizes = [options.nodes]
+    resizable = len(spec.members) == 3 and [each.fixed for each in system.roles.values()] == [False]
+    if options.nodes is None and resizable and not is_program and not options.hosts:
+        sizes.append(str(OTHER_SIZE))
+    clusters = {each: prepare(replace(quiet, nodes=each)) for each in sizes}
+    return Space(
+        fixed=replace(fixed, on=spec.on),
+        system=system,
+        workloads=tuple(workloads),
+        rooms={
+            size: rooms_of(each.resolved.cluster(each.spec), system.serves, system.clock_bound)
+            for size, each in clusters.items()
+        },
+        variations={
+            name: values
+            for name, values in sorted(system.variations.items())
+            if name in system.settings and name not in spec.settings
+        },
+        faults=_faults(options.faults, first),
+        usual={each: prepare(replace(quiet, workload=each)) for each in workloads},
+        varies_load=options.rate is None and options.concurrency is None and not is_program,
+    )
+
+
+def _faults(asked: Sequence[str] | None, run: Prepared) -> dict[str, Fault]:
+    """Return the faults that were asked for, or else those that the system tolerates and that can work."""
+    system, faults = run.resolved.system, {}
+    for name in _claimed(system) if asked is None else asked:
+        found = find_fault(system, name, beside=system if asked is None else None)
+        fault: Fault = found.make()
+        try:
+            check_usable(name, fault, run.spec.on, system)
+            _check_size(name, fault, len(run.spec.members))
+        except UsageError:
+            if asked is not None:
+                raise
+        else:
+            faults[found.reference if found.file else name] = fault
+    return faults
+
+
+def _claimed(system: type[System]) -> tuple[str, ...]:
+    usual = system.defaults.get("faults")
+    if usual is not None and not usual and issubclass(system, ProgramSystem):
+        return ("partition",)  # nothing is known of an executable; this is the one fault that Maelstrom has
+    return tuple(dict.fromkeys((*system.tolerated(), *(usual or ()))))
+
+
+def _check_size(name: str, fault: Fault, nodes: int) -> None:
+    if nodes < fault.minimum_nodes:
+        raise UsageError(
+            f"The fault {name} needs at least {fault.minimum_nodes} nodes, and there are {nodes}."
+        )
