@@ -6,7 +6,7 @@ import socket
 import time
 from pathlib import Path
 
-from splitbrain.servers import Aborted, Failed, Servers
+from splitbrain.servers import Aborted, Failed, Servers, maintenance
 
 SOURCE = Path(__file__).with_name("toy_server.py").read_text()
 PYTHON = "/usr/bin/python3"  # one that any user may run
@@ -107,3 +107,51 @@ class Async(Toy):
 
     async def close(self, db):
         db[1].close()
+
+
+class Kept(Toy):
+    """Three servers with an operator. They don't replicate, so only their faults can be tested."""
+
+    nodes = 3
+    recovery = 0.5
+    attempts = 0
+
+    def number(self, db):
+        return int(self.ask(db, "state")["environment"]["NUMBER"])
+
+    def environment(self, node):
+        return {"NUMBER": node.number}
+
+    def leads(self, db):
+        return self.number(db) == 2
+
+    @maintenance
+    def third_time(self, db):
+        self.attempts += 1
+        return self.attempts >= 3 and self.number(db)
+
+    @maintenance(on="leader")
+    def step_down(self, db):
+        return self.number(db)
+
+    @maintenance
+    def never(self, db):
+        raise ConnectionError("not today")
+
+    def remove_node(self, db, node):
+        if node.name == "n3":
+            return db.no_such_method()
+        return f"{node.name} by n{self.number(db)}"
+
+
+class Fragile(Toy):
+    """A server that crashes if it is compacted in the mode `lazy`, which only a search would set."""
+
+    tolerates = ("pause",)
+    variations = {"mode": ("lazy",)}
+    recovery = 0.5
+    defaults = {"rate": 30}
+
+    @maintenance
+    def compact(self, db):
+        self.ask(db, "crash" if self.settings["mode"] == "lazy" else "state")

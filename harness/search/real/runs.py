@@ -7,7 +7,6 @@ import os
 import signal
 import subprocess
 import sys
-from contextlib import suppress
 from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING, Any
@@ -70,12 +69,13 @@ class RunProcess:
         self.folder = folder
         self._output = folder / "output.json"
         self._deadline = monotonic() + seconds + OVERDUE_SECONDS
-        with self._output.open("wb") as output:
+        self._log = folder / "stderr.log"
+        with self._output.open("wb") as output, self._log.open("wb") as log:
             self._process = subprocess.Popen(  # noqa: S603  this very program
                 [sys.executable, "-m", "splitbrain", *run_words(options), "--store", str(folder), "--json"],
                 stdin=subprocess.DEVNULL,
                 stdout=output,
-                stderr=subprocess.DEVNULL,
+                stderr=log,
                 start_new_session=True,  # an interrupt is ours to pass on
             )
 
@@ -86,10 +86,15 @@ class RunProcess:
                 return None
             self.interrupt()
             self.wait()
-        with suppress(ValueError, IndexError):
-            return dict(json.loads(self._output.read_bytes().splitlines()[-1]))
-        reason = f"The run printed no verdict, and ended with the status {self._process.returncode}."
-        return {"valid": "unknown", "reason": reason, "error": "harness"}
+        try:
+            verdict = dict(json.loads(self._output.read_bytes().splitlines()[-1]))
+        except (ValueError, IndexError):
+            reason = f"The run printed no verdict, and ended with the status {self._process.returncode}."
+            verdict = {"valid": "unknown", "reason": reason, "error": "harness"}
+        if verdict.get("error") == "harness":
+            last = self._log.read_text(encoding="utf-8", errors="replace").splitlines()[-3:]
+            verdict["reason"] += f" Its output ends with: {' '.join(last)}"
+        return verdict
 
     def interrupt(self) -> None:
         """Ask the run to end its faults and tear its cluster down."""

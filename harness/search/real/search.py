@@ -12,7 +12,7 @@ from random import Random
 from time import monotonic, sleep
 from typing import TYPE_CHECKING, Any
 
-from ...errors import UsageError
+from ...errors import HarnessError, UsageError
 from ...findings.fingerprint import fingerprint
 from ...store.directory import RunDirectory, move_run
 from .coverage import features_of, leader_changes
@@ -35,6 +35,7 @@ MUTATED_SHARE = 0.3
 WARM_UP_RUNS = 6
 """In the first runs everything is new, so none is mutated before this many have ended."""
 MOST_UNKNOWN_KEPT = 3
+MOST_FAILURES = 5
 
 
 @dataclass(frozen=True)
@@ -95,12 +96,14 @@ class Search:
         self._corpus: list[tuple[Case, frozenset[Feature]]] = []
         self._running: dict[RunProcess, tuple[Case, Plan]] = {}
         self._began = monotonic()
+        self._failures = 0
 
     def run(self, is_enough: Callable[[Progress], bool]) -> Progress:
         """Search until the budget is used up, an interrupt comes, or `is_enough`, which is asked often.
 
         Raises:
             UsageError: the store can't be written, or the system can't be run as asked.
+            HarnessError: run after run fails for a reason of the harness.
         """
         progress, capacity = self.progress, Capacity(self._budget.jobs)
         try:
@@ -162,6 +165,11 @@ class Search:
         progress = self.progress
         if verdict.get("error") == "usage" and all(each.valid == "unknown" for each in progress.trials):
             raise UsageError(verdict["reason"])  # after a run has worked, it is a slow start or the like
+        self._failures = self._failures + 1 if verdict.get("error") == "harness" else 0
+        if self._failures >= MOST_FAILURES and not progress.findings:
+            raise HarnessError(
+                f"{self._failures} runs in a row could not be carried out: {verdict['reason']}"
+            )
         violations = verdict.get("violations")
         finding = fingerprint(self._space.system.name, violations) if violations else None
         trial = Trial(

@@ -59,9 +59,8 @@ class Etcd(Servers):
     @maintenance(on="leader")
     def move_leader(self, db: Any) -> Any:
         others = [each["ID"] for each in db.members() if each["ID"] != db.status()["header"]["member_id"]]
-        return db.post(
-            db.get_url("maintenance/transfer-leadership"), json={"targetID": random.choice(others)}
-        )
+        db.post(db.get_url("maintenance/transfer-leadership"), json={"targetID": random.choice(others)})
+        return {"new_leader": db.status().get("leader")}
 
     def remove_node(self, db: Any, node: ServerNode) -> None:
         db.get("any")  # a linearizable read, after which this member's list is current

@@ -10,7 +10,7 @@ from nats.aio.client import Client
 from nats.js.api import AckPolicy, ConsumerConfig, DeliverPolicy
 from nats.js.errors import NotFoundError
 
-from splitbrain.servers import Failed, ServerNode, Servers
+from splitbrain.servers import Failed, ServerNode, Servers, maintenance
 
 
 class Nats(Servers):
@@ -23,16 +23,20 @@ class Nats(Servers):
     recovery = 10.0
     defaults = {"faults": ("blackout",), "rate": 100, "operation_timeout": 3}
 
+    def files(self, node: ServerNode) -> dict[str, str]:
+        return {"nats.conf": "accounts { $SYS { users = [{user: admin, password: admin}] } }\n"}
+
     def start(self, node: ServerNode) -> list[Any]:
         return [
             "nats-server", "--name", node.name, "--addr", node.address, "--port", node.port,
-            "--jetstream", "--store_dir", node.folder,
+            "--jetstream", "--store_dir", node.folder, "--config", node.home / "nats.conf",
             "--cluster_name", "test", "--cluster", f"nats://{node.address}:6222",
             "--routes", ",".join(f"nats://{each.address}:6222" for each in node.cluster),
         ]  # fmt: skip
 
-    async def connect(self, node: ServerNode, timeout: float) -> Client:
-        db = Client()
+    async def connect(self, node: ServerNode, timeout: float) -> Any:
+        db: Any = Client()
+        db.node = node.name
         await db.connect(
             f"nats://{node.address}:{node.port}",
             allow_reconnect=False,
@@ -47,8 +51,23 @@ class Nats(Servers):
         if self.workload == "queue":
             await streams.add_consumer("test", durable_name="workers", ack_wait=1)
 
-    async def ready(self, db: Client) -> None:
-        await db.jetstream(timeout=1).stream_info("test")
+    async def ready(self, db: Any) -> bool:
+        return (await _replicas(db)).get(db.node, False)
+
+    async def leads(self, db: Any) -> bool:
+        return bool(next(iter(await _replicas(db))) == db.node)
+
+    @maintenance(on="leader")
+    async def step_down(self, db: Client) -> Any:
+        answer = await db.request("$JS.API.STREAM.LEADER.STEPDOWN.test", timeout=2)
+        return json.loads(answer.data).get("success", False)
+
+    async def remove_node(self, db: Any, node: ServerNode) -> bool:
+        """Remove a server from JetStream. There is no `add_node`: a new server joins by itself."""
+        url = db.connected_url.geturl()
+        async with await nats.connect(url, user="admin", password="admin", allow_reconnect=False) as admin:  # noqa: S106  of the run's own servers
+            await admin.request("$JS.API.SERVER.REMOVE", json.dumps({"peer": node.name}).encode(), timeout=2)
+        return node.name not in await _replicas(db)
 
     async def add(self, db: Client, key: str, value: int) -> None:
         await db.jetstream().publish(key, b"%d" % value, timeout=self.timeout)
@@ -107,3 +126,11 @@ class Nats(Servers):
                     yield [message.metadata.sequence.stream, *json.loads(message.data)]
         finally:
             await messages.unsubscribe()
+
+
+async def _replicas(db: Any) -> dict[str, bool]:
+    """Return whether each replica of the stream is up to date, the leader first."""
+    cluster = (await db.jetstream(timeout=1).stream_info("test")).cluster
+    if not cluster.leader:
+        raise RuntimeError("the stream has no leader")
+    return {cluster.leader: True, **{each.name: bool(each.current) for each in cluster.replicas or ()}}

@@ -1,0 +1,142 @@
+"""Maintenance tasks and membership changes, from the adapter's methods to the cluster."""
+
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from splitbrain.backends.base import (
+    ChangeMembers,
+    ClientMessage,
+    Kill,
+    Maintain,
+    NodeExited,
+    NodeNoted,
+    Restart,
+    SpoilDisk,
+)
+from splitbrain.errors import UsageError
+from splitbrain.faults.base import not_promised
+from splitbrain.faults.lookup import find_fault
+from splitbrain.faults.plan import PlannedFault
+from splitbrain.faults.targets import ClusterView
+from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.servers.launch import Deployment
+
+TOY = Path(__file__).with_name("toy.py")
+TOML = """\
+port = 1
+start = "server ${address}"
+[read]
+run = "cli get ${key}"
+value = '(\\d+)'
+absent = '^$'
+[write]
+run = "cli put ${key} ${value}"
+ok = "OK"
+"""
+
+
+@pytest.fixture(scope="module")
+def kept(toys):
+    with toys("Kept", on="local") as cluster:
+        yield cluster
+
+
+def maintain(cluster, node, task):
+    cluster.do(Maintain(node, "f", task))
+    return cluster.attempt(Maintain(node, "f", task, stop=True))
+
+
+@pytest.mark.cluster
+def test_a_task_is_repeated_until_it_succeeds_even_after_its_window(kept):
+    done = maintain(kept, "n3", "third-time")
+    assert done.outcome == {"on": "n3", "attempts": 3, "result": 3, "successes": 1}
+
+
+@pytest.mark.cluster
+def test_a_task_that_never_succeeds_is_an_error_with_its_reason(kept):
+    assert "the last, on n1: ConnectionError: not today." in maintain(kept, "n1", "never").error
+
+
+@pytest.mark.cluster
+def test_a_task_of_the_leader_goes_to_the_node_that_leads_now(kept):
+    kept.once(NodeNoted, node="n2")
+    assert maintain(kept, "n1", "step-down").outcome["result"] == 2
+
+
+@pytest.mark.cluster
+def test_a_node_whose_removal_is_not_confirmed_keeps_its_data(kept):
+    assert "Kept.remove_node" in kept.attempt(ChangeMembers("n3", "remove")).error
+    assert "removal was not confirmed" in kept.attempt(SpoilDisk("n3", "replace")).error
+    assert kept.state("n3")["files"] == ["log"]
+
+
+@pytest.mark.cluster
+def test_a_removed_node_comes_back_empty_and_its_clients_follow_it(kept):
+    def ask_number(session):
+        kept.cluster.send(session, "n1", {"f": "number", "key": None, "value": None})
+        return kept.once(ClientMessage, client=session).body["result"][:2]
+
+    kept.call("n1", "write", "k", 1)
+    assert ask_number("before") == ["ok", 1]
+    assert kept.do(ChangeMembers("n1", "remove"))["result"] in ("n1 by n2", "n1 by n3")
+    assert (ask_number("before"), ask_number("during")) == (["info", None], ["ok", 2])
+    for action in (Kill("n1"), SpoilDisk("n1", "replace"), ChangeMembers("n1", "add"), Restart("n1")):
+        kept.do(action)
+    kept.do(ChangeMembers("n1", "await"))
+    assert (ask_number("during"), ask_number("after")) == (["info", None], ["ok", 1])
+    assert kept.call("n1", "read", "k").value is None
+    kept.call("n1", "ask", "crash")
+    kept.once(NodeExited, node="n1")  # an empty folder is no damage, which would excuse this
+
+
+@pytest.mark.parametrize(("live", "first"), [(False, [Kill, ChangeMembers]), (True, [ChangeMembers, Kill])])
+def test_the_folder_is_emptied_last(live, first):
+    run = prepare(RunOptions(f"{TOY}:Kept", faults=()))
+    entry = PlannedFault("m", "membership", 1.0, 1.0, parameters={"live": live})
+    fault = find_fault(run.resolved.system, "membership").make().with_parameters(entry)
+    injection = fault.begin(entry, ClusterView(run.resolved.cluster(run.spec)), Random(0))
+    assert [type(each) for each in injection.begin] == [*first, SpoilDisk]
+
+
+def test_a_task_is_planned_like_any_fault_and_has_to_be_survived():
+    run = prepare(RunOptions(f"{TOY}:Kept", faults=("step-down", "third-time", "membership"), seed=1))
+    assert run.spec.faults == {"step-down", "third-time", "membership"}
+    assert not not_promised(run.resolved.system, run.spec.faults)
+    with pytest.raises(UsageError, match="did you mean step-down"):
+        prepare(RunOptions(f"{TOY}:Kept", faults=("stepdown",)))
+
+
+def test_tables_of_a_toml_file_are_tasks_and_membership(tmp_path):
+    tables = """
+[maintenance.flush-log]
+run = "echo flushed ${name}"
+ok = "flushed n1"
+[remove-node]
+run = "echo ${node.name} by ${name}"
+ok = "n2 by n1"
+"""
+    (tmp_path / "db.toml").write_text(TOML + tables)
+    run = prepare(RunOptions(str(tmp_path / "db.toml"), faults=("flush-log", "membership")))
+    adapter = run.resolved.system()
+    places = [(name, "server", "10.0.0.1", "/x") for name in ("n1", "n2")]
+    first, second = Deployment("", "read-write", {}, 5.0, places).cluster(run.resolved.system)
+    db = adapter.connect(first, 30.0)
+    assert (adapter.flush_log(db), adapter.remove_node(db, second)) == (True, True)
+
+
+@pytest.mark.parametrize(
+    ("table", "said"),
+    [
+        ('[maintenance.kill]\nrun = "x"\nok = ""', "has the name of a fault"),
+        ('[maintenance.start]\nrun = "x"\nok = ""', "needs another name"),
+        ('[maintenance.flush]\nrun = "x"', r"\[maintenance.flush\] needs `ok`"),
+        ('[maintenance.flush]\nrun = "x"\nok = ""\non = "leader"', "needs a method `leads`"),
+        ("[variations]\nsize = [1]", "`variations` has 'size'"),
+    ],
+)
+def test_a_mistake_in_a_table_is_a_sentence(tmp_path, table, said):
+    (tmp_path / "db.toml").write_text(TOML + table)
+    with pytest.raises(UsageError, match=said):
+        prepare(RunOptions(str(tmp_path / "db.toml")))

@@ -1,0 +1,137 @@
+"""`explore` on real processes: the cases that it generates, what it counts as new, and whole searches."""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from msgspec import structs
+
+from splitbrain.campaign.plan import read_plan
+from splitbrain.campaign.real import _options
+from splitbrain.errors import UsageError
+from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
+from splitbrain.search.real.coverage import kind_of
+from splitbrain.search.real.generate import Generator, case_of
+from splitbrain.search.real.search import Progress, Trial
+from splitbrain.search.real.space import open_space
+from splitbrain.search.real.verdict import verdict_of
+
+from .test_runs import splitbrain
+
+TOY = Path(__file__).with_name("toy.py")
+
+
+@pytest.fixture(scope="module")
+def etcd():
+    return open_space(RunOptions("etcd"))
+
+
+def cases(space, count, seed=0):
+    generator = Generator(space, seed)
+    return [generator.fresh() for _ in range(count)]
+
+
+@pytest.mark.parametrize("system", ["etcd", "redis-sentinel", "postgresql"])
+def test_every_case_and_every_mutant_can_be_run(system):
+    space = open_space(RunOptions(system))
+    generator = Generator(space, 0)
+    for _ in range(15):
+        fresh = generator.fresh()
+        for case in (fresh, generator.mutate(fresh)):
+            spec = prepare(replace(case.options(space), faults=())).spec
+            assert prepare_again(structs.replace(spec, plan=case.plan(space))).spec.faults
+
+
+def test_sixty_cases_try_each_choice(etcd):
+    made = cases(etcd, 60)
+    faults = [fault for case in made for fault in case.plan(etcd).faults]
+    assert {each.fault for each in faults} == {*etcd.system.tolerated()}
+    assert {each.workload for each in made} == {*etcd.system.workloads}
+    assert {(each.nodes, bool(each.settings)) for each in made} >= {(None, False), (None, True), ("5", True)}
+    assert min(each.lasts for each in faults) < 0.5
+    assert max(each.lasts for each in faults) > 20
+    assert any(each.fault == "slow-disk" and each.parameters["delay"] > 5 for each in faults)
+
+
+def test_no_fault_but_maintenance_begins_after_a_node_may_have_to_join(etcd):
+    for case in cases(etcd, 100):
+        faults = [each for each in case.plan(etcd).faults if each.fault not in etcd.system.maintenance_tasks]
+        for change in (each for each in faults if each.fault == "membership"):
+            assert change is max(faults, key=lambda each: each.at + each.lasts)
+
+
+def test_what_the_user_fixed_is_not_varied():
+    fixed = RunOptions("etcd", nodes="3", workload="watch", faults=("kill",), settings=("snapshot_count=7",))
+    space = open_space(fixed)
+    for case in cases(space, 20):
+        options = case.options(space)
+        assert (options.nodes, options.workload, options.settings) == ("3", "watch", ("snapshot_count=7",))
+        assert {each.fault for each in case.plan(space).faults} == {"kill"}
+
+
+def test_a_fault_that_was_asked_for_and_cannot_work_is_refused():
+    assert "partition" not in open_space(RunOptions("etcd", on="local")).faults
+    with pytest.raises(UsageError, match="use --on netns"):
+        open_space(RunOptions("etcd", on="local", faults=("partition",)))
+
+
+def test_the_case_of_a_seed_does_not_depend_on_other_runs(etcd):
+    assert [case_of(etcd, seed, float("inf")) for seed in (203, 201)] == cases(etcd, 4, 200)[:0:-2]
+
+
+def test_log_lines_differ_by_their_words_alone():
+    line = "2026-01-02 10:00:0{0}.13 I | raft: 8e9e05c5216469{0}d became {1} at term {0} in S-R3F-{2}"
+    assert kind_of(line.format(1, "leader", "yeuKQvzf")) == kind_of(line.format(2, "leader", "aBcdEFgh"))
+    assert kind_of(line.format(1, "leader", "x")) != kind_of(line.format(1, "follower", "x"))
+
+
+@pytest.mark.parametrize(
+    ("outcomes", "valid", "said"),
+    [
+        ([("kill", True), ("pause", True), ("kill", "unknown")], True, "of which 1 decided nothing"),
+        ([("kill", True), ("kill", True), ("pause", "unknown")], "unknown", "no valid run had pause"),
+        ([("kill", True), ("pause", True), *[("kill", "unknown")] * 2], "unknown", "2 of 4 runs"),
+    ],
+)
+def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, said):
+    def trial(fault, outcome):
+        space = open_space(RunOptions(f"{TOY}:Toy", faults=(fault,)))
+        (case,) = cases(space, 1)
+        return Trial(case, case.plan(space), outcome, "", 1.0)
+
+    space = open_space(RunOptions(f"{TOY}:Toy", faults=("kill", "pause")))
+    verdict = verdict_of(space, Progress([trial(*each) for each in outcomes]), 0)
+    assert verdict["valid"] == valid
+    assert said in verdict["reason"]
+
+
+def test_a_campaign_generates_plans_unless_a_test_has_faults_a_plan_or_bounds(tmp_path):
+    (tmp_path / "quiet.json").write_text('{"seed": 1, "duration": 2}')
+    tests = ("", 'faults = "kill"', 'bounds = "p99<=1s"', 'plan = "quiet.json"')
+    text = "".join(f'[[tests]]\nsystem = "{TOY}:Toy"\n{each}\n' for each in tests)
+    (tmp_path / "night.toml").write_text(f"runs = 1\n{text}")
+    plans = [_options(each, 5, tmp_path).plan for each in read_plan(tmp_path / "night.toml")[1][:4]]
+    assert plans == [str(tmp_path / "plan.json"), None, None, str(tmp_path / "quiet.json")]
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_a_search_finds_the_setting_and_the_task_that_crash_a_server_and_shrinks_the_plan(tmp_path):
+    options = ("--on=local", "--faults=compact", "--seeds=6", "--jobs=1", "--shrink=5", "--json")
+    ended = splitbrain("explore", f"{TOY}:Fragile", *options, folder=tmp_path)
+    assert ended.returncode == 1, ended.stdout + ended.stderr
+    (found,) = json.loads(ended.stdout)["violations"]
+    assert (found["kind"], found["settings"]) == ("CRASH", {"mode": "lazy"})
+    assert "compact" in [each["fault"] for each in found["shrunk"]["faults"]]
+    assert found["shrunk"]["repeated"]
+    assert [each.name for each in (tmp_path / "store").iterdir() if each.name.startswith(".explore")] == []
+
+
+@pytest.mark.cluster
+@pytest.mark.nightly
+def test_a_search_of_a_correct_server_says_what_it_covered(tmp_path):
+    options = ("--on=local", "--seeds=8", "--jobs=2", "--setting=mode=sync")
+    ended = splitbrain("explore", f"{TOY}:Fragile", *options, folder=tmp_path)
+    assert ended.returncode == 0, ended.stdout + ended.stderr
+    assert "kinds of log line" in ended.stdout or "1 kind of log line" in ended.stdout
