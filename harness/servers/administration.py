@@ -42,6 +42,8 @@ class Administrator:
         self._adapter, self._nodes, self._served = adapter, nodes, served
         self._removed: ServerNode | None = None
         self._changing = Lock()
+        self._succeeded: set[str] = set()
+        """The maintenance faults whose task has succeeded on some node."""
         self._tasks: dict[tuple[str, str], tuple[Event, Future[dict[str, Any]]]] = {}
 
     def route(self, node: ServerNode) -> ServerNode:
@@ -64,21 +66,22 @@ class Administrator:
             stop.set()
             return outcome.result()
         task = self._tasks[order["fault"], node.name] = (Event(), Future())
-        Thread(target=self._maintain, args=(order["task"], node, order["every"], *task), daemon=True).start()
+        Thread(target=self._maintain, args=(order, node, *task), daemon=True).start()
         return {}
 
     def _maintain(
-        self, name: str, node: ServerNode, every: float | None, stop: Event, outcome: Future[dict[str, Any]]
+        self, order: Mapping[str, Any], node: ServerNode, stop: Event, outcome: Future[dict[str, Any]]
     ) -> None:
-        """Call a task once, or repeatedly. If it has not succeeded by `stop`, it gets `recovery` more."""
-        task = self._adapter.maintenance_tasks[name]
+        """Call a task once, or repeatedly. If it has succeeded nowhere by `stop`, it gets `recovery` more."""
+        task, fault, every = self._adapter.maintenance_tasks[order["task"]], order["fault"], order["every"]
         successes: list[dict[str, Any]] = []
         deadline = float("inf")
 
         def is_late() -> bool:
             nonlocal deadline
             if stop.is_set():
-                deadline = min(deadline, time.monotonic() + (0 if successes else self._adapter.recovery))
+                grace = 0 if fault in self._succeeded else self._adapter.recovery
+                deadline = min(deadline, time.monotonic() + grace)
             return time.monotonic() >= deadline
 
         def choose(_attempt: int) -> ServerNode:
@@ -87,11 +90,12 @@ class Administrator:
         try:
             while not successes or (every is not None and not stop.wait(every)):
                 successes.append(self._repeat(task.method, choose, is_late))
+                self._succeeded.add(fault)
         except NotDoneError as error:
-            if not successes:
+            if fault not in self._succeeded:
                 outcome.set_exception(error)
                 return
-        outcome.set_result({**successes[-1], "successes": len(successes)})
+        outcome.set_result({**(successes[-1] if successes else {}), "successes": len(successes)})
 
     def _remove(self, node: ServerNode) -> dict[str, Any]:
         if not self._changing.acquire(timeout=MEMBERSHIP_SECONDS / 2):

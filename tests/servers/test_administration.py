@@ -44,8 +44,8 @@ def kept(toys):
 
 
 def maintain(cluster, node, task):
-    cluster.do(Maintain(node, "f", task))
-    return cluster.attempt(Maintain(node, "f", task, stop=True))
+    cluster.do(Maintain(node, task, task))
+    return cluster.attempt(Maintain(node, task, task, stop=True))
 
 
 @pytest.mark.cluster

@@ -118,7 +118,7 @@ def test_a_campaign_generates_plans_unless_a_test_has_faults_a_plan_or_bounds(tm
 @pytest.mark.cluster
 @pytest.mark.slow
 def test_a_search_finds_the_setting_and_the_task_that_crash_a_server_and_shrinks_the_plan(tmp_path):
-    options = ("--on=local", "--faults=compact", "--seeds=6", "--jobs=1", "--shrink=5", "--json")
+    options = ("--on=local", "--faults=compact", "--seeds=6", "--jobs=2", "--shrink=4", "--json")
     ended = splitbrain("explore", f"{TOY}:Fragile", *options, folder=tmp_path)
     assert ended.returncode == 1, ended.stdout + ended.stderr
     (found,) = json.loads(ended.stdout)["violations"]

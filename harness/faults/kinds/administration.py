@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 class Maintenance(Fault):
     """Call a `@maintenance` method of the adapter: once, or again `every` seconds after each success.
 
-    It took effect if the method returned at least once on each target.
+    It took effect if the method returned at least once, on any target.
     """
 
     task: ClassVar[MaintenanceTask]

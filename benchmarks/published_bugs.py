@@ -1,0 +1,149 @@
+"""How long `splitbrain explore` takes to find published bugs in unmodified servers, with no plan given.
+
+    python benchmarks/published_bugs.py [WORD...] [--tries 3] [--seconds 600] [--jobs J] [--side-by-side 1]
+
+A word chooses the searches whose name contains it. A try ends once it has found all bugs of its search. The
+search `etcd-register` has none: it counts runs an hour, and those that are INVALID or UNKNOWN. What is done
+is kept in --results, and failing runs in --store.
+
+To be reached: each bug of etcd, NATS 7564 and Patroni's lost writes in 2 of 3 tries of 600 s; on
+`etcd-register` at most 10 % UNKNOWN and 240 runs an hour on two cores.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from kept import keep, read
+from machine import machine
+from splitbrain.runner.prepare import RunOptions
+from splitbrain.search.real.search import Budget, Search
+from splitbrain.search.real.space import open_space
+
+if TYPE_CHECKING:
+    from splitbrain.search.real.search import Progress, Trial
+
+SEEDS_A_TRY = 1000
+
+
+class Symptom(NamedTuple):
+    """How a bug shows: a word in its finding, and faults of which the plan has one from each group."""
+
+    word: str
+    faults: tuple[str, ...] = ()
+
+    def fits(self, trial: Trial) -> bool:
+        """Tell whether a run showed it."""
+        planned = {each.fault for each in trial.plan.faults}
+        found = trial.finding and f"{trial.finding.kind} {trial.finding.shape}"
+        return self.word in (found or "") and all(planned & {*each.split("|")} for each in self.faults)
+
+
+LOST = "lost"
+SEARCHES: dict[str, tuple[RunOptions, dict[str, Symptom]]] = {
+    "etcd-watch": (
+        RunOptions("etcd", workload="watch"),
+        {
+            "etcd 15271": Symptom("duplicate-event"),
+            "etcd 18089": Symptom("missed-event", ("compact",)),
+            "etcd 18810": Symptom("CRASH", ("defragment", "full-disk|disk-error")),
+        },
+    ),
+    "etcd-lease": (RunOptions("etcd", workload="lease"), {"etcd 15247": Symptom("early-expiry")}),
+    "etcd-register": (RunOptions("etcd", workload="register", nodes="3"), {}),
+    "nats-default": (
+        RunOptions("nats", workload="set"),
+        {"NATS 7564": Symptom(LOST, ("power-cut|blackout",))},
+    ),
+    "patroni": (RunOptions("patroni", workload="set"), {"Patroni, asynchronous": Symptom(LOST)}),
+    "nats-files": (
+        RunOptions("nats", workload="set", faults=("bit-rot", "truncated-file")),
+        {"NATS 7549 or 7556": Symptom(LOST)},
+    ),
+    "nats-one-power-cut": (
+        RunOptions("nats", workload="set", nodes="5", faults=("power-cut", "pause")),
+        {"NATS 7567": Symptom(LOST, ("power-cut", "pause"))},
+    ),
+    "nats-membership": (
+        RunOptions("nats", workload="set", faults=("membership", "partition", "kill")),
+        {"NATS 7545": Symptom(LOST, ("membership",))},
+    ),
+    "galera": (RunOptions("galera"), {"Galera, any anomaly": Symptom("")}),
+}
+
+
+def one_try(name: str, number: int, arguments: argparse.Namespace) -> dict[str, Any]:
+    """Search until every bug is found or time is up; return the seconds to each bug, and all outcomes."""
+    options, bugs = SEARCHES[name]
+
+    def found(progress: Progress) -> dict[str, float]:
+        failed = [each for each in reversed(progress.trials) if each.finding]
+        return {
+            bug: round(each.ended) for bug, symptom in bugs.items() for each in failed if symptom.fits(each)
+        }
+
+    budget = Budget(arguments.seconds, jobs=arguments.jobs)
+    search = Search(open_space(options), arguments.store / f"{name}-{number}", budget, number * SEEDS_A_TRY)
+    progress = search.run(lambda now: bool(bugs) and len(found(now)) == len(bugs))
+    result = {
+        "search": name,
+        "try": number,
+        "seconds": round(progress.seconds),
+        "found": found(progress),
+        "outcomes": Counter(str(each.valid) for each in progress.trials),
+        "findings": {
+            f"{trials[0].finding.kind} {trials[0].finding.shape}": len(trials)
+            for trials in progress.findings.values()
+        },
+        "unknown": [each.reason for each in progress.trials if each.valid == "unknown"],
+        "load": round(os.getloadavg()[1], 1),
+    }
+    keep(arguments.results, result)
+    return result
+
+
+def report(name: str, tries: list[dict[str, Any]]) -> None:
+    """Print what the tries of one search came to."""
+    outcomes = sum((Counter(each["outcomes"]) for each in tries), Counter())
+    seconds, runs = sum(each["seconds"] for each in tries), outcomes.total()
+    load = max(each["load"] for each in tries)
+    print(
+        f"{name}: {runs} runs in {seconds} s ({3600 * runs / seconds:.0f} an hour), "
+        f"{outcomes['False']} INVALID, {outcomes['unknown']} UNKNOWN, load {load}"
+    )
+    for bug in SEARCHES[name][1]:
+        times = [f"{each['found'][bug]} s" if bug in each["found"] else "not found" for each in tries]
+        print(f"  {bug}: {', '.join(times)}")
+    for finding, count in sum((Counter(each["findings"]) for each in tries), Counter()).items():
+        print(f"    {count} x {finding}")
+
+
+def main() -> None:
+    """Carry out the tries that are missing, and print all."""
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("words", nargs="*")
+    parser.add_argument("--tries", type=int, default=3)
+    parser.add_argument("--seconds", type=float, default=600)
+    parser.add_argument("--jobs", type=int, help="clusters at a time in each try; by default as load allows")
+    parser.add_argument("--side-by-side", type=int, default=1, help="tries at a time")
+    parser.add_argument("--results", type=Path, default=Path("published_bugs.jsonl"))
+    parser.add_argument("--store", type=Path, default=Path("store"))
+    arguments = parser.parse_args()
+    names = [name for name in SEARCHES if any(word in name for word in arguments.words or [""])]
+    results = read(arguments.results)
+    done = {(each["search"], each["try"]) for each in results}
+    missing = [(name, n) for n in range(1, arguments.tries + 1) for name in names if (name, n) not in done]
+    with ThreadPoolExecutor(arguments.side_by_side) as pool:
+        results += pool.map(lambda each: one_try(*each, arguments), missing)
+    print(machine())
+    for name in names:
+        report(name, [each for each in results if each["search"] == name])
+
+
+if __name__ == "__main__":
+    main()
