@@ -1,0 +1,106 @@
+"""splitbrain run galera [--workload set --faults blackout] [--setting innodb_flush_log_at_trx_commit=1]."""
+
+# mypy takes the values of the parent's attributes for their types.
+# mypy: disable-error-code="assignment"
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from splitbrain.servers import ServerNode
+
+from .mariadb import MariaDB
+
+PROVIDER = "/usr/lib/galera/libgalera_smm.so"
+RESTART = """
+saved=$(grep -h my_uuid data/gvwstate.dat "$HOME/gvwstate.dat" | head -n 1; tail -n +2 "$HOME/gvwstate.dat")
+echo "$saved" > data/gvwstate.dat
+position=$("$@" --wsrep-recover --skip-networking 2>&1 | sed -n 's/.*Recovered position: //p')
+exec "$@" ${position:+--wsrep-start-position="$position"}
+"""
+"""What an operator does after a crash: read the last committed position from InnoDB, and start there.
+
+A node that finds no primary component waits for the members of the last one that it saved. Nodes that went
+down in turn saved different ones, and would wait forever. So each is told to wait for all nodes: together
+they have every commit that survived, and go on from the furthest position.
+"""
+
+
+class Galera(MariaDB):
+    """Three MariaDB servers that all take writes, and certify them with Galera."""
+
+    nodes = 3
+    packages = {**MariaDB.packages, PROVIDER: "galera-4", "rsync": "rsync"}
+    workloads = ("list-append", "rw-register", "set", "read-write")
+    settings = {
+        **MariaDB.settings,
+        "innodb_snapshot_isolation": True,
+        "innodb_flush_log_at_trx_commit": 0,
+        "wsrep_sync_wait": 0,
+    }
+    tolerates = ("partition", "kill", "pause", "power-cut")
+    startup = 120.0
+    recovery = 15.0
+    defaults = {"faults": ("partition",), "concurrency": 9, "operation_timeout": 3}
+
+    @classmethod
+    def promised(cls, workload: str, settings: Mapping[str, Any]) -> tuple[str, ...]:
+        return ("linearizable",) if workload == "read-write" else super().promised(workload, settings)
+
+    def files(self, node: ServerNode) -> dict[str, str]:
+        uuids = [f"{each.number:08x}-0000-1000-8000-{each.number:012x}" for each in node.cluster]
+        view = ["#vwbeg", f"view_id: 3 {uuids[0]} 1", "bootstrap: 0", *(f"member: {u} 0" for u in uuids)]
+        return {
+            "gvwstate.dat": "\n".join([f"my_uuid: {uuids[node.number - 1]}", *view, "#vwend\n"]),
+            # A node joins by a copy of another's files. Unless rsync syncs it, a power cut destroys the copy.
+            ".popt": "rsync alias --inplace --inplace --fsync\n",
+        }
+
+    def prepare(self, node: ServerNode) -> list[list[Any]]:
+        return [*super().prepare(node), ["cp", node.home / "gvwstate.dat", "data"]]
+
+    def start(self, node: ServerNode) -> list[Any]:
+        """The first node founds the cluster, once. See `RESTART` for later starts."""
+        provider = [
+            "gcache.size=16M", f"gmcast.listen_addr=tcp://{node.address}:4567", "pc.recovery=true",
+            "pc.wait_prim_timeout=PT1H",  # or a node that starts while it is cut off exits after 30 s
+            "evs.suspect_timeout=PT2S", "evs.inactive_timeout=PT5S", "evs.keepalive_period=PT0.5S",
+        ]  # fmt: skip
+        command = [
+            *super().start(node), "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2",
+            f"--innodb-flush-log-at-trx-commit={self.settings['innodb_flush_log_at_trx_commit']}",
+            f"--wsrep-sync-wait={self.settings['wsrep_sync_wait']}", "--wsrep-on=ON",
+            f"--wsrep-provider={PROVIDER}", f"--wsrep-provider-options={';'.join(provider)}",
+            f"--wsrep-node-address={node.address}", f"--wsrep-node-name={node.name}",
+            f"--wsrep-cluster-address=gcomm://{','.join(each.address for each in node.cluster)}",
+        ]  # fmt: skip
+        if node.first_incarnation:
+            return command + ["--wsrep-new-cluster"] * (node.number == 1)
+        return ["sh", "-c", RESTART, "sh", *command]
+
+    def form(self, dbs: Sequence[Any]) -> None:
+        super().form(dbs)
+        self._query(dbs[0], "CREATE TABLE IF NOT EXISTS test.elements (value bigint PRIMARY KEY)")
+
+    def ready(self, db: Any) -> bool:
+        self._query(db, "SELECT * FROM test.elements")
+        return "Synced" in self._query(db, "SHOW STATUS LIKE 'wsrep_local_state_comment'")[0]
+
+    def read(self, db: Any, key: str) -> Any:
+        return self.txn(db, key, [["r", "", None]])[0][2]
+
+    def write(self, db: Any, key: str, value: int) -> None:
+        self.txn(db, key, [["w", "", value]])
+
+    def add(self, db: Any, key: str, value: int) -> None:
+        self._query(db, "INSERT INTO test.elements VALUES (%s)", value)
+
+    def final_read(self, db: Any, key: str) -> list[int]:
+        self._query(db, "SET wsrep_sync_wait = 1")  # a node that lags has lost nothing
+        return [value for (value,) in self._query(db, "SELECT value FROM test.elements")]
+
+    def _query(self, db: Any, statement: str, *values: Any) -> list[Any]:
+        with db.cursor() as cursor:
+            cursor.execute(statement, values or None)
+            rows = list(cursor.fetchall())
+        db.commit()
+        return rows
