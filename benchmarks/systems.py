@@ -41,7 +41,10 @@ WARM = 2 * SECOND
 """Until then a cluster has elected whom it needs."""
 OPERATIONS, PAUSE = 40, 250 * MILLISECOND
 MARK = "<!-- benchmarks/systems.py -->"
-DRAWN, START, MOST_ARROWS = 3, SECOND, 70
+(
+    DRAWN,
+    START,
+)
 
 
 class Cost(NamedTuple):
@@ -152,7 +155,7 @@ def draw(system: str) -> str:
         case = quiet(system, (operations[-1].at + PAUSE // 5) / SECOND, operations, delay=2 * MILLISECOND)
         runs.append((case, simulate(case, resolve(case), trace=True)))
     case, outcome = min(runs, key=lambda run: sum(each.kind == "answer" for each in run[1].trace.entries))
-    return render_lamport(case, outcome, assess(resolve(case), outcome), most=MOST_ARROWS)
+    return render_lamport(case, outcome, assess(resolve(case), outcome))
 
 
 def main() -> None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
-from ..text import shorten
+from ..text import number, shorten
 from .messages import CITED, OPERATION, RELATED, Sentence
 from .phrases import say_fields
 from .values import say_value
@@ -52,7 +52,7 @@ def whole(operation: Operation) -> str:
         return f"{name(operation)} asks: {asked(operation)}"
     took = (operation.end - operation.begin) / SECOND * 1000
     text = f"{name(operation)} asks {asked(operation)}, is told {told(operation)}{by_whom(operation)}"
-    return f"{text} ({took:.3g} ms)" if took else text
+    return f"{text} ({number(float(f'{took:.3g}'))} ms)" if took else text
 
 
 def name(operation: Operation) -> str:

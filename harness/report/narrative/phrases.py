@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from .events import Message, Noted
 
-LONGEST_FIELD = 28
+LONGEST_FIELD = 48
 MOST_FIELDS = 5
 UNTOLD = frozenset({"type", "msg_id", "in_reply_to", BYTES, HEADER})
 """The fields of a body of which only the harness makes something."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import Counter
-from functools import cache
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
@@ -17,6 +17,7 @@ from splitbrain.systems.contract import SECOND
 from ...runner.members import as_typed
 from ...verdict import kind_in_words
 from ..text import DEFAULT_WIDTH, plural, printable, shorten, wrap
+from ..witness.view import POSITIONS
 from .arrivals import arrival_sentences
 from .events import read_events
 from .faults_and_notes import incident_sentences, note_sentences
@@ -35,7 +36,7 @@ from .records import record_sentences
 from .values import told_apart
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from splitbrain.checkers.result import Violation
 
@@ -60,8 +61,7 @@ REACH = 1.0
 """So many seconds away from everything cited, a line counts for as little as one a rank lower."""
 LOG_LINES = 8
 MARGIN = 11
-SLACK = 30
-"""Columns by which a line of the timeline may exceed the width before its middle is cut."""
+GAP_MARK = f"{'⋮':>{MARGIN - 3}}      "
 
 
 def render_narrative(
@@ -75,7 +75,7 @@ def render_narrative(
     events = read_events(case, outcome, assessment)
     paragraphs = [
         _opening(case, events, assessment, width),
-        ["What happened (virtual time; >> marks what the violation rests on):"],
+        wrap("What happened (virtual time; >> marks what the violation rests on):", width),
         _timeline(events, width),
         _why(assessment.violations, events, width),
     ]
@@ -110,8 +110,7 @@ def _short(reference: str) -> str:
 
 
 def _timeline(events: RunEvents, width: int) -> list[str]:
-    sentences, labels = told_apart(lambda: _sentences(events))
-    uncut = cache(lambda text: "…" in text and any(each in text for each in labels))
+    sentences = told_apart(lambda: _sentences(events))
     cited = events.cited_times
     # What came after the promise was broken explains nothing.
     kept = {at for at, sentence in enumerate(sentences) if not cited or sentence.time <= cited[-1]}
@@ -125,11 +124,11 @@ def _timeline(events: RunEvents, width: int) -> list[str]:
             middle = (low + high + 1) // 2
             low, high = (
                 (middle, high)
-                if len(_laid_out(sentences, set(order[:middle]), width, uncut)) <= TIMELINE
+                if len(_laid_out(sentences, set(order[:middle]), width)) <= TIMELINE
                 else (low, middle - 1)
             )
         kept = set(order[:low])
-    return _laid_out(sentences, kept, width, uncut)
+    return _laid_out(sentences, kept, width)
 
 
 def _sentences(events: RunEvents) -> list[Sentence]:
@@ -157,10 +156,8 @@ def _distance(sentence: Sentence, cited: Sequence[int]) -> float:
     return sentence.rank + near / SECOND / REACH
 
 
-def _laid_out(
-    sentences: Sequence[Sentence], kept: set[int], width: int, uncut: Callable[[str], bool]
-) -> list[str]:
-    """Return the lines. One that is too long loses its middle, unless it shows how two values differ."""
+def _laid_out(sentences: Sequence[Sentence], kept: set[int], width: int) -> list[str]:
+    """Return the lines of the kept sentences, with a count of what was left out between them."""
     lines: list[str] = []
     left_out: list[Sentence] = []
     before: int | None = None
@@ -170,8 +167,8 @@ def _laid_out(
             left_out.append(sentence)
             continue
         counted = _counted(left_out)
-        if counted and (not lines or _worth_a_line(left_out)):
-            lines.append(f"{'⋮':>{MARGIN - 3}}      left out: {counted}")
+        if counted and (not lines or _worth_a_line(left_out) or len(lines[-1]) + len(counted) + 3 > width):
+            lines += _wrapped(f"left out: {counted}", width, GAP_MARK)
         elif counted:
             lines[-1] += f" … {counted}"
         elif before is not None and sentence.time - before >= QUIET:
@@ -180,15 +177,17 @@ def _laid_out(
         time = seconds(sentence.time)
         mark = ">>" if sentence.rank == CITED else "  "
         head = f"{'' if time == shown else time:>{MARGIN - 1}} {mark} "
-        if uncut(sentence.text):
-            lines += wrap(sentence.text, width + SLACK, head, " " * (len(head) + 2))
-        else:
-            lines.append(shorten(head + printable(sentence.text), width + SLACK).rstrip())
+        lines += _wrapped(sentence.text, width, head)
         before, shown = sentence.time, time
     counted = _counted(left_out)
     if counted:
-        lines.append(f"{'⋮':>{MARGIN - 3}}      after that: {counted}")
+        lines += _wrapped(f"after that: {counted}", width, GAP_MARK)
     return lines
+
+
+@lru_cache(maxsize=4 * TIMELINE)  # the timeline is laid out several times, to find how much fits
+def _wrapped(text: str, width: int, head: str) -> list[str]:
+    return wrap(text, width, head, " " * (len(head) + 2))
 
 
 def _worth_a_line(left_out: Iterable[Sentence]) -> bool:
@@ -223,9 +222,7 @@ def _why(violations: Sequence[Violation], events: RunEvents, width: int) -> list
     if len(violations) > MOST_VIOLATIONS:
         lines.append(f"  and {plural(len(violations) - MOST_VIOLATIONS, 'more violation')}")
     if any(each.cited for each in events.operations):
-        lines += wrap(
-            "#N and position N name the operation whose invocation is line N of the history.", width
-        )
+        lines += wrap(f"#N is position N. {POSITIONS}", width)
     return lines
 
 

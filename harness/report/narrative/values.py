@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from ..text import as_json, shorten
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator
+    from collections.abc import Callable, Iterator
 
 T = TypeVar("T")
 
@@ -49,15 +49,15 @@ def say_value(value: Any, longest: int = 60) -> str:
     return story.labels.get(text, short)
 
 
-def told_apart(tell: Callable[[], T]) -> tuple[T, Collection[str]]:
-    """Return what `tell` makes when `say_value` keeps its values apart, and the texts that do so."""
+def told_apart(tell: Callable[[], T]) -> T:
+    """Return what `tell` makes when `say_value` keeps its values apart."""
     story = _Story()
     token = _STORY.set(story)
     try:
         told = tell()
         confused = {text for texts in story.alike.values() if len(texts) > 1 for text in texts}
         story.labels.update(_labels(sorted(confused)))
-        return (tell() if confused else told), story.labels.values()
+        return tell() if confused else told
     finally:
         _STORY.reset(token)
 

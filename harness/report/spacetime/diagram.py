@@ -15,15 +15,17 @@ from ..narrative.events import read_events
 from ..svg import CHARACTER, element, group, line, text
 from ..text import plural, wrap
 from .marks import (
+    CLIENT,
     Sheet,
     draw_arrows,
     draw_bands,
     draw_node_events,
     draw_notes,
     draw_operations,
+    room_for_labels,
 )
-from .scale import Scale
-from .select import MOST_MESSAGES, choose
+from .scale import Places, Scale
+from .select import choose
 
 if TYPE_CHECKING:
     from ...runner.spec import RunSpec
@@ -33,8 +35,9 @@ if TYPE_CHECKING:
 
 STYLE = """
 svg { color-scheme: light dark; font: 11px ui-monospace, Menlo, Consolas, monospace; }
+.behind { fill-opacity: 0.85; }
 .ground { fill: #ffffff; } .ink, text { fill: #1d2733; } .small { font-size: 10px; }
-.faint { fill: #6b7785; } .title { font-size: 13px; font-weight: 600; }
+.faint { fill: #6b7785; } .fault { fill: #b0620f; } .title { font-size: 13px; font-weight: 600; }
 .halo { paint-order: stroke; stroke: #ffffff; stroke-width: 3px; stroke-linejoin: round; }
 .line { stroke: #8793a1; } .grid { stroke: #8793a1; stroke-opacity: 0.25; }
 .head { fill: #e8edf3; stroke: #8793a1; } .bad { fill: #c4202f; } .bad-line { stroke: #c4202f; }
@@ -52,50 +55,51 @@ PALETTE = ("#2f7ed8", "#b0408f", "#16a085", "#d9691e", "#7a5cd6", "#9a7d0a", "#c
 """Hues of middling lightness, one for each type of message between nodes, the commonest first."""
 
 GUTTER, MARGIN = 84.0, 16.0
-NODE, CLIENT = 132.0, 216.0
-"""Pixels from one node's line to the next, and for each client with its labels."""
+NODES_WIDTH, MIN_SPACING, MAX_SPACING = 900.0, 170.0, 280.0
+"""The nodes share this many pixels, within these bounds for each."""
 HEADING = 15.0
 
 
-def render_lamport(
-    case: RunSpec, outcome: Outcome, assessment: Assessment, *, most: int = MOST_MESSAGES
-) -> str:
+def render_lamport(case: RunSpec, outcome: Outcome, assessment: Assessment) -> str:
     """Return the diagram of a run that was made with `trace=True`, as an SVG document.
-
-    With more than `most` messages, what is said again and again is drawn once.
 
     Raises:
         ValueError: the run was made without a trace.
     """
     events = read_events(case, outcome, assessment)
-    choice = choose(events, events.words, most)
+    choice = choose(events, events.words)
     clients = [each for each in events.clients if any(one.client == each for one in choice.operations)]
     asking = {arrow.message.source for arrow in choice.arrows} | {
         arrow.message.destination for arrow in choice.arrows
     }
     clients += sorted(asking - set(clients) - set(events.nodes))
-    columns = {name: GUTTER + NODE * (number + 0.5) for number, name in enumerate(events.nodes)}
-    start = GUTTER + NODE * len(events.nodes) + 24
+    spacing = min(max(NODES_WIDTH / len(events.nodes), MIN_SPACING), MAX_SPACING)
+    columns = {name: GUTTER + 40 + spacing * number for number, name in enumerate(events.nodes)}
+    start = GUTTER + 40 + spacing * len(events.nodes)
     columns |= {name: start + CLIENT * number for number, name in enumerate(clients)}
-    # The last column needs room for its labels.
-    width = max(start + CLIENT * len(clients) if clients else start + NODE / 2, 560.0) + MARGIN
+    width = max(start + CLIENT * len(clients), 760.0) + MARGIN
     colours = _colours(choice, set(events.nodes))
     heading, top = _heading(case, assessment, colours, width)
-    scale = Scale(choice.times(), top + 44)
-    sheet = Sheet(columns, events.nodes, scale, colours)
-    height = scale.bottom + 60
+    scale = Scale(choice.times(), top + 44, room_for_labels(choice, spacing))
+    sheet = Sheet(columns, events.nodes, spacing, scale, colours, Places())
+    height = scale.bottom + 90
+    # Labels take their places in the order of their importance, which is not that of drawing.
+    node_events = draw_node_events(sheet, choice.node_events, choice.end)
+    bands = draw_bands(sheet, choice.spans, choice.end)
+    notes = draw_notes(sheet, sorted(choice.notes, key=lambda each: not each[0].cited))
+    operations = draw_operations(sheet, choice.operations, choice.end)
     parts = [
         element("style", STYLE),
         element("rect", class_="ground", x=0, y=0, width=width, height=height),
         *heading,
-        *draw_bands(sheet, choice.spans, choice.end),
+        *bands,
         *_axis(sheet, width),
-        *draw_node_events(sheet, choice.node_events, choice.end),
         *draw_arrows(sheet, choice.arrows),
-        *draw_operations(sheet, choice.operations, choice.end),
-        *draw_notes(sheet, choice.notes),
+        *node_events,
+        *operations,
+        *notes,
         *_heads(sheet, top),
-        *_foot(choice, scale.bottom + 40),
+        *_foot(choice, height - 24),
     ]
     return element(
         "svg",
@@ -178,7 +182,7 @@ def _heads(sheet: Sheet, top: float) -> list[str]:
         parts.append(group([box, text(name, x, top + 18, "strong", anchor="middle")]))
         y = top + 700
         while y < sheet.scale.bottom - 100:
-            parts.append(text(name, x - 8, y, "small faint halo", anchor="end"))
+            parts.append(sheet.label([name], x - 8 - CHARACTER * len(name), y, "faint"))
             y += 700
     return parts
 
@@ -186,5 +190,5 @@ def _heads(sheet: Sheet, top: float) -> list[str]:
 def _foot(choice: Choice, y: float) -> list[str]:
     left_out = ", ".join(plural(count, noun) for noun, count in choice.left_out.items() if count)
     about = "Time runs downwards; quiet stretches are compressed (zigzag). Hover for contents."
-    rest = f" Not drawn: {left_out}." if left_out else ""
-    return [text(about + rest, MARGIN, y, "small faint")]
+    rest = [f"Not drawn: {left_out}."] if left_out else []
+    return [text(each, MARGIN, y + row * HEADING, "small faint") for row, each in enumerate([about, *rest])]

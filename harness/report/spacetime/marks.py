@@ -3,32 +3,36 @@
 from __future__ import annotations
 
 import json
+from collections import Counter
+from itertools import chain, count
 from math import hypot
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.systems.contract import SECOND
 
+from ..narrative.arrivals import EPOCHS
 from ..narrative.faults_and_notes import describe_node_event, fault_in_words
 from ..narrative.operations import asked, by_whom, told
 from ..svg import CHARACTER, element, group, line, text
-from ..text import plural, shorten
+from ..text import as_json, plural, shorten, wrap
 from .scale import Places, Scale
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ..narrative.events import Message, NodeEvent, Noted, Operation, Span
-    from .select import Arrow
+    from .select import Arrow, Choice
 
 PLAIN = "#8793a1"
 """The colour of what clients and nodes say to each other."""
 HEAD = 6.0
 BAR = 9.0
-LONGEST_LABEL = 32
-LONGEST_NOTE = 22
+BAND = 56.0
+CLIENT = 216.0
+"""Pixels for each client with its labels."""
 LONGEST_BODY = 600
 LOST_AT, REFUSED_AT = 0.5, 0.95
-"""How far along its way a lost message is drawn; one that found nobody there gets farther."""
+"""How far along its way a lost message is drawn; one to a node that is down gets farther."""
 DEATHS = ("kill", "power-cut", "raised")
 NODE_EVENTS = {
     "start": "restarts",
@@ -40,51 +44,72 @@ NODE_EVENTS = {
     "release": "let go on",
 }
 """What is written beside a mark, where that is not the word of the events."""
-BESIDE = (0.0, 11.0, -11.0, 22.0)
+NEARBY = (0.0, 6.0, -6.0, 12.0, -12.0)
+"""Pixels by which a label may be moved to find a free place."""
 
 
-class Sheet:
-    """What all marks share: columns by name, the scale, colours by type, and where labels already are."""
+class Sheet(NamedTuple):
+    """What all marks share. `spacing` is the distance between two nodes' lines, in pixels."""
 
-    def __init__(
-        self, columns: Mapping[str, float], nodes: Sequence[str], scale: Scale, colours: Mapping[str, str]
-    ) -> None:
-        self.columns = columns
-        self.nodes = nodes
-        self.scale = scale
-        self.colours = colours
-        self.places = Places()
+    columns: Mapping[str, float]
+    nodes: Sequence[str]
+    spacing: float
+    scale: Scale
+    colours: Mapping[str, str]
+    places: Places
 
-    def label(self, content: str, x: float, y: float, class_: str, *, must: bool = False) -> str:
-        """Return a label to the right of a place, or nothing where there is no room and it isn't a must."""
-        wide = CHARACTER * len(content)
-        at = self.places.place(x, y, wide, tries=BESIDE)
-        if at is None and not must:
+    def label(self, lines: Sequence[str], x: float, y: float, class_: str, *, must: bool = False) -> str:
+        """Return a label right of a point. Without room it is left out, or if it is a `must`, moved down."""
+        tries = chain(NEARBY, count(18.0, 6.0)) if must else NEARBY
+        at = self.places.place(x, y, CHARACTER * max(map(len, lines)), lines=len(lines), tries=tries)
+        if at is None:
             return ""
-        return text(content, x, (y if at is None else at) + 3.5, f"small halo {class_}".rstrip())
+        style = f"small {class_}".rstrip()
+        return "".join(
+            element("rect", class_="ground behind", x=x, y=top - 5, width=CHARACTER * len(each), height=11)
+            + text(each, x, top + 3.5, style)
+            for row, each in enumerate(lines)
+            for top in (at + row * Places.LINE,)
+        )
+
+
+def label_lines(words: str, pixels: float, *, cited: bool) -> list[str]:
+    """Wrap a label. One that the violation rests on is shown whole, any other in two lines at most."""
+    lines = wrap(words, int(pixels / CHARACTER) - 3)
+    return lines if cited or len(lines) <= 2 else [lines[0], f"{lines[1]}…"]
+
+
+def room_for_labels(choice: Choice, spacing: float) -> dict[int, float]:
+    """Return the pixels that the labels of faults, nodes and notes need below their instants."""
+    lines = Counter((each.time, each.node) for each in choice.node_events if each.time)
+    for note, words in choice.notes:
+        lines[note.time, note.node] += len(label_lines(words, spacing, cited=note.cited))
+    room: dict[int, float] = {}
+    for (time, _), number in lines.items():
+        room[time] = max(room.get(time, 0.0), number * Places.LINE)
+    for span in choice.spans:
+        room[span.begin] = room.get(span.begin, 0.0) + 2 * Places.LINE
+    return room
 
 
 def draw_bands(sheet: Sheet, spans: Iterable[Span], end: int) -> list[str]:
-    """Shade the time of each fault of links, and the nodes that it sets apart more so."""
-    xs = [sheet.columns[name] for name in sheet.nodes]
-    half = (xs[1] - xs[0]) / 2 if len(xs) > 1 else 60
+    """Shade the time of each network fault, and more strongly the nodes that it isolates."""
+    left, right = sheet.columns[sheet.nodes[0]] - BAND / 2, sheet.columns[sheet.nodes[-1]] + sheet.spacing / 2
     parts = []
     for span in spans:
         words = fault_in_words(span, sheet.nodes)
         if not words:
             continue
         top, bottom = sheet.scale.y(span.begin), sheet.scale.y(min(span.end or end, end))
-        left, right = xs[0] - half, xs[-1] + half
         tall = max(2.0, bottom - top)
         inner = [element("rect", class_="band", x=left, y=top, width=right - left, height=tall)]
         inner += [
-            element("rect", class_="apart", x=sheet.columns[name] - half, y=top, width=2 * half, height=tall)
+            element("rect", class_="apart", x=sheet.columns[name] - BAND / 2, y=top, width=BAND, height=tall)
             for name in span.nodes
             if name in sheet.columns and len(span.nodes) < len(sheet.nodes)
         ]
-        label = shorten(f"{span.id}: {words}", int((right - left) / CHARACTER) - 2)
-        sheet.places.place(left, top + 9, CHARACTER * len(label))
-        inner.append(text(label, left + 4, top + 12, "small faint halo"))
+        lines = label_lines(f"{span.id}: {words}", right - left, cited=True)
+        inner.append(sheet.label(lines, left + 4, top + 8, "fault", must=True))
         parts.append(group(inner, title=f"{span.id}: {words}"))
     return parts
 
@@ -134,7 +159,7 @@ def _node_event(sheet: Sheet, node_event: NodeEvent) -> str:
     elif node_event.kind == "start":
         parts.append(element("path", d=f"M {x - 6:.1f} {y:.1f} h 12 l -6 8 z", class_="ok"))
     parts.append(
-        sheet.label(NODE_EVENTS.get(node_event.kind, node_event.kind), x + 9, y, "strong", must=True)
+        sheet.label([NODE_EVENTS.get(node_event.kind, node_event.kind)], x + 9, y, "strong", must=True)
     )
     return group(
         parts, title=f"{node_event.time / SECOND:.6f} s: {node_event.node} {describe_node_event(node_event)}"
@@ -159,9 +184,9 @@ def draw_arrows(sheet: Sheet, arrows: Iterable[Arrow]) -> list[str]:
         colour = sheet.colours.get(message.type, PLAIN) if between else PLAIN
         inner = _ways(sheet, message, colour)
         address = (message.sent, message.source, message.type)
-        if between and (arrow.again or address not in labelled):
+        if between and address not in labelled and (label := _label(sheet, arrow, colour)):
             labelled.add(address)
-            inner.append(_label(sheet, arrow, colour))
+            inner.append(label)
         parts.append(group(inner, title=_contents(arrow)))
     return parts
 
@@ -200,17 +225,23 @@ def _arrow(x1: float, y1: float, x2: float, y2: float, colour: str, *, dashed: b
 
 
 def _label(sheet: Sheet, arrow: Arrow, colour: str) -> str:
+    """Write the type, the term or ballot, and the count of folded messages, wherever the arrow has room."""
     message = arrow.message
     x1, x2 = sheet.columns[message.source], sheet.columns[message.destination]
     y1 = sheet.scale.y(message.sent)
     y2 = sheet.scale.y(message.arrivals[0]) if message.arrivals else y1 + 8
-    words = message.type + (f" (+{arrow.again} until {arrow.until / SECOND:.2f} s)" if arrow.again else "")
+    epoch = next(
+        (f" {name} {as_json(message.body[name], 24)}" for name in EPOCHS if name in message.body), ""
+    )
+    repeats = f" \N{MULTIPLICATION SIGN}{arrow.again + 1}" if arrow.again else ""
+    words = message.type + epoch.replace('"', "") + repeats
     wide = CHARACTER * len(words)
-    share = 0.5 if abs(x2 - x1) < 2 * wide else 0.3
-    x, y = x1 + (x2 - x1) * share - wide / 2, y1 + (y2 - y1) * share - 3
-    if sheet.places.place(x, y, wide) is None:
-        return ""
-    return text(words, x, y, "small halo", style=f"fill: {colour}")
+    for share in (0.5, 0.25, 0.75):
+        x = max(min(x1, x2) + 4, x1 + (x2 - x1) * share - wide / 2)
+        y = sheet.places.place(x, y1 + (y2 - y1) * share - 7, wide, tries=(0.0, -4.0, 13.0))
+        if y is not None:
+            return text(words, x, y + 3.5, "small halo", style=f"fill: {colour}")
+    return ""
 
 
 def _contents(arrow: Arrow) -> str:
@@ -244,7 +275,9 @@ def draw_operations(sheet: Sheet, operations: Iterable[Operation], end: int) -> 
         result = told(each) if each.end is not None else "…"
         words = f"#{each.position} {asked(each)}: {result}"
         style = "strong bad" if each.cited else ""
-        label = sheet.label(_clipped(words, LONGEST_LABEL), x + BAR, top + 5, style, must=each.cited)
+        label = sheet.label(
+            label_lines(words, CLIENT, cited=each.cited), x + BAR, top + 5, style, must=each.cited
+        )
         took = "open" if each.end is None else f"{(each.end - each.begin) / SECOND * 1000:.3f} ms"
         title = f"{each.client} {words}{by_whom(each)}\nfrom {each.begin / SECOND:.6f} s, {took}"
         parts.append(group([bar, label], title=title))
@@ -258,15 +291,14 @@ def draw_notes(sheet: Sheet, notes: Iterable[tuple[Noted, str]]) -> list[str]:
         x, y = sheet.columns[note.node], sheet.scale.y(note.time)
         dot = element("circle", cx=x, cy=y, r=4 if note.cited else 3, class_="bad" if note.cited else "dot")
         label = sheet.label(
-            _clipped(words, LONGEST_NOTE), x + 7, y, "strong bad" if note.cited else "", must=note.cited
+            label_lines(words, sheet.spacing, cited=note.cited),
+            x + 7,
+            y,
+            "strong bad" if note.cited else "",
+            must=note.cited,
         )
         fields = shorten(json.dumps(note.fields, ensure_ascii=False, default=str), LONGEST_BODY)
         parts.append(
             group([dot, label], title=f"{note.time / SECOND:.6f} s: {note.node} notes {note.kind}\n{fields}")
         )
     return parts
-
-
-def _clipped(label: str, longest: int) -> str:
-    """Return a label without its end, if it is too long."""
-    return label if len(label) <= longest else label[: longest - 1].rstrip() + "…"

@@ -7,17 +7,18 @@ millisecond is as long as it needs to be read, and a second of silence is a few 
 from __future__ import annotations
 
 from bisect import bisect_right
+from collections import defaultdict
 from itertools import pairwise
 from math import log2
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Mapping
 
 UNIT = 300_000
 """Nanoseconds below which the axis grows evenly."""
-LEAST, STEP = 4.0, 6.0
-"""Pixels between two instants at least, and for each doubling of the time between them."""
+LEAST, STEP, MOST = 4.0, 5.0, 22.0
+"""Pixels between two instants: at least, for each doubling of the time between them, and at most."""
 BREAK = 100_000_000
 """A stretch without anything drawn that is at least this long is marked as broken."""
 TALLEST = 9_000.0
@@ -33,12 +34,13 @@ class Break(NamedTuple):
 
 
 class Scale:
-    """Maps times to heights. `bottom` is that of the last instant."""
+    """Maps times to heights. `room` has the pixels that labels need below some of the instants."""
 
-    def __init__(self, times: Iterable[int], top: float) -> None:
+    def __init__(self, times: Iterable[int], top: float, room: Mapping[int, float] | None = None) -> None:
         self._times = sorted(set(times)) or [0]
         steps = [
-            LEAST + STEP * log2(1 + (later - earlier) / UNIT) for earlier, later in pairwise(self._times)
+            max(min(LEAST + STEP * log2(1 + (later - earlier) / UNIT), MOST), (room or {}).get(earlier, 0.0))
+            for earlier, later in pairwise(self._times)
         ]
         shrink = min(1.0, TALLEST / sum(steps)) if steps else 1.0
         self._heights = [top]
@@ -74,22 +76,26 @@ class Scale:
 
 
 class Places:
-    """The rectangles that labels already cover; a label that would cover one is moved down or left out."""
+    """The rectangles that labels cover, indexed by the lines of text that they touch."""
 
-    ROW = 11.0
+    LINE = 12.0
 
     def __init__(self) -> None:
-        self._rows: dict[int, list[tuple[float, float]]] = {}
+        self._taken: defaultdict[int, list[tuple[float, float, float, float]]] = defaultdict(list)
 
-    def place(self, left: float, y: float, width: float, *, tries: Sequence[float] = (0.0,)) -> float | None:
-        """Take a place for a label at one of these distances from `y`, and return its height."""
+    def place(
+        self, left: float, y: float, width: float, *, lines: int = 1, tries: Iterable[float] = (0.0,)
+    ) -> float | None:
+        """Take the first free place at one of these distances from `y`, and return its height."""
         for shift in tries:
-            row = round((y + shift) / self.ROW)
-            rows = [
-                self._rows.setdefault(each, [])
-                for each in (row, row - 1 if (y + shift) / self.ROW < row else row + 1)
-            ]
-            if all(right <= left or left + width <= start for taken in rows for start, right in taken):
-                self._rows[row].append((left, left + width))
-                return y + shift
+            top, bottom, right = y + shift, y + shift + lines * self.LINE, left + width
+            rows = [self._taken[row] for row in range(int(top // self.LINE), int(bottom // self.LINE) + 1)]
+            if all(
+                x2 <= left or right <= x1 or y2 <= top or bottom <= y1
+                for row in rows
+                for x1, y1, x2, y2 in row
+            ):
+                for row in rows:
+                    row.append((left, top, right, bottom))
+                return top
         return None

@@ -1,7 +1,7 @@
 """What a space-time diagram shows of a run: everything, or of a long one what matters for the violation.
 
-Said again and again (heartbeats) is drawn once, with how often. Of what is still too much,
-what is far from the operations and notes that the violation rests on is left out first, and counted.
+Repeated messages, such as heartbeats, are drawn once with their count. If that leaves too much, what is
+furthest from the violation's evidence is left out, and counted.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ class Choice(NamedTuple):
         return [0, *(min(time, self.end) for time in times), self.end]
 
 
-def choose(events: RunEvents, words: Words, most: int = MOST_MESSAGES) -> Choice:
+def choose(events: RunEvents, words: Words) -> Choice:
     """Choose what to draw."""
     cited = events.cited_times
     end = min(events.end, cited[-1] + AFTERMATH) if cited else events.end
@@ -76,7 +76,7 @@ def choose(events: RunEvents, words: Words, most: int = MOST_MESSAGES) -> Choice
     spans = [each for each in events.spans if each.begin <= end]
     notes = [each for each in telling_notes(events, words) if each[0].time <= end]
     told = _nearest(notes, MOST_NOTES, lambda each: -1.0 if each[0].cited else distance(each[0].time))
-    arrows, drawn = _arrows(events, words, shown, end, distance, most=most)
+    arrows, drawn = _arrows(events, words, shown, end, distance)
     among = [each for each in events.messages if each.sent <= end]
     left_out = {
         "message": len(among) - drawn,
@@ -92,11 +92,12 @@ def _arrows(
     operations: Iterable[Operation],
     end: int,
     distance: Callable[[int], float],
-    *,
-    most: int,
 ) -> tuple[list[Arrow], int]:
     """Return the messages to draw, and how many those stand for."""
-    incidents = sorted({each.time for each in (*events.node_events,)} | {each.begin for each in events.spans})
+    incidents = sorted(
+        {each.time for each in events.node_events}
+        | {time for each in events.spans for time in (each.begin, each.end or 0)}
+    )
     between = [each for each in between_nodes(events) if each.sent <= end]
     requests: list[Arrow] = []
     cited: set[int] = set()
@@ -106,12 +107,8 @@ def _arrows(
                 if message is not None:
                     requests.append(Arrow(message))
                     cited.update([message.number] if operation.cited else [])
-    if len(between) + len(requests) <= most:
-        arrows = [*(Arrow(each) for each in between), *requests]
-    else:
-        arrows = [*_once(between, words, incidents), *requests]
     kept = _nearest(
-        arrows,
+        [*_once(between, words, incidents), *requests],
         MOST_MESSAGES,
         lambda arrow: -1.0 if arrow.message.number in cited else distance(arrow.message.sent),
     )
@@ -120,7 +117,7 @@ def _arrows(
 
 
 def _once(messages: Sequence[Message], words: Words, incidents: Sequence[int]) -> list[Arrow]:
-    """Return each run of what is said again as its first message to each of its destinations."""
+    """Fold each run of repeated messages into the first one to each destination."""
     arrows = []
     for run in runs_of(messages, words, incidents):
         firsts: dict[str, Message] = {}

@@ -87,8 +87,8 @@ def test_thousands_of_messages_are_told_in_two_hundred_lines_with_all_that_is_ci
     assert re.search(r"left out: .*[89]\d\d operations", text)
 
 
-def test_lines_stay_near_the_width_that_is_asked_for(long_run):
-    assert max(map(len, render_narrative(*long_run, width=80).split("\n"))) <= 80 + 30
+def test_lines_stay_within_the_width_that_is_asked_for(long_run):
+    assert max(map(len, render_narrative(*long_run, width=80).split("\n"))) <= 80
 
 
 def test_a_crash_is_told_with_the_effect_that_it_came_after(told):
@@ -252,5 +252,5 @@ def test_long_values_that_differ_do_not_look_the_same(told, values, parts):
 
 def test_a_long_line_is_not_cut_where_its_values_differ(told):
     old, new = (f"{'a' * 40}-{each}-{'z' * 40}" for each in ("old", "new"))
-    text = render_narrative(*told([(0.02, 0, "cas", [old, new])]), width=40)
+    text = render_narrative(*told([(0.02, 0, "cas", [old, new])]), width=60)
     assert re.search(r"cas\s+\S+-old-\S+\s+->\s+\S+-new-", text)
