@@ -1,48 +1,22 @@
 """The command line: one module for each subcommand, imported when it is used.
 
-`splitbrain --help` lists the subcommands from the table below without importing any of them, which is
-what keeps it fast.
+`help.py` has the list of subcommands.
 """
 
 from __future__ import annotations
 
 from importlib import import_module
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
 from ..errors import meant
 from ..plugins.allowed_code import OPTION, allow
+from .help import TASKS, TOPICS, VERBS, write_section
 
-VERBS = {
-    "init": "Write a starter for testing your own server, in Python or TOML.",
-    "run": "Deploy a system, inject faults under load, and check its guarantees.",
-    "explore": "Simulate a system with thousands of seeds, and report what breaks it.",
-    "mutate": "Make small mistakes in a system's code, and list those that simulation misses.",
-    "campaign": "Run many tests from a campaign file, such as overnight, and report the findings.",
-    "maelstrom": "Test a program with Maelstrom's own command line: splitbrain maelstrom test ...",
-    "check": "Check histories or runs: valid, invalid with evidence, or unknown.",
-    "explain": "Explain a verdict: what contradicts itself, what proves it valid, or why it is undecided.",
-    "report": "Write a run as a page for a browser: verdict, proof, timeline, measurements.",
-    "runs": "Search the runs of a store, compare two, and remove old ones.",
-    "findings": "List the failures in a store, grouped by symptom, and mark them as known or fixed.",
-    "convert": "Write a history in the form of another checker: Jepsen's EDN, or Porcupine's.",
-    "serve": "Show the runs of a store in a browser, or write those pages as files.",
-    "ci": "Write a job that tests a system on GitHub or GitLab, or a file for a container.",
-    "verify": "Check the proof of a verdict again, with independent code.",
-    "replay": "Repeat a run, or exactly what a replay file recorded.",
-    "shrink": "Reduce a failing simulated run to the smallest one that still fails, and explain it.",
-    "bisect": "Find the commit that introduced a failure, even an intermittent one.",
-    "conformance": "Check that a program follows the lockstep protocol, by which it is simulated.",
-    "hosts": "Check the hosts that nodes are to run on, or clean up what runs left there.",
-    "systems": "List the systems under test.",
-    "workloads": "List the workloads.",
-    "promises": "List the properties that a system can be checked for.",
-    "models": "List the data types that histories are checked against.",
-    "faults": "List the faults.",
-    "bugs": "List the seeded bugs, or measure how quickly they are detected.",
-}
-
+if TYPE_CHECKING:
+    from click.shell_completion import CompletionItem
 
 READ_DATA = (
     *("run", "explore", "campaign", "check", "explain"),
@@ -81,12 +55,27 @@ class VerbGroup(click.Group):
         assert isinstance(loaded, click.Command)
         if cmd_name in READ_DATA and ALLOW not in loaded.params:
             loaded.params.append(ALLOW)
+        if cmd_name not in TOPICS:
+            loaded.epilog = f"\b\nExample:\n  $ splitbrain {cmd_name} {VERBS[cmd_name].example}".rstrip()
         return loaded
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002  click's signature
-        """Write the table without importing the verbs."""
-        with formatter.section("Subcommands"):
-            formatter.write_dl(list(VERBS.items()))
+        """List the verbs by task, without importing them."""
+        for task, verbs in TASKS.items():
+            first = next(iter(verbs))
+            rows = [(name.ljust(max(map(len, VERBS))), verb.summary) for name, verb in verbs.items()]
+            write_section(formatter, task, rows, f"{first} {verbs[first].example}")
+
+    def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
+        """Complete a verb without importing them all."""
+        from click.shell_completion import CompletionItem  # noqa: PLC0415  keeps start-up fast
+
+        verbs = [
+            CompletionItem(name, help=verb.summary)
+            for name, verb in VERBS.items()
+            if name.startswith(incomplete)
+        ]
+        return [*verbs, *click.Command.shell_complete(self, ctx, incomplete)]
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
@@ -103,10 +92,29 @@ def _module(verb: str) -> str:
     return "lists" if verb in ("systems", "workloads", "promises", "models", "faults") else verb
 
 
+def _print_completion(context: click.Context, _parameter: click.Parameter, shell: str | None) -> None:
+    if shell is not None:
+        from click.shell_completion import get_completion_class  # noqa: PLC0415  keeps start-up fast
+
+        completion = get_completion_class(shell)
+        assert completion is not None
+        click.echo(completion(command, {}, "splitbrain", "_SPLITBRAIN_COMPLETE").source())
+        context.exit()
+
+
 @click.group(
     cls=VerbGroup, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100}
 )
 @click.version_option(package_name="splitbrain", message="%(prog)s %(version)s")
+@click.option(
+    "--completion",
+    type=click.Choice(["bash", "zsh", "fish"]),
+    metavar="SHELL",
+    is_eager=True,
+    expose_value=False,
+    callback=_print_completion,
+    help='Print the completion script for bash, zsh or fish: eval "$(splitbrain --completion bash)"',
+)
 def command() -> None:
     """Test distributed systems under faults, and check their histories for consistency.
 

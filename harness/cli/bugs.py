@@ -12,6 +12,7 @@ import click
 from ..errors import INVALID, UNKNOWN, VALID, UsageError
 from ..plugins import registry
 from ..verdict import KINDS
+from .help import OptionsByTopic
 from .lists import as_json, show
 from .options import JOBS, POSITIVE, SECONDS, emit
 from .run import fault_names, store_option
@@ -31,7 +32,7 @@ def _fault_sets(
     return tuple(fault_names(context, parameter, text) or () for text in texts)
 
 
-@click.command()
+@click.command(cls=OptionsByTopic)
 @click.argument("systems", nargs=-1, metavar="[SYSTEM]...")
 @click.option("--matrix", is_flag=True, help="Search for each bug, and show which are found and how soon.")
 @click.option(

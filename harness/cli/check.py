@@ -18,6 +18,7 @@ from ..report.check_progress import telling
 from ..report.output_files import Files, with_context, write_files, write_junit
 from ..verdict import Verdict, failed
 from .check_options import check_options, file_options
+from .help import OptionsByTopic
 from .options import emit, is_verbose, verbose_option
 
 if TYPE_CHECKING:
@@ -29,7 +30,7 @@ FEW = 50
 """With up to so many files, each shows its own progress."""
 
 
-@click.command()
+@click.command(cls=OptionsByTopic)
 @click.argument("files", nargs=-1, required=True, type=click.Path(path_type=Path))
 @check_options
 @file_options

@@ -11,14 +11,16 @@ import click
 from ..analysis.options import CheckOptions
 from ..replay.detect import is_replay_file
 from ..report.output_files import Files, with_context
+from ..store.directory import without_latest
 from .check import answer
 from .check_options import check_options, file_options
+from .help import OptionsByTopic
 
 if TYPE_CHECKING:
     from ..verdict import Verdict
 
 
-@click.command()
+@click.command(cls=OptionsByTopic)
 @click.argument("file", metavar="FILE|RUN", type=click.Path(path_type=Path))
 @check_options
 @file_options
@@ -55,7 +57,9 @@ def explain(
         from .cause import explain_simulated  # noqa: PLC0415  keeps --help fast
 
         seconds = options["timeout"]
-        return explain_simulated(file, cause=cause, page=witness, seconds=seconds, json_output=json_output)
+        return explain_simulated(
+            without_latest(file), cause=cause, page=witness, seconds=seconds, json_output=json_output
+        )
     from ..report.explanation import paragraph, render_explanation  # noqa: PLC0415  keeps --help fast
 
     def show(verdict: Verdict) -> str:

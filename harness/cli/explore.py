@@ -15,7 +15,8 @@ from ..errors import HarnessError, UsageError
 from ..plugins import registry
 from ..store.directory import RunDirectory
 from ..verdict import exit_code
-from .options import JOBS, SECONDS, emit, is_verbose, verbose_option
+from .help import OptionsByTopic
+from .options import JOBS, SECONDS, completing, emit, is_verbose, verbose_option
 from .run import fault_names, json_option, promise_option, setting_option, store_option
 
 if TYPE_CHECKING:
@@ -31,8 +32,8 @@ MOST_UNDECIDED = 3
 HOUR = 3600 * 1_000_000_000
 
 
-@click.command()
-@click.argument("system")
+@click.command(cls=OptionsByTopic)
+@click.argument("system", shell_complete=completing("systems"))
 @click.option("--bug", "bugs", multiple=True, metavar="NAME", help="Seed a bug into the system (see `bugs`).")
 @click.option(
     "--on",
@@ -62,6 +63,7 @@ HOUR = 3600 * 1_000_000_000
 @click.option(
     "--faults",
     callback=fault_names,
+    shell_complete=completing("faults"),
     metavar="NAME,...|none",
     help="Faults to choose from [default: those that the system claims to tolerate].",
 )

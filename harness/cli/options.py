@@ -1,15 +1,20 @@
-"""What the verbs share: values that click's own types would let through, and writing to standard output."""
+"""What the subcommands share: stricter types for numbers, completion, --verbose, and printing results."""
 
 from __future__ import annotations
 
 import os
 import sys
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from .. import limits
 from ..support.terminal import write_commands
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from click.shell_completion import CompletionItem
 
 
 class FiniteRange(click.FloatRange):
@@ -64,6 +69,24 @@ RATE = FiniteRange(min=0, max=1e9)
 COUNT = WholeNumber(min=0)
 POSITIVE = WholeNumber(min=1)
 JOBS = WholeNumber(min=1, max=limits.JOBS.most)
+
+
+def completing(kind: str) -> Callable[[click.Context, click.Parameter, str], list[CompletionItem]]:
+    """Return a shell completion for the registered names of a kind; in a list, for its last name."""
+
+    def complete(_context: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
+        from click.shell_completion import CompletionItem  # noqa: PLC0415  keeps --help fast
+
+        from ..plugins import registry  # noqa: PLC0415  keeps --help fast
+
+        if typed.startswith((".", "/")):
+            return [CompletionItem(typed, type="file")]
+        before, comma, last = typed.rpartition(",")
+        return [
+            CompletionItem(before + comma + name) for name in registry.names(kind) if name.startswith(last)
+        ]
+
+    return complete
 
 
 def _remember_verbose(context: click.Context, _parameter: click.Parameter, value: object) -> None:

@@ -13,7 +13,8 @@ import click
 from msgspec import structs
 
 from ..errors import UNKNOWN, UsageError
-from ..store.directory import RunDirectory, is_run
+from ..store.directory import RunDirectory, is_run, without_latest
+from .help import OptionsByTopic
 from .options import SECONDS, emit, is_verbose, verbose_option
 from .run import json_option, show_run, store_option
 
@@ -28,7 +29,7 @@ INSIDE_RUNS = ("run.json", "verdict.json")
 OF_FILES = ("bugs", "fixed", "system", "revision", "narrative", "svg")
 
 
-@click.command()
+@click.command(cls=OptionsByTopic)
 @click.argument("run", metavar="RUN|FILE", type=click.Path(path_type=Path))
 @click.option("--on", type=click.Choice(["local", "sim"]), help="Where [default: where it was].")
 @click.option("--search", is_flag=True, help="Search simulations like RUN for its violation (--on sim).")
@@ -58,6 +59,7 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
     With --on sim --search, a failing run on real processes seeds a search for the same kind of violation
     in simulation; what is found is shrunk and written as a replay file.
     """
+    run = without_latest(run)
     directory = RunDirectory(run.parent if run.name in INSIDE_RUNS else run)
     in_simulation = ("on", "search", "kind")
     if is_run(directory.path):
@@ -196,7 +198,7 @@ def _run_again(directory: RunDirectory, on: str | None, store: Path, *, json_out
     record = read_record(directory)
     if on is not None and on != record.spec.on:
         raise UsageError(
-            f"{directory.path} ran on {record.spec.on!r}, and its schedule can't be had on {on!r}; "
+            f"{directory.path} ran on {record.spec.on!r}, and its schedule can't be repeated on {on!r}; "
             f"`splitbrain replay {directory.path} --on sim --search` looks for one like it."
         )
     verdict, again = show_run(prepare_again(record.spec, record.require), store, json_output=json_output)

@@ -1,4 +1,4 @@
-"""`splitbrain run SYSTEM`: deploy it, hurt it under load, decide."""
+"""`splitbrain run SYSTEM`: deploy it, inject faults under load, and check the history."""
 
 from __future__ import annotations
 
@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .options import COUNT, POSITIVE, RATE, SECONDS, emit, is_verbose, verbose_option
+from .help import OptionsByTopic
+from .options import COUNT, POSITIVE, RATE, SECONDS, completing, emit, is_verbose, verbose_option
 
 if TYPE_CHECKING:
     from ..backends.hosts.inventory import NamedHost
@@ -73,8 +74,8 @@ hosts_option = click.option(
 )
 
 
-@click.command()
-@click.argument("system")
+@click.command(cls=OptionsByTopic)
+@click.argument("system", shell_complete=completing("systems"))
 @click.argument("arguments", nargs=-1, metavar="[-- ARGUMENTS]")
 @click.option(
     "--on",
@@ -92,6 +93,7 @@ hosts_option = click.option(
 @setting_option
 @click.option(
     "--workload",
+    shell_complete=completing("workloads"),
     metavar="NAME",
     help="What clients do: a name from `splitbrain workloads`, or ./file.py:Class [default: the system's "
     "first].",
@@ -99,6 +101,7 @@ hosts_option = click.option(
 @click.option(
     "--faults",
     callback=fault_names,
+    shell_complete=completing("faults"),
     metavar="NAME,...|none",
     help="Faults to inject at random times, from `splitbrain faults` [default: partition, kill and pause, as "
     "far as SYSTEM tolerates them].",
@@ -125,7 +128,7 @@ hosts_option = click.option(
     "--operation-timeout",
     type=SECONDS,
     metavar="S",
-    help="Seconds after which a client stops waiting. Nobody knows then whether the operation happened "
+    help="Seconds after which a client stops waiting. The outcome of its operation is then unknown "
     "[default: 1].",
 )
 @click.option(
@@ -170,10 +173,18 @@ def run(
 ) -> int:
     """Deploy SYSTEM, inject faults while clients use it, and check its guarantees.
 
-    SYSTEM is a name from `splitbrain systems`, or a class of your own as ./file.py:Class, or an
-    executable that speaks Maelstrom's protocol, such as ./node, which gets ARGUMENTS. With --bug, the faults
-    are those that expose the bug, unless --plan or --faults says otherwise.
-    """
+    \b
+    SYSTEM is one of:
+      raft             a reference system, from `splitbrain systems`
+      etcd             a database with a built-in adapter, from the same list
+      ./mydb.py:MyDb   your server's adapter, which `splitbrain init` starts
+      ./mydb.toml      the same without Python
+      ./node -- ARGS   a program that speaks Maelstrom's protocol
+      ./mine.py:Mine   a System: nodes in Python, a Python library, or a
+                       lockstep program in any language
+
+    With --bug, the faults are those that expose the bug, unless --plan or --faults says otherwise.
+    """  # noqa: D301  click takes \b for "keep these lines"
     from ..runner.prepare import RunOptions, prepare  # noqa: PLC0415  keeps --help fast
 
     if arguments and (":" in options["system"] or "/" not in options["system"]):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import INVALID, UsageError
-from ..store.directory import RunDirectory, is_run
+from ..store.directory import RunDirectory, is_run, without_latest
 from ..support.terminal import overwrite_line
 from .options import SECONDS, emit
 from .run import json_option
@@ -49,6 +49,7 @@ def shrink(run: Path, *, json_output: bool, **options: Any) -> int:
     A run of servers or Maelstrom programs is repeated with fewer and shorter faults. The result is the
     smallest plan that still fails, and how often it does.
     """
+    run = without_latest(run)
     if _cannot_be_simulated(run):
         from .shrink_real import shrink_real  # noqa: PLC0415  keeps --help fast
 
@@ -108,7 +109,7 @@ def case_to_shrink(run: Path) -> RunSpec:
     if spec.on == "sim":
         return spec
     raise UsageError(
-        f"{directory.path} ran on real processes, whose schedule can't be had again; "
+        f"{directory.path} ran on real processes, whose schedule can't be repeated; "
         f"`splitbrain replay {directory.path} --on sim --search` looks for its violation in simulation "
         "and shrinks what it finds."
     )
@@ -134,7 +135,7 @@ def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
     """Write what shrinking came to, and say it; return the exit code."""
     title, told = write_shrunk(shrunk, output)
     written = [output, output.with_suffix(".txt"), output.with_suffix(".svg")]
-    how = "nothing simpler fails" if shrunk.complete else "it ended before that was sure"
+    how = "nothing simpler fails" if shrunk.complete else "stopped early, so a smaller one may exist"
     summary = f"{summarise(shrunk.before, shrunk.after)} ({shrunk.runs} runs; {how})"
     click.echo(summary, err=True)
     if json_output:

@@ -214,6 +214,14 @@ def _write_through(path: Path) -> None:
         path.unlink()
 
 
+def without_latest(path: Path) -> Path:
+    """Return a path with the run's name in place of the link `latest`, for commands that are printed."""
+    for link in (path, *path.parents):
+        if link.name == "latest" and link.is_symlink():
+            return link.parent / link.readlink() / path.relative_to(link)
+    return path
+
+
 def _point_latest(base: Path, path: Path) -> None:
     link = base / "latest"
     # A convenience only: a file system without symbolic links must not end a run.

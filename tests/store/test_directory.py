@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 
 from splitbrain.main import main
-from splitbrain.store.directory import create_run
+from splitbrain.store.directory import create_run, without_latest
 
 NOWHERE = ("run", "kv", "--host", "no-such-host.invalid", "--time-limit", "8", "--faults", "none")
 
@@ -31,3 +31,10 @@ def test_a_run_that_is_released_twice_closes_nobody_elses_file(tmp_path):
     with (tmp_path / "other").open("wb", buffering=0) as other:  # the lowest free descriptor: the lock's
         directory.release()
         assert other.write(b"open") == 4
+
+
+def test_a_path_through_latest_is_told_by_the_name_of_its_run(tmp_path):
+    (tmp_path / "run-1").mkdir()
+    (tmp_path / "latest").symlink_to("run-1")
+    assert without_latest(tmp_path / "latest" / "replay.json") == tmp_path / "run-1" / "replay.json"
+    assert without_latest(tmp_path / "latest") == tmp_path / "run-1"

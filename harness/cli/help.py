@@ -1,0 +1,165 @@
+"""What `--help` shows: subcommands by task, options by topic, and examples.
+
+The tables import no subcommand, which keeps `splitbrain --help` fast. An option that no topic names is listed
+under "Other options".
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+import click
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+
+class Verb(NamedTuple):
+    """A subcommand's line in the list, and the arguments of an example."""
+
+    summary: str
+    example: str = ""
+
+
+TASKS = {
+    "Test a system": {
+        "run": Verb(
+            "Deploy a system, inject faults under load, and check it.", "raft --faults partition,kill"
+        ),
+        "explore": Verb("Search many seeds for a run that breaks a system.", "raft --time 60"),
+        "init": Verb("Write a starter adapter for your own server.", "mydb.py"),
+        "maelstrom": Verb("Test a program with Maelstrom's own command line.", "test -w echo --bin ./node"),
+        "mutate": Verb("List the small mistakes in a system that simulation misses.", "kv --sample 10"),
+        "conformance": Verb("Check that a program follows the lockstep protocol.", "./system.py:Mine"),
+        "hosts": Verb("Check the hosts for a run, or clean up after one.", "check --host db1"),
+    },
+    "Check a history": {
+        "check": Verb("Check histories or stored runs.", "history.edn"),
+        "verify": Verb("Check a verdict's certificate with independent code.", "proof.json history.edn"),
+        "convert": Verb("Write a history as Jepsen's EDN, or for Porcupine.", "history.jsonl history.edn"),
+    },
+    "Understand a failure": {
+        "report": Verb("Write a run as a page for a browser.", "store/raft/latest"),
+        "explain": Verb("Show the whole evidence for a verdict.", "store/raft/latest"),
+        "shrink": Verb("Reduce a failing run to the smallest that still fails.", "store/raft/latest"),
+        "replay": Verb("Repeat a run or a replay file.", "shrunk-LIN.json --narrative"),
+        "bisect": Verb("Find the commit that introduced a failure.", "shrunk-LIN.json --good v1.0"),
+    },
+    "Automate, and keep track": {
+        "campaign": Verb("Run many tests from a file, such as overnight.", "night.toml"),
+        "ci": Verb("Write a job for GitHub or GitLab, or a container file.", "github raft"),
+        "runs": Verb("Search, compare and prune stored runs.", "--verdict invalid"),
+        "findings": Verb("List failures by symptom, and mark them known or fixed.", "--system raft"),
+        "serve": Verb("Browse the stored runs, or export them as pages.", "--export pages"),
+    },
+    "List what is available": {
+        "systems": Verb("The systems under test, and their settings.", "raft"),
+        "workloads": Verb("What clients can do."),
+        "faults": Verb("The faults."),
+        "promises": Verb("The properties that a system can be checked for."),
+        "models": Verb("The data types that histories are checked against."),
+        "bugs": Verb("The seeded bugs, and how quickly they are detected.", "raft"),
+    },
+}
+VERBS = {name: verb for verbs in TASKS.values() for name, verb in verbs.items()}
+
+
+class Topic(NamedTuple):
+    """Some options of a subcommand, and the arguments of an example that uses them."""
+
+    title: str
+    options: str
+    example: str
+
+
+_HISTORIES = (
+    Topic(
+        "Reading the file",
+        "--format --map --rename --order --numbers --null --keyed --remember --follow",
+        "log.jsonl --map process=who,f=does",
+    ),
+    Topic(
+        "What must hold",
+        "--model --initial --nil-reads --failed-cas --consistency --assume",
+        "history.edn --consistency snapshot-isolation",
+    ),
+    Topic("The search", "--method --timeout --max-memory", "history.edn --timeout 600"),
+    Topic("Simulated runs", "--cause --lines", "shrunk-LIN.json --cause"),
+    Topic(
+        "Output",
+        "--witness --dot --certificate --junit --sensitivity --verbose --json",
+        "history.edn --witness witness.html",
+    ),
+)
+TOPICS = {
+    "run": (
+        Topic("The cluster", "--on --host --hosts --nodes --setting --bug", "raft --on sim --nodes 3"),
+        Topic(
+            "The load",
+            "--workload --time-limit --rate --concurrency --operation-timeout",
+            "etcd --rate 0 --concurrency 12",
+        ),
+        Topic("Faults", "--faults --plan --seed", "etcd --faults partition,kill --seed 7"),
+        Topic("Checks", "--promise --require --fail-fast", 'raft --require "p99<=50ms"'),
+        Topic("Output", "--store --verbose --json", "raft --store /tmp/runs --json"),
+    ),
+    "explore": (
+        Topic(
+            "What is tested",
+            "--nodes --setting --workload --faults --promise --bug",
+            "raft --faults partition",
+        ),
+        Topic("How long", "--time --seeds --seed --jobs --keep-going", "raft --seeds 1000 --keep-going"),
+        Topic("Other ways to search", "--every-crash --case --guided", "kv --every-crash"),
+        Topic("Output", "--coverage --store --verbose --json", "raft --coverage"),
+    ),
+    "check": _HISTORIES,
+    "explain": _HISTORIES,
+    "replay": (
+        Topic(
+            "A replay file with other code",
+            "--bug --without-bug --revision --system --time",
+            "shrunk-LIN.json --revision v1.0",
+        ),
+        Topic("A real run in simulation", "--on --search --kind", "store/raft/latest --on sim --search"),
+        Topic(
+            "Output",
+            "--narrative --svg --output --store --verbose --json",
+            "shrunk-LIN.json --svg messages.svg",
+        ),
+    ),
+    "bugs": (
+        Topic(
+            "Measuring detection",
+            "--matrix --bug --on --faults --time --seeds --tries --no-controls --jobs",
+            "kv --matrix",
+        ),
+        Topic("Output", "--results --html --store --json", "kv --matrix --html matrix.html"),
+    ),
+}
+
+
+class OptionsByTopic(click.Command):
+    """A subcommand whose options are listed under its `TOPICS`."""
+
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write a section for each topic, with its example."""
+        records = {
+            each.opts[0]: record
+            for each in self.get_params(ctx)
+            if isinstance(each, click.Option) and (record := each.get_help_record(ctx)) is not None
+        }
+        for topic in TOPICS[str(self.name)]:
+            if own := [records.pop(each) for each in topic.options.split() if each in records]:
+                write_section(formatter, topic.title, own, f"{self.name} {topic.example}")
+        write_section(formatter, "Other options", list(records.values()))
+
+
+def write_section(
+    formatter: click.HelpFormatter, title: str, rows: Sequence[tuple[str, str]], example: str = ""
+) -> None:
+    """Write names with their descriptions under a title."""
+    with formatter.section(title):
+        formatter.write_dl(rows, col_max=22)
+        if example:
+            formatter.write(f"{' ' * formatter.current_indent}$ splitbrain {example}\n")
