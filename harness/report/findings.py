@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from ..findings.catalog import STATES
 from ..support.typed_json import to_json
 from ..verdict import kind_in_words
-from .text import plural, printable, terminal_width, wrap
+from .text import number, plural, printable, terminal_width, wrap
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -34,7 +34,7 @@ def state_of(finding: Finding) -> str:
 
 def rate_of(finding: Finding) -> str:
     """Say how rare a finding is."""
-    return f"{finding.runs:,} of {finding.of:,} runs ({finding.per_1000:.3g} in 1,000)"
+    return f"{finding.runs:,} of {finding.of:,} runs ({number(round(finding.per_1000, 2))} in 1,000)"
 
 
 def seen(when: Sighting) -> str:

@@ -7,10 +7,12 @@ whatever is not marked as safe, so what a history holds is text on every page.
 from __future__ import annotations
 
 import json
+import re
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from jinja2 import Environment
+    from markupsafe import Markup
 
 
 def render(template: str, **what: Any) -> str:
@@ -29,7 +31,18 @@ def _templates() -> Environment:
         lstrip_blocks=True,
     )
     environment.filters["number"] = "{:,}".format
+    environment.filters["code"] = _with_code
     return environment
+
+
+def _with_code(sentence: str) -> Markup:
+    """Escape a sentence, and set what stands between backticks as code."""
+    from markupsafe import Markup  # noqa: PLC0415  comes with jinja2
+
+    parts = re.split(r"`([^`]+)`", sentence)
+    return Markup().join(
+        Markup("<code>{}</code>").format(each) if n % 2 else each for n, each in enumerate(parts)
+    )
 
 
 def for_script(data: Any) -> str:

@@ -1,8 +1,7 @@
-"""The report of a run, `report.html`: the verdict and why, what to run next, and the run itself to look into.
+"""The report of a run, `report.html`: its verdict, witness, overview, history, faults and logs.
 
-One file that opens from disk. All that is said is text; a script adds the timeline, the charts on its axis
-and what the nodes noted at the moment that the reader points at. Of a simulated run that broke a promise the
-messages are drawn as well: it is simulated once more for that.
+It is one file that opens from disk. A script adds the charts and the timeline; everything else is plain HTML.
+An invalid simulated run is simulated again, to draw its messages.
 """
 
 from __future__ import annotations
@@ -27,6 +26,7 @@ from ..runner.resolve import resolve
 from ..runner.run_code import find_code
 from ..servers import Servers
 from ..verdict import GATES
+from .logs import log_excerpts
 from .measurements import measured_rows, sensitivity_lines
 from .pages import render
 from .run_timeline import MICROSECOND, lanes, notes_data
@@ -49,8 +49,6 @@ if TYPE_CHECKING:
     from ..store.directory import RunDirectory
 
 REPORT = "report.html"
-LOG_BYTES = 40_000
-"""How much of the end of each node's log the page holds."""
 ENDLESS = 1_000_000
 """A width at which no line is broken: the browser does that."""
 
@@ -157,7 +155,8 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         sensitivity=[line.strip() for line in sensitivity_lines(verdict.get("sensitivity"), ENDLESS)],
         diagram=diagram,
         no_diagram=no_diagram,
-        logs=list(_logs(directory)),
+        logs=list(log_excerpts(directory, outcome, moment)),
+        began=record.started,
         versions=f"splitbrain {record.splitbrain}, Python {record.python}, {record.platform}",
     )
 
@@ -208,7 +207,6 @@ def _facts(record: RunRecord) -> Iterator[tuple[str, str]]:
     yield "workload", f"{spec.workload}, {plural(spec.concurrency, 'client')}"
     yield "faults", ", ".join(sorted(spec.faults)) or "none"
     yield "seed", str(spec.seed)
-    yield "began", record.started
 
 
 def _commands(
@@ -282,20 +280,3 @@ def _diagram(
     if again.trace is None or again.trace.digest() != outcome.trace:
         return "", "The messages are not drawn: the code was changed since, and the run goes differently now."
     return render_lamport(spec, again, assess(resolved, again)), ""
-
-
-def _logs(directory: RunDirectory) -> Iterator[dict[str, str]]:
-    """Yield the end of each node's log that says something."""
-    for path in (*sorted(directory.nodes.glob("*/node.log")), *directory.nodes.glob("clients.log")):
-        with path.open("rb") as file:
-            size = file.seek(0, 2)
-            file.seek(max(0, size - LOG_BYTES))
-            text = file.read().decode("utf-8", "replace")
-        if text.strip():
-            told = "its log" if size <= LOG_BYTES else f"the end of its log; {path} has {size:,} bytes"
-            yield {
-                "node": path.parent.name if path.name == "node.log" else path.stem,
-                "told": told,
-                "near": "",
-                "text": "\n".join(map(printable, text.rstrip().split("\n"))),
-            }

@@ -15,7 +15,7 @@ from .history_data import differences, pack, pack_texts
 from .text import printable, shorten
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from splitbrain.systems.promise import NodeNote
     from splitbrain.systems.system import Leader
@@ -28,7 +28,7 @@ MOST_NOTES = 100_000
 NOTE = 160
 """Longest note, in characters."""
 STARTED = "started"
-"""What the runtime notes when a node begins a life."""
+"""What the runtime notes when a node starts or restarts."""
 
 
 def lanes(
@@ -48,12 +48,36 @@ def lanes(
         for node in fault.silent:
             down[node].append([*span, "down", fault.fault])
     return [
-        *({"name": name, "spans": spans} for name, spans in sorted(on.items())),
+        *({"name": name, "spans": row} for name, spans in sorted(on.items()) for row in _rows(spans)),
         *(
-            {"name": node, "spans": [*_leading(own, leaders, ended), *down[node]]}
+            {"name": node, "spans": [*_outside(_leading(own, leaders, ended), down[node]), *down[node]]}
             for node, own in notes.items()
         ),
     ]
+
+
+def _rows(spans: Sequence[list[Any]]) -> list[list[list[Any]]]:
+    """Spread spans over as few rows as keep them from overlapping."""
+    rows: list[list[list[Any]]] = []
+    for span in sorted(spans):
+        row = next((each for each in rows if each[-1][1] <= span[0]), None)
+        if row is None:
+            rows.append([span])
+        else:
+            row.append(span)
+    return rows
+
+
+def _outside(spans: Iterable[list[Any]], down: Sequence[list[Any]]) -> Iterator[list[Any]]:
+    """Yield the parts of a member's spans during which it was running."""
+    for begin, end, *rest in spans:
+        since = begin
+        for first, last, *_ in sorted(each for each in down if each[0] < end and begin < each[1]):
+            if since < first:
+                yield [since, first, *rest]
+            since = max(since, last)
+        if since < end:
+            yield [since, end, *rest]
 
 
 def _leading(notes: Sequence[NodeNote], leaders: Mapping[str, Leader], ended: int) -> Iterator[list[Any]]:

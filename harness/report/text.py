@@ -21,6 +21,7 @@ NARROWEST, WIDEST = 40, 160
 GAP = "  "
 NARROW = 18
 """A column is made no narrower than this to fit a table; if that is not enough, rows become paragraphs."""
+_SECONDS = re.compile(r"(?<=\d) s\b")
 _BREAKS = re.compile(r"[\t\n\r]+")
 
 
@@ -65,13 +66,14 @@ def number(value: float) -> str:
 
 def wrap(text: str, width: int, first: str = "", rest: str | None = None) -> list[str]:
     """Break a text into lines; `first` goes before the first, `rest` (default: blanks) before the others."""
-    return textwrap.wrap(
-        printable(text),
+    lines = textwrap.wrap(
+        _SECONDS.sub("\N{NO-BREAK SPACE}s", printable(text)),
         width,
         initial_indent=first,
         subsequent_indent=" " * len(first) if rest is None else rest,
         break_on_hyphens=False,
-    ) or [first.rstrip()]
+    )
+    return [line.replace("\N{NO-BREAK SPACE}", " ") for line in lines] or [first.rstrip()]
 
 
 def plural(count: int, noun: str) -> str:

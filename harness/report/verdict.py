@@ -187,7 +187,7 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
     """Say what a reader must know to trust the verdict. A violation stands whatever else was not tested."""
     width -= len(GAP)
     everything = verbose or verdict.get("valid") is not False
-    for check in verdict.get("checks", ()):
+    for check in verdict.get("checks", ()) if everything else ():
         reason = str(check.get("reason", ""))
         if check.get("valid") == "unknown" and reason not in str(verdict.get("reason")):
             yield from wrap(f"Not decided ({check.get('checker')}): {reason}", width, rest=GAP)

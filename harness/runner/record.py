@@ -13,6 +13,7 @@ from __future__ import annotations
 import hashlib
 import json
 import platform
+import time
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -66,6 +67,8 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """What went wrong in the harness itself, or on the machine."""
     clock: int = 0
     """What the steady clock of this machine said when the run began, and so those of nodes on it."""
+    wall_clock: float | None = None
+    """The Unix time at which a real run began, to find its moments in the servers' logs."""
     hosts: tuple[HostClock, ...] = ()
     """The clocks of other hosts."""
     programs: tuple[ServerProgram, ...] = ()
@@ -162,7 +165,8 @@ def finish(directory: RunDirectory, record: RunRecord, outcome: Outcome) -> RunR
     From then on the run counts as over.
     """
     files = {name: describe(path) for name, path in recorded_files(directory)}
-    record = replace(record, outcome=replace(outcome, files=files))
+    wall_clock = time.time() - (time.monotonic_ns() - outcome.clock) / 1e9 if outcome.clock else None
+    record = replace(record, outcome=replace(outcome, files=files, wall_clock=wall_clock))
     write_record(directory, record)
     directory.release()
     return record

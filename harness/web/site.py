@@ -105,10 +105,12 @@ class Site:
         unkept = index.unkept()
         systems = sorted({system for system, _ in (*counts, *unkept)})
         verdicts = [each for each in VERDICTS if any(verdict == each for _, verdict in counts)]
+        found = self._found(index)[:NEWEST]
         failures = [
             run
             for verdict in ("invalid", "damaged")
             for run in index.find(Query(verdict=verdict), limit=NEWEST)
+            if not run["finding"]  # the others are listed as findings
         ]
         return self._render(
             "overview.html",
@@ -133,7 +135,7 @@ class Site:
                 for system in systems
             ],
             failures=[self._row(index, each) for each in failures],
-            found=[finding_row(each) for each in self._found(index)[:NEWEST]],
+            found=[finding_row(each) for each in found],
         )
 
     def _found(self, index: Index) -> list[Finding]:

@@ -32,7 +32,7 @@ def test_explain_says_in_a_paragraph_what_contradicts_itself(history, capsys):
     assert main(["explain", str(history(*STALE))]) == 1
     told = " ".join(capsys.readouterr().out.split())
     assert "x=7 was overwritten by write 8 (process 1, position 2) before process 2 began to read" in told
-    assert "* 4 before 2:" in told
+    assert "2. write 8 had returned when read 7 was invoked." in told
 
 
 @pytest.mark.parametrize(
@@ -156,7 +156,7 @@ def test_explain_names_the_element_that_a_set_lost(lossy, tmp_path, capsys):
         "process 7's add of 7 (position 14) had returned before process 99 began to read (position 180), yet"
         " its read of 89 elements is without 7: lost." in told
     )
-    assert "read [] of 89" in told
+    assert "read 89 elements, without 7" in told
     assert "read of 89 elements" in page.read_text()
     assert len(json.loads(proof.read_text())["operations"]) == 2
     assert main(["verify", str(proof), str(lossy)]) == 0
@@ -177,11 +177,11 @@ TRANSACTION = """{"process": 0, "type": "invoke", "f": "txn", "value": [["r", "x
 @pytest.mark.parametrize(
     ("text", "level", "ending"),
     [
-        (TRANSACTION, "snapshot-isolation", "The order, by its first operations:\n  txn r x null (0)"),
+        (TRANSACTION, "snapshot-isolation", "(and their positions):\n  txn r x null (0)"),
         (
             TRANSACTION.replace("txn", "read").replace('[["r", "x", null]]', "null"),
             "causal",
-            "The order, by its first operations:\n  read null (0)",
+            "(and their positions):\n  read null (0)",
         ),
     ],
 )
@@ -190,4 +190,4 @@ def test_a_weaker_level_is_not_explained_by_a_linearization(text, level, ending,
     assert main(["explain", str(tmp_path / "history.jsonl"), "--consistency", level]) == 0
     told = capsys.readouterr().out
     assert "linearization" not in told
-    assert " ".join(told.split()).endswith(" ".join(ending.split()))
+    assert ending in told

@@ -4,10 +4,12 @@ With SPLITBRAIN_SCREENSHOTS=DIR each page that was looked at is kept as a pictur
 """
 
 import fcntl
+import json
 import os
 import re
 import shutil
 import threading
+from itertools import combinations
 from pathlib import Path
 
 import pytest
@@ -22,6 +24,39 @@ pytestmark = [
     pytest.mark.skipif(CHROMIUM is None, reason="needs chromium on the PATH"),
     pytest.mark.timeout(300),  # the first test waits for the run that all of them look at
 ]
+
+RECORD_CANVAS_LABELS = """
+const pen = CanvasRenderingContext2D.prototype, {fillText, clearRect} = pen;
+pen.clearRect = function (...area) {
+  (this.canvas.frames ??= []).push([]);
+  clearRect.apply(this, area);
+};
+pen.fillText = function (text, x, y) {
+  const size = this.measureText(text);
+  this.canvas.frames.at(-1).push({text,
+    left: x - size.actualBoundingBoxLeft, right: x + size.actualBoundingBoxRight,
+    top: y - size.actualBoundingBoxAscent, bottom: y + size.actualBoundingBoxDescent});
+  fillText.call(this, text, x, y);
+};
+"""
+LABELS = """picture => picture.frames?.findLast((frame) => frame.length) ??
+  [...picture.querySelectorAll("text")]
+    .map((each) => ({text: each.textContent, ...each.getBoundingClientRect().toJSON()}))
+"""
+
+
+def collisions(page, selector):
+    """Return the pairs of labels that overlap by more than a pixel, in the pictures of a page."""
+    pictures = [each.evaluate(LABELS) for each in page.locator(selector).all()]
+    assert pictures
+    assert all(pictures)
+    return [
+        (one["text"], other["text"])
+        for labels in pictures
+        for one, other in combinations(labels, 2)
+        if min(one["right"], other["right"]) - max(one["left"], other["left"]) > 1
+        and min(one["bottom"], other["bottom"]) - max(one["top"], other["top"]) > 1
+    ]
 
 
 @pytest.fixture(scope="module")
@@ -43,6 +78,7 @@ def visit(browser, request):
         page.on("pageerror", lambda error: errors.append(str(error)))
         page.on("console", lambda said: errors.append(said.text) if said.type == "error" else None)
         page.on("request", lambda asked: pages.append(asked.url))
+        page.add_init_script(RECORD_CANVAS_LABELS)
         page.goto(address)
         page.asked = pages
         return page
@@ -90,6 +126,74 @@ def test_a_report_opens_from_disk_at_the_violation_and_asks_for_nothing_else(rep
     assert report.locator(".word").inner_text() == "INVALID"
     report.get_by_role("button", name="next mark").click()
     assert re.match(r"\w+ .*key \"k\d\", process \d+\. position \d+", report.locator("#says").inner_text())
+
+
+def test_the_first_screen_has_the_witness_its_node_and_fault_and_the_overview(report):
+    assert re.match(
+        r"n\d answered .* during partition \(n\d cut off", report.locator("header .where").inner_text()
+    )
+    for part in (".violation svg", "#charts"):
+        box = report.locator(part).bounding_box()
+        assert box["y"] + box["height"] <= report.viewport_size["height"]
+
+
+def test_no_labels_collide_in_a_report(report):
+    assert collisions(report, ".violation svg, #charts, #axis, .diagram svg") == []
+
+
+def test_figure_8_of_raft_fits_two_screens_and_no_labels_collide(visit, tmp_path):
+    replay = Path(__file__).parents[1] / "replays" / "raft-figure-8.json"
+    assert main(["replay", str(replay), "--svg", str(tmp_path / "messages.svg")]) == 1
+    (tmp_path / "page.html").write_text((tmp_path / "messages.svg").read_text())
+    page = visit((tmp_path / "page.html").as_uri())
+    assert page.locator("svg").bounding_box()["height"] <= 2 * page.viewport_size["height"]
+    assert page.get_by_text(re.compile(r"append_entries term 1 \u00d7\d+")).first.is_visible()
+    assert collisions(page, "svg") == []
+
+
+def page_of(visit, folder, lines):
+    (folder / "a.jsonl").write_text("".join(json.dumps(each) + "\n" for each in lines))
+    main(["check", str(folder / "a.jsonl"), "--witness", str(folder / "a.html")])
+    page = visit((folder / "a.html").as_uri())
+    page.wait_for_selector("html[data-opened]", state="attached")
+    return page
+
+
+def test_write_skew_is_a_graph_between_its_reads_and_writes(visit, tmp_path):
+    lines = [
+        {
+            "process": process,
+            "type": kind,
+            "f": "txn",
+            "value": [["r", "x", read], ["r", "y", read], ["append", key, 1]],
+        }
+        for kind, read in (("invoke", None), ("ok", []))
+        for process, key in enumerate("xy")
+    ]
+    page = page_of(visit, tmp_path, lines)
+    assert page.locator(".edge-number").all_text_contents() == ["rw", "rw"]
+    assert page.locator(".transaction .bar + text").all_text_contents() == [
+        "r y []",
+        "append x 1",
+        "r x []",
+        "append y 1",
+    ]
+    assert collisions(page, "svg") == []
+
+
+def test_the_linearization_points_of_a_valid_history_can_be_shown(visit, tmp_path):
+    calls = [
+        (0, "invoke", "read", None),
+        (1, "invoke", "write", 1),
+        (1, "ok", "write", 1),
+        (0, "ok", "read", 1),
+    ]
+    page = page_of(
+        visit, tmp_path, [dict(zip(("process", "type", "f", "value"), each, strict=True)) for each in calls]
+    )
+    before = window(page)
+    page.get_by_label("linearization points").check()
+    assert window(page) != before
 
 
 def test_without_javascript_all_but_the_timeline_is_there(visit, detected):
@@ -189,6 +293,7 @@ def test_two_runs_that_are_marked_are_compared(visit, detected, tmp_path):
         page.get_by_role("button", name="compare").click()
         page.get_by_text("Nothing differs between").wait_for()
         page.get_by_role("link", name="overview").click()
+        page.get_by_role("link", name="2", exact=True).first.click()
         page.get_by_role("link", name="raft/run-1").click()
         page.wait_for_selector("html[data-opened]", state="attached")
         server.shutdown()

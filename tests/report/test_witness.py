@@ -95,7 +95,7 @@ def test_a_dependency_joins_the_read_and_the_write_that_its_sentence_names(opera
 @pytest.mark.parametrize(
     ("faults", "told"),
     [
-        ([], "in a run without faults."),
+        ([], "with no fault injected."),
         ([("n1", 5.0, 6.0)], "before any fault."),
         ([("n1", 0.3, 0.4), ("n2", 0.5, 0.6)], "after kill (n1), which ended at 0.400 s."),
         (

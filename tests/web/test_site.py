@@ -149,7 +149,7 @@ def served(site):
 def test_the_server_answers_to_loopback_names_only(served):
     with urllib.request.urlopen(served.address) as answer:
         assert answer.status == 200
-        assert "Newest failures" in answer.read().decode()
+        assert "All runs" in answer.read().decode()
     strange = urllib.request.Request(served.address, headers={"Host": "evil.example"})
     with pytest.raises(urllib.error.HTTPError, match="403"):
         urllib.request.urlopen(strange)

@@ -61,7 +61,7 @@ function drawLatencies(pen, x, width) {
   const low = Math.floor(Math.log10(Math.max(10, Math.min(least, most)))), high = Math.max(low + 1, Math.ceil(Math.log10(most) - 0.05));
   const y = (length) => SPACE + LATENCY * (1 - (Math.log10(Math.max(10, length)) - low) / (high - low));
   const powers = Array.from({ length: high - low + 1 }, (_, each) => 10 ** (low + each));
-  drawScale(pen, width, "latency", SPACE, powers.map((each) => [each, readable(each)]), y);
+  drawScale(pen, width, "latency", SPACE + 14, powers.map((each) => [each, readable(each)]), y);
   // Failures are drawn last, on top. Of equal marks on one pixel the first is enough.
   OUTCOMES.forEach((colour, outcome) => {
     const drawn = new Set(), radius = outcome ? 3 : 1.8;
@@ -89,7 +89,7 @@ function drawShape(pen, shape, left, top, radius) {
 function drawRates(pen, x, width) {
   const most = Math.max(1, ...bins.map(([ok, fail, info]) => ok + fail + info));
   const y = (operations) => rateTop + RATE * (1 - operations / most);
-  drawScale(pen, width, "per second", rateTop + 4, [[0, "0"], [most, perSecond(most)]], y);
+  drawScale(pen, width, "per second", rateTop + 14 + RATE / 2, [[0, "0"], [most, perSecond(most)]], y);
   bins.forEach((bin, at) => {
     let below = 0;
     bin.forEach((operations, outcome) => {
@@ -113,7 +113,8 @@ function drawViolation(pen, x, width) {
   if (run.moment === null) { return; }
   const left = x(run.moment), words = "violation at " + (run.moment / 1e6).toFixed(3) + " s";
   pen.fillStyle = colours["stuck-line"];
-  pen.fillRect(left - 1, 2, 2, axisTop - 2);
+  pen.fillRect(left - 1, 2, 2, lanesTop - 2);
+  pen.fillRect(left - 1, axisTop - 3, 2, 7);
   const wide = pen.measureText(words).width;
   pen.fillText(words, left + wide + 8 < width ? left + 5 : left - 5 - wide, 9);
 }
@@ -147,15 +148,17 @@ function drawLanes(pen, x, width) {
     const top = lanesTop + number * LANE;
     pen.strokeStyle = colours.line; pen.lineWidth = 0.5;
     pen.beginPath(); pen.moveTo(GUTTER, top + LANE / 2); pen.lineTo(width, top + LANE / 2); pen.stroke();
-    for (const [begin, end, kind, text] of lane.spans) {
+    let free = GUTTER; // labels end here so far
+    for (const [begin, end, kind, text] of [...lane.spans].sort((one, other) => one[0] - other[0])) {
       const left = x(begin), wide = Math.max(2, x(end) - left);
       pen.fillStyle = colours[{ fault: "fault", leads: "plain-line", down: "panel" }[kind]];
-      pen.fillRect(left, top + 1, wide, LANE - 2);
+      pen.fillRect(left, top + 1, Math.max(1.5, wide - 1), LANE - 2);
       if (kind === "down") {
         pen.strokeStyle = colours.ink; pen.lineWidth = 1; pen.setLineDash([2, 2]);
         pen.strokeRect(left, top + 1.5, wide, LANE - 3); pen.setLineDash([]);
       }
-      if (text && wide > pen.measureText(text).width + 8) {
+      if (text && left >= free - 4 && wide > pen.measureText(text).width + 8) {
+        free = left + pen.measureText(text).width + 8;
         pen.fillStyle = kind === "down" ? colours.ink : colours.ground;
         pen.fillText(text, Math.max(left, GUTTER) + 4, top + LANE / 2);
       }

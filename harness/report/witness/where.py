@@ -111,7 +111,7 @@ def _faults_then(
 ) -> str:
     """Name the faults that were on, those that hit the nodes first; and the last one that had hit them."""
     if not faults:
-        return "in a run without faults"
+        return "with no fault injected"
 
     def hits(fault: Fault) -> bool:
         return any(node in fault.nodes for node in nodes)

@@ -1,0 +1,85 @@
+"""Excerpts of the nodes' logs for a report: the end of each, and the lines around the violation.
+
+Servers write times in many formats, but nearly all have HH:MM:SS near the start of a line. The time zone is
+taken from a log's first such line, which was written within minutes of the run's start.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import deque
+from typing import TYPE_CHECKING, NamedTuple
+
+from splitbrain.systems.contract import SECOND
+
+from .text import printable, shorten
+from .witness.where import clock
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from ..runner.record import Outcome
+    from ..store.directory import RunDirectory
+
+TAIL_BYTES = 40_000
+LINES_BEFORE, LINES_AFTER = 25, 8
+MAX_LINE_CHARS = 600
+DAY_SECONDS, ZONE_STEP_SECONDS = 86_400, 900
+_TIME_OF_DAY = re.compile(r"^.{0,60}?(?<![\d:])(\d\d?):(\d\d):(\d\d(?:[.,]\d+)?)")
+
+
+class LogExcerpt(NamedTuple):
+    """The end of a log with its caption, and its lines around the violation if they have times."""
+
+    node: str
+    caption: str
+    tail: str
+    near: str
+
+
+def log_excerpts(
+    directory: RunDirectory, outcome: Outcome | None, moment: int | None
+) -> Iterator[LogExcerpt]:
+    """Yield an excerpt of each log that isn't empty. `moment` is the violation's, in nanoseconds."""
+    for path in (*sorted(directory.nodes.glob("*/node.log")), *directory.nodes.glob("clients.log")):
+        near: list[str] = []
+        with path.open("rb") as file:
+            if moment is not None and outcome is not None and outcome.wall_clock is not None:
+                near = lines_around(
+                    (each.decode("utf-8", "replace") for each in file), outcome.wall_clock, moment / SECOND
+                )
+            size = file.seek(0, 2)
+            file.seek(max(0, size - TAIL_BYTES))
+            tail = file.read().decode("utf-8", "replace").rstrip()
+        if tail:
+            yield LogExcerpt(
+                path.parent.name if path.name == "node.log" else path.stem,
+                "its log" if size <= TAIL_BYTES else f"the end of its log; {path} has {size:,} bytes",
+                "\n".join(map(printable, tail.expandtabs().split("\n"))),
+                "\n".join(near),
+            )
+
+
+def lines_around(lines: Iterable[str], began: float, moment: float) -> list[str]:
+    """Return the lines of a log around a moment of a run, which `began` at that Unix time.
+
+    A marker stands at the moment. A log without times gives no lines.
+    """
+    before: deque[str] = deque(maxlen=LINES_BEFORE)
+    after: list[str] = []
+    time: float | None = None
+    for line in lines:
+        if found := _TIME_OF_DAY.match(line):
+            since = int(found[1]) * 3600 + int(found[2]) * 60 + float(found[3].replace(",", ".")) - began
+            if time is None:
+                zone = round(since / ZONE_STEP_SECONDS) * ZONE_STEP_SECONDS
+                time = since - zone
+            # The date is not read, so a line is taken to be within twelve hours of the one before.
+            time += (since - zone - time + DAY_SECONDS / 2) % DAY_SECONDS - DAY_SECONDS / 2
+        text = shorten(printable(line.rstrip().expandtabs()), MAX_LINE_CHARS)
+        (after if after or (time is not None and time > moment) else before).append(text)
+        if len(after) == LINES_AFTER:
+            break
+    return (
+        [] if time is None else [*before, f"──── the violation showed here, at {clock(moment)} ────", *after]
+    )

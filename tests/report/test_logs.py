@@ -1,0 +1,33 @@
+"""The lines of a server's log around a violation."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from splitbrain.report.logs import lines_around
+
+BEGAN = datetime(2026, 3, 1, 23, 59, 58, tzinfo=UTC).timestamp()
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        "2026-03-01 {}.419068 I | raft: {}",
+        "31:S 01 Mar 2026 {}.419 * {}",
+        '{{"t":{{"$date":"2026-03-01T{}.419+00:00"}},"msg":"{}"}}',
+        "2026-03-01 {},419 [myid:1] - INFO {}",
+    ],
+)
+@pytest.mark.parametrize(
+    "times", [("23:59:55", "00:00:00", "00:00:01"), ("05:29:55", "05:30:00", "05:30:01")]
+)
+def test_the_marker_stands_at_the_moment_in_any_format_and_zone_and_past_midnight(form, times):
+    start, before, after = (form.format(time, "x") for time in times)
+    lines = lines_around([start, before, "  its second line", after], BEGAN, 3.0)
+    assert lines[:3] == [start, before, "  its second line"]
+    assert "at 3.000 s" in lines[3]
+    assert lines[4:] == [after]
+
+
+def test_a_log_without_times_has_no_such_lines():
+    assert lines_around(["listening on 10.0.0.1:2379", "ready"], BEGAN, 3.0) == []
