@@ -127,9 +127,7 @@ def _made_up_run(path: Path, system: str, number: int, chance: random.Random) ->
     stale = (
         f'Key "k{number % 1000}" is not linearizable: read {number} (process 7, position {number}) is stale.'
     )
-    passed = (
-        f"{number:,} completed operations have a linearization on each of 23 keys. No node ended by itself."
-    )
+    passed = f"{number:,} completed operations on 23 keys have a linearization. No node ended by itself."
     documents = {
         "run.json": {
             "started": (BEGAN + timedelta(seconds=number)).isoformat(),

@@ -41,10 +41,7 @@ WARM = 2 * SECOND
 """Until then a cluster has elected whom it needs."""
 OPERATIONS, PAUSE = 40, 250 * MILLISECOND
 MARK = "<!-- benchmarks/systems.py -->"
-(
-    DRAWN,
-    START,
-)
+DRAWN, START = 3, SECOND
 
 
 class Cost(NamedTuple):

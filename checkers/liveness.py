@@ -110,7 +110,7 @@ def check_liveness(
         valid=True,
         method=METHOD,
         reason=f"{spoken} served while enough nodes were healthy,"
-        f" and nobody waited for {_seconds(bound)} in vain.",
+        f" and service never stalled for {_seconds(bound)}.",
         certificate={
             "kind": "progress",
             "bound": bound,
@@ -252,7 +252,7 @@ def _untested(spans: Sequence[HealthySpan], bound: int) -> str:
             f"Enough nodes were healthy for {_seconds(longest)} at most, and within that nothing was served;"
             f" they have {_seconds(bound)}, so nothing is known about liveness."
         )
-    return "While enough nodes were healthy nobody asked for long enough, so nothing is known about liveness."
+    return "Liveness was not tested: clients sent too few requests while enough nodes were healthy."
 
 
 def _as_json(span: HealthySpan) -> dict[str, Any]:

@@ -335,9 +335,10 @@ def _others(undecided: Sequence[_KeyOutcome], *, keyed: bool) -> list[str]:
 
 
 def _valid_reason(completed: int, keys: int) -> str:
-    where = "" if keys == 1 else f" on each of {keys} keys"
-    operations = "1 completed operation has" if completed == 1 else f"{completed:,} completed operations have"
-    return f"{operations} a linearization{where}."
+    where = "" if keys == 1 or keys > completed else f" on {keys:,} keys"
+    if completed == 1:
+        return "1 completed operation has a linearization."
+    return f"{completed:,} completed operations{where} have a linearization."
 
 
 def _orders(outcomes: Sequence[_KeyOutcome]) -> list[dict[str, Any]]:

@@ -59,7 +59,7 @@ class UniqueIds(WorkloadModel):
     """`generate` returns a value of any type that no other call returns."""
 
     name: ClassVar[str] = "unique-ids"
-    summary: ClassVar[str] = "a generator of ids: generate -> an id that nobody else gets"
+    summary: ClassVar[str] = "a generator of ids: generate -> an id that no other call gets"
     functions: ClassVar[tuple[str, ...]] = ("generate",)
     checked_by: ClassVar[str] = f"{_CHECKERS}.requests:check_unique_ids"
 

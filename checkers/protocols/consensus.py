@@ -60,8 +60,8 @@ class Consensus(Promise):
             if freeze(other.fields["value"]) != freeze(value):
                 yield _disagreement(other, note)
             elif proposed and (decision, freeze(value)) not in proposed:
-                sentence = f"{note.node} learnt {show(value)}{_of(note)}, which nobody had proposed."
-                yield Broken("VALIDITY", sentence, ((note, "it learns what nobody had proposed"),))
+                sentence = f"{note.node} learnt {show(value)}{_of(note)}, which was never proposed."
+                yield Broken("VALIDITY", sentence, ((note, "it learns a value that was never proposed"),))
             else:
                 continue
             broken.add(decision)

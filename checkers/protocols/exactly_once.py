@@ -47,7 +47,7 @@ class ExactlyOnce(Promise):
                 if len(done) > 1:
                     yield _repeated(request, *done[:2])
                 elif request.status == "ok" and not done:
-                    told = f"The request {key} was answered, and nobody had carried it out."
+                    told = f"The request {key} was answered, but no server had carried it out."
                     yield Broken("LOST", told, ((request, "its client got an answer"),))
                 elif request.status == "info" and key in in_vain:
                     yield _lost(request, *in_vain[key])
@@ -86,7 +86,7 @@ def _lost(request: ClientOperation, ejected: NodeNote, routed: NodeNote) -> Brok
         (
             (ejected, "the server is silent"),
             (routed, "it gets a request all the same"),
-            (request, "whose client waits in vain"),
+            (request, "which is never answered"),
         ),
     )
 

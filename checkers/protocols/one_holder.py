@@ -35,7 +35,7 @@ class OneHolder(Promise):
     """Nobody else writes the guarded value between a holder's read and its write."""
 
     name: ClassVar[str] = "one-holder"
-    summary: ClassVar[str] = "nobody else writes what a lock guards between its holder's read and write"
+    summary: ClassVar[str] = "no other client writes what a lock guards between its holder's read and write"
     method: ClassVar[str] = "operations"
 
     def check(self, run: Run) -> Iterator[Broken]:

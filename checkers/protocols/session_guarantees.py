@@ -190,9 +190,9 @@ def _unwritten(read: Read, sources: Sequence[Write]) -> Broken | None:
         return None
     sentence = (
         f"Process {operation.process} read {show(operation.result)} from {_place(operation.key)}, "
-        "which nobody had written."
+        "which was never written."
     )
-    return Broken(KIND, sentence, ((operation, "it returns what nobody had written"),))
+    return Broken(KIND, sentence, ((operation, "it returns a value that was never written"),))
 
 
 def _step_back(key: Key, read: Read, sources: Sequence[Write], earlier: Sequence[Read]) -> Broken | None:
@@ -234,7 +234,7 @@ def _told(read: Read, newer: Write, earlier: Sequence[Read], way: Sequence[Write
         rule = "monotonic writes" if newer.session == via.source.session else "writes follow reads"
         value = f"{show(written(other))} in {_place(other.key)}"
         before = f"it had seen {value}, which process {other.process} wrote after process {by.process} {what}"
-        cited.setdefault(other.invoke, (other, "whoever reads this knows of the newer write"))
+        cited.setdefault(other.invoke, (other, "reading this implies the newer write"))
         cited.setdefault(via.operation.invoke, (via.operation, "here it is read"))
     found = "nothing" if operation.result is None else show(operation.result)
     sentence = f"Process {process} read {found} from {place}, which is too old: before, {before} ({rule})."

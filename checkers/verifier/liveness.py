@@ -68,11 +68,11 @@ def verify_stall(certificate: Mapping[str, Any], history: History, budget: Budge
     if not _besieged(waiting, end - bound // 2, end, bound // 20, budget):
         raise RejectedError(
             f"In the last {_seconds(bound // 2)} before {_seconds(end)} there were times when none of the"
-            " named operations waited, so nobody may have wanted to be served."
+            " named operations waited, so the system may have been idle."
         )
     return Verification(
         holds=True,
-        reason=f"Nobody was served for {_seconds(end - start)}, though"
+        reason=f"No operation was served for {_seconds(end - start)}, though"
         f" {plural(len(waiting), 'operation')} waited; {_seconds(bound)} are allowed. Assumed: in"
         f" that time {_nodes(certificate.get('span'))} were healthy, which no history shows.",
         checked=len(waiting),
@@ -106,14 +106,14 @@ def verify_progress(certificate: Mapping[str, Any], history: History, budget: Bu
             stalled = _stalled(operations, start, end, bound, budget)
             if stalled is not None:
                 raise RejectedError(
-                    f"Nobody was served from {_seconds(start)} to {_seconds(stalled)}, though operations"
-                    " waited."
+                    f"No operation was served from {_seconds(start)} to {_seconds(stalled)},"
+                    " though operations waited."
                 )
     if not total:
         raise RejectedError("No operation was served in any healthy span, so nothing was tested.")
     return Verification(
         holds=True,
-        reason=f"Operations were served in {plural(len(spans), 'healthy span')}, and nobody waited in vain"
+        reason=f"Operations were served in {plural(len(spans), 'healthy span')}, and service never stalled"
         f" for {_seconds(bound)}. Assumed: the named nodes were healthy then, which no history shows.",
         checked=total,
     )

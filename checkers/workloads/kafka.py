@@ -86,7 +86,7 @@ def check_kafka(subject: Subject) -> Report:
         " repeated or reordered entry."
     )
     if unseen:
-        summary += f" Nobody polled as far as the last {unseen:,}, so their loss would not have been seen."
+        summary += f" No poll reached the last {unseen:,}, so their loss would not have been seen."
     polled = any(log.polled for log in logs.values())
     return Report(anomalies, summary, "" if polled else "no poll returned an entry, so no loss could be seen")
 

@@ -52,9 +52,8 @@ class Report(NamedTuple):
 
 
 def named(operation: Operation) -> str:
-    """Name an operation by its function, its process and its line in the file."""
-    where = f"position {operation.invoke}" if operation.line is None else f"line {operation.line}"
-    return f"the {operation.f} of process {operation.process} at {where}"
+    """Name an operation by its function, its process and its position."""
+    return f"the {operation.f} of process {operation.process} at {operation.place}"
 
 
 def some_of(values: Sequence[Any]) -> str:
@@ -91,7 +90,7 @@ def unexplained(read: Operation, value: Any, attempt: Operation | None, part: An
     """
     shown, returned = replace(read, result=part), f"{named(read)} returned {show(value)}"
     if attempt is None:
-        return Anomaly("unexpected-value", f"{returned}, which nobody wrote", read, [shown])
+        return Anomaly("unexpected-value", f"{returned}, which was never written", read, [shown])
     if attempt.status == "fail":
         return Anomaly("aborted-read", f"{returned}, although {named(attempt)} failed", read, [shown])
     if attempt.invoke > end_of(read):

@@ -166,7 +166,7 @@ class Inquiry:
         if self.wake is None or now < self.wake:
             return
         if self.until is not None and now >= self.until:
-            self._finish(f"Nobody answered {self._ask.body} with {self._ask.answered}.", now)
+            self._finish(f"No node answered {self._ask.body} with {self._ask.answered}.", now)
             return
         node = self._next()
         if node is None:

@@ -66,7 +66,7 @@ def judge(
         return "unknown", f"The matrix was cut short: {told}."
     with_errors = sorted({each["system"] for each in controls if each["trouble"]})
     if with_errors:
-        return "unknown", f"{told}, and the controls of {_listed(with_errors)} had trouble."
+        return "unknown", f"{told}, and the controls of {_listed(with_errors)} had errors."
     if not tried:
         return "unknown", "There was no seeded bug to search for."
     return (True if results[FOUND] == tried else "unknown"), f"{told}."

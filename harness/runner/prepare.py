@@ -29,6 +29,7 @@ from ..faults.targets import Cluster
 from ..generators import lift
 from ..plugins import registry
 from ..plugins.source_files import is_ours, source_of
+from ..servers import Servers
 from ..store.directory import RunDirectory, is_run
 from .measurements import parse_requirements
 from .members import read_members, read_settings
@@ -228,7 +229,8 @@ def _workload(system: type[System], asked: str | None) -> str:
     # Whether a system speaks a workload of anyone's own, only its client can tell.
     if is_ours(found.value) and name not in system.workloads:
         spoken = ", ".join(system.workloads)
-        raise UsageError(f"{system.name} can't run the workload {name!r}; it has {spoken}.")
+        who = f"The adapter of {system.name}" if issubclass(system, Servers) else system.name
+        raise UsageError(f"{who} can't run the workload {name!r}; it has {spoken}.")
     return found.reference if found.file else name
 
 

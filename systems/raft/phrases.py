@@ -90,7 +90,7 @@ def note(kind: str, fields: Mapping[str, Any]) -> str:
 def _role(fields: Mapping[str, Any]) -> str:
     role, term, leader = fields["role"], fields["term"], fields.get("leader")
     if role == "follower":
-        return f"follows {leader} in term {term}" if leader else f"follows nobody in term {term}"
+        return f"follows {leader} in term {term}" if leader else f"knows no leader in term {term}"
     return f"is {role} in term {term}"
 
 

@@ -98,5 +98,5 @@ def test_a_deciding_step_names_its_node_and_its_handler():
     case = read_replay(Path(__file__).parents[1] / "replays" / "raft-forget-vote.json").case
     cause = find_cause(case, seconds=1e3, jobs=1)
     first = decisions(cause)[0]
-    assert first.text.endswith("on disk; in that step n2 follows nobody in term 0")
+    assert first.text.endswith("on disk; in that step n2 knows no leader in term 0")
     assert first.handler.startswith("RaftNode.started, ")

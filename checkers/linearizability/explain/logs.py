@@ -50,7 +50,7 @@ class Logs(DataType):
         """Return the rule that is broken."""
         del names, origin
         told = {
-            "never-sent": "Nothing is in the log that nobody sent.",
+            "never-sent": "The log holds only what was sent.",
             "offset-twice": "An offset has one value, for everybody and for good.",
             "value-twice": "What is sent once is appended once.",
             "poll-back": "A poll returns entries in the order of the log.",

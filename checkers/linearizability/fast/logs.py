@@ -75,7 +75,7 @@ class _Log:
                     return wrong
         lost = [call for name, call in self._senders.items() if name not in self._offset_of]
         if any(self._described[call].known for call in lost):
-            return Undecided("a send has no offset, and nobody polled its value")
+            return Undecided("a send has no offset, and its value was never polled")
         return self._skipping(watch) or self._in_order(watch)
 
     def _tell(self, offset: int, value: Hashable, call: int) -> Refutation | None:

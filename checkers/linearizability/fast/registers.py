@@ -123,7 +123,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None =
         value = kinds.values[kinds.writes[calls.kinds[call]]]
         return Undecided(f"the value {show(value)} was observed and has several writers")
     if found == zones.NEVER_WRITTEN:
-        return Undecided("a value was observed that nobody wrote")
+        return Undecided("a value was observed that was never written")
     watch.begin("put the clusters in order")
     aside = zeros(count)
     observers = plain(aside[: zones.find_readers(accesses, clusters, aside)])[::-1]

@@ -34,7 +34,7 @@ def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[int, str]]:
             continue
         budget.charge(1 + sum(map(len, lines)))
         if not _is_right(operation.f, lines, operation.result, budget):
-            yield operation.invoke, f"the {operation.f} job at line {operation.invoke} has a wrong output"
+            yield operation.invoke, f"the {operation.f} job at position {operation.invoke} has a wrong output"
 
 
 def _is_right(f: str, lines: Sequence[str], output: Any, budget: Budget) -> bool:

@@ -31,9 +31,12 @@ def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[int, str]]:
     stamped = [each for each in answered if _stamp(each) and _times(each)]
     for each in stamped:
         if _is_pair(each.value) and tuple(each.value) >= _stamp(each):
-            yield each.invoke, f"the operation at line {each.invoke} got a timestamp not after its own"
+            yield each.invoke, f"the operation at position {each.invoke} got a timestamp not after its own"
         if evidence.epoch is not None and _is_off(each, evidence.epoch):
-            yield each.invoke, f"the timestamp at line {each.invoke} is further from true time than it claims"
+            yield (
+                each.invoke,
+                f"the timestamp at position {each.invoke} is further from true time than it claims",
+            )
     for node in sorted({str(each.result.get("node")) for each in stamped}):
         yield from _back([each for each in stamped if str(each.result.get("node")) == node])
     ids: set[str] = set()
@@ -54,7 +57,10 @@ def _back(of_one_node: list[Operation]) -> Iterator[tuple[int, str]]:
     for each in of_one_node:
         if greatest[bisect_left(ends, each.time or 0)] >= _stamp(each):
             node = each.result.get("node")
-            yield each.invoke, f"the timestamp at line {each.invoke} is not after an earlier one of {node}"
+            yield (
+                each.invoke,
+                f"the timestamp at position {each.invoke} is not after an earlier one of {node}",
+            )
 
 
 def _is_off(each: Operation, epoch: int) -> bool:

@@ -68,8 +68,8 @@ def test_the_certificates_that_are_broken_below_hold_as_they_are():
         ({"operations": [5]}, "did not wait"),
         ({"operations": [1]}, "no operation at position 1"),
         ({"operations": ["2"]}, "list of positions"),
-        ({"operations": []}, "nobody may have wanted"),
-        ({"operations": [3]}, "nobody may have wanted"),
+        ({"operations": []}, "may have been idle"),
+        ({"operations": [3]}, "may have been idle"),
     ],
 )
 def test_a_false_or_malformed_stall_is_refused(change, complaint):
@@ -101,7 +101,7 @@ def test_false_or_malformed_progress_is_refused(change, complaint):
 def test_progress_over_a_stall_is_refused():
     verification = verify(PROGRESS, STALLED)
     assert verification.holds is False
-    assert verification.reason == "Nobody was served from 2 s to 20 s, though operations waited."
+    assert verification.reason == "No operation was served from 2 s to 20 s, though operations waited."
 
 
 def test_progress_over_a_stall_whose_load_ended_is_refused():
@@ -109,7 +109,7 @@ def test_progress_over_a_stall_whose_load_ended_is_refused():
         [line(0, "invoke", 1), line(0, "ok", 2), line(1, "invoke", 3), line(1, "info", 15)]
     )
     verification = verify(PROGRESS, given_up)
-    assert verification.reason == "Nobody was served from 2 s to 15 s, though operations waited."
+    assert verification.reason == "No operation was served from 2 s to 15 s, though operations waited."
 
 
 def test_an_operation_that_was_answered_early_did_not_wait():

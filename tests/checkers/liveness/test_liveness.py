@@ -96,7 +96,7 @@ def test_an_answer_to_an_operation_of_the_span_is_progress():
     assert result.valid is True
     assert (
         result.reason
-        == "1 operation was served while enough nodes were healthy, and nobody waited for 10.0 s in vain."
+        == "1 operation was served while enough nodes were healthy, and service never stalled for 10.0 s."
     )
 
 
@@ -176,7 +176,7 @@ def test_without_a_span_nothing_is_known():
 def test_when_nobody_asks_nothing_is_known():
     result = check([healthy(0, 100)], [])
     assert result.valid == "unknown"
-    assert "nobody asked" in result.reason
+    assert "too few requests" in result.reason
 
 
 def test_one_stall_of_two_calm_sets_is_told_once_and_the_longer_one():

@@ -59,11 +59,11 @@ def test_one_value_that_was_proposed_keeps_every_rule():
             "AGR",
             "a learnt that [1] was chosen for slot 7, and later that null was.",
         ),
-        ((proposed("a", 1), chosen("b", 2)), "VALIDITY", "b learnt 2, which nobody had proposed."),
+        ((proposed("a", 1), chosen("b", 2)), "VALIDITY", "b learnt 2, which was never proposed."),
         (
             (proposed("a", 1, key="x"), chosen("b", 1, key="y")),
             "VALIDITY",
-            'b learnt 1 for key "y", which nobody had proposed.',
+            'b learnt 1 for key "y", which was never proposed.',
         ),
         (
             (issued("a", [1, "p"], 1, key="x"), issued("b", [1, "p"], 2, key="x"), chosen("c", 2, key="x")),

@@ -83,7 +83,7 @@ def test_a_request_may_be_carried_out_once_or_be_in_doubt(kind, notes):
         ("ok", [executed("s1"), executed("s2")], "DUP", "by s1 and by s2"),
         ("info", [executed("s1"), executed("s1")], "DUP", "by s1 twice"),
         ("ok", [AGAIN, executed("s1")], "DUP", "by s1 twice"),
-        ("ok", [], "LOST", "nobody had carried it out"),
+        ("ok", [], "LOST", "no server had carried it out"),
         ("info", [balancer("ejected"), balancer("routed")], "LOST", "to s1, which it knew to be gone"),
     ],
 )

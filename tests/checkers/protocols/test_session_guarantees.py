@@ -96,7 +96,7 @@ def test_sessions_agree_which_of_two_writes_is_newer():
 
 
 def test_a_value_that_nobody_wrote_is_none_that_a_session_may_read():
-    assert sentence((1, "get", "x", 7)) == "Process 1 read 7 from x, which nobody had written."
+    assert sentence((1, "get", "x", 7)) == "Process 1 read 7 from x, which was never written."
 
 
 @pytest.mark.parametrize(

@@ -161,12 +161,12 @@ def test_a_lease_is_judged_by_certain_bounds(case):
 
 def test_witnesses_speak_of_revisions_and_of_seconds():
     assert checked(Watches, WATCHES["the start is missed"][0]).reason == (
-        "The watch of process 1 at line 7, opened at revision 3, began with revision 7 and missed"
-        ' revision 3: the deletion of "x", according to the delete of process 0 at line 3.'
+        "The watch of process 1 at position 6, opened at revision 3, began with revision 7 and missed"
+        ' revision 3: the deletion of "x", according to the delete of process 0 at position 2.'
     )
     assert checked(Leases, LEASES["gone after a renewal"][0]).reason == (
-        'The lease of "k" lasts 10 s, but the leased-keys of process 1 at line 7 found the key gone at'
-        " most 8.90 s after the renew of process 0 at line 3, which was acknowledged."
+        'The lease of "k" lasts 10 s, but the leased-keys of process 1 at position 6 found the key gone at'
+        " most 8.90 s after the renew of process 0 at position 2, which was acknowledged."
     )
 
 
