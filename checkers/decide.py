@@ -130,7 +130,8 @@ def _level(history: History, model: Model, asked: str | None) -> str:
         ModelMismatch: it is about real time, and the history has no clock.
     """
     tested = history.tested
-    level = asked or (tested.consistency if tested and model.dependencies else None)
+    named = tested.levels if tested and model.dependencies else ()
+    level = asked or next((each for each in reversed(LEVELS) if each in named), None)
     level = level or (STRICT if model.dependencies else LINEARIZABLE)
     if tested and not tested.real_time and (level == LINEARIZABLE or (level in LEVELS and is_strong(level))):
         raise ModelMismatch(

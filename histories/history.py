@@ -107,16 +107,35 @@ class Tested(NamedTuple):
     """False if the file tells only the order of each client's own operations."""
     starts_empty: bool = False
     """True if the test is known to begin with an empty system."""
+    other_levels: tuple[str, ...] = ()
+    """The levels that the test names after `consistency`."""
+    assume: tuple[str, ...] = ()
+    """Elle's assumptions about the order of a register's values, such as `wfr-keys`."""
+    total: int | float | None = None
+    """The sum of a bank's balances."""
+
+    @property
+    def levels(self) -> tuple[str, ...]:
+        """All consistency levels that the test names."""
+        return (self.consistency, *self.other_levels) if self.consistency else ()
 
     @property
     def remark(self) -> str:
         """The same for the verdict."""
         if not self.real_time:
             return f"the file has sessions and no clock, so it can show {self.consistency} at most"
-        what, option = (self.model, "--model") if self.model else (self.consistency, "--consistency")
-        return (
-            f"according to {self.source} the test was for {what}, which is checked unless {option} is given"
-        )
+        said = [
+            f"{what}, which is checked unless {option} is given"
+            for what, option in (
+                (self.model, "--model"),
+                (" and ".join(self.levels), "--consistency"),
+                (self.total is not None and f"a total of {self.total}", "--initial"),
+            )
+            if what
+        ]
+        claims = [f"was for {', and for '.join(said)}"] if said else []
+        claims += [f"assumes {' and '.join(self.assume)}"] if self.assume else []
+        return f"according to {self.source} the test {'; it '.join(claims)}"
 
 
 @dataclass(frozen=True, eq=False)

@@ -3,7 +3,7 @@
 The history alone doesn't tell a linearizable set from an eventually consistent one, nor which isolation level
 the database promised. The store does:
 
-    jepsen.log, test.jepsen   the options of the test: its workload and its consistency models
+    jepsen.log, test.jepsen   the test's options: workload, consistency models, assumptions, a bank's total
     the folder's name         Maelstrom names it after the workload: store/g-set/20240131T101500.000Z
     results.edn               which checker ran, by the names of its fields
 
@@ -19,11 +19,11 @@ from typing import TYPE_CHECKING
 from .history import Tested
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Mapping
     from pathlib import Path
 
-LOOKED_AT = 1 << 20
-"""Bytes of each file. The options stand at the beginning of a log."""
+HEAD_BYTES = 1 << 20
+"""How much of each file is read. The options stand at the beginning of a log."""
 OF_MAELSTROM = {
     **{
         name: name
@@ -35,20 +35,15 @@ OF_MAELSTROM = {
 RUN_FOLDER = re.compile(r"[0-9]{8}T[0-9]{6}.*|latest|current")
 WORKLOAD = re.compile(rb"(?:\s:workload :|\s-w |\s--workload[ =])([a-z-]+)")
 LEVELS = re.compile(
-    # As a field of the test, as an option, or as an option in test.jepsen, where two bytes precede a string.
-    rb"(?::consistency-models\s+[\[(]|--consistency-models\W{1,3}?|:expected-consistency-model )"
-    rb"(:?[a-z][a-z-]+(?:(?:\s+:|,)[a-z-]+)*)"
+    rb":consistency-models\s+(?:[\[(]|#\{)([\w\s:.+,-]*)"
+    rb"|:expected-consistency-model\s+:([\w.+-]+)"
+    # In test.jepsen the option and its value are Fressian strings: 0xe3 and a length precede a long one.
+    rb"|--(?:consistency-models|expected-consistency-model)(?:\xe3.|\W{1,3}?)(\w[\w.+,-]*)",
+    re.DOTALL,
 )
-STRONGEST_FIRST = (
-    *("strict-serializable", "strong-serializable", "strong-session-serializable", "serializable"),
-    *(
-        "strong-snapshot-isolation",
-        "strong-session-snapshot-isolation",
-        "snapshot-isolation",
-        "repeatable-read",
-    ),
-    *("parallel-snapshot-isolation", "read-atomic", "monotonic-atomic-view", "read-committed"),
-)
+ASSUMPTIONS = re.compile(rb":((?:wfr|sequential|linearizable)-keys)\?\s+true")
+BANK_TOTAL = re.compile(rb":total-amount\s+(-?[0-9]{1,18})(\.[0-9]{1,18})?[MN]?[\s,}]")
+OVERDRAFT = re.compile(rb":negative-balances\?\s+true")
 CHECKERS = (
     # set-full fails a test without lost elements only if it was told that the set is linearizable.
     (rb":valid\? false,\s+:lost-count 0\b", "grow-set"),
@@ -68,22 +63,48 @@ def tested(history: Path, functions: Collection[str]) -> Tested | None:
     if folder.parent.name == "independent":  # the history of one key
         folder = folder.parent.parent
     logs = {name: _beginning(folder / name) for name in ("jepsen.log", "test.jepsen")}
+    workload, source = _maelstrom_workload(folder, logs["jepsen.log"])
     if set(functions) == {"txn"}:
-        for name, text in logs.items():
-            if found := LEVELS.search(text):
-                levels = re.findall("[a-z-]+", found[1].decode())
-                level = next((each for each in STRONGEST_FIRST if each in levels), levels[0])
-                return Tested(consistency=level, source=name)
-    return _workload(folder, logs["jepsen.log"], functions)
+        return _of_transactions(logs, source if workload == "txn-rw-register" else "")
+    if workload in OF_MAELSTROM:
+        return Tested(OF_MAELSTROM[workload], source=source, starts_empty=True)
+    if set(functions) <= {"read", "transfer"} and (bank := _of_bank(logs["jepsen.log"])):
+        return bank
+    return _of_results(folder, functions)
 
 
-def _workload(folder: Path, log: bytes, functions: Collection[str]) -> Tested | None:
+def _maelstrom_workload(folder: Path, log: bytes) -> tuple[str, str]:
+    """Return the name of a Maelstrom workload and where it was found, or two empty strings."""
+    known = (*OF_MAELSTROM, "txn-rw-register")
     found = WORKLOAD.search(log)
-    if found and found[1].decode() in OF_MAELSTROM:
-        return Tested(OF_MAELSTROM[found[1].decode()], source="jepsen.log", starts_empty=True)
+    if found and found[1].decode() in known:
+        return found[1].decode(), "jepsen.log"
     for each in (folder, folder.resolve()):  # store/latest is a link
-        if each.parent.name in OF_MAELSTROM and RUN_FOLDER.fullmatch(each.name):
-            return Tested(OF_MAELSTROM[each.parent.name], source="the folder's name", starts_empty=True)
+        if each.parent.name in known and RUN_FOLDER.fullmatch(each.name):
+            return each.parent.name, "the folder's name"
+    return "", ""
+
+
+def _of_transactions(logs: Mapping[str, bytes], maelstrom_source: str) -> Tested | None:
+    """Return the levels and assumptions. Maelstrom sets `:wfr-keys?` for registers without logging it."""
+    stated = [each.decode() for each in ASSUMPTIONS.findall(logs["jepsen.log"])]
+    assume = tuple(dict.fromkeys([*stated, "wfr-keys"] if maelstrom_source else stated))
+    for name, text in logs.items():
+        lists = b" ".join(part for found in LEVELS.findall(text) for part in found).decode()
+        if levels := list(dict.fromkeys(re.findall(r"[\w.+-]+", lists))):
+            return Tested(consistency=levels[0], other_levels=tuple(levels[1:]), assume=assume, source=name)
+    return Tested(assume=assume, source=maelstrom_source or "jepsen.log") if assume else None
+
+
+def _of_bank(log: bytes) -> Tested | None:
+    model = "overdraft-bank" if OVERDRAFT.search(log) else None
+    if found := BANK_TOTAL.search(log):
+        total = float(found[1] + found[2]) if found[2] else int(found[1])
+        return Tested(model, total=total, source="jepsen.log")
+    return Tested(model, source="jepsen.log") if model else None
+
+
+def _of_results(folder: Path, functions: Collection[str]) -> Tested | None:
     results = _beginning(folder / "results.edn")
     for fields, model in CHECKERS:
         if re.search(fields, results):
@@ -97,6 +118,6 @@ def _beginning(path: Path) -> bytes:
         if not path.is_file():  # a pipe would block
             return b""
         with path.open("rb") as file:
-            return file.read(LOOKED_AT)
+            return file.read(HEAD_BYTES)
     except OSError:
         return b""

@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..linearizability.check import check_linearizable
-from ..models.bank_total import BankTotal
+from ..models.bank_total import BankTotal, total
 from ..result import CheckResult, Violation
 from ..values import name_of_key
 from . import levels
@@ -52,18 +52,18 @@ def check_bank(history: History, model: Model, level: str, initial: Any, budget:
 
 def _wrong_total(history: History, initial: Any) -> tuple[str, Operation] | None:
     """Return the first read whose balances add up to something else than before."""
-    totals: dict[int, int] = {}
+    totals: dict[int, float | None] = {}
     for index, operation in enumerate(history):
         if operation.f != "read" or operation.status != "ok":
             continue
-        total = sum(operation.result.values())
-        start = sum(initial.values()) if isinstance(initial, dict) else total
+        found = total(operation.result)
+        start = total(initial) if isinstance(initial, (dict, list)) else found
         expected = totals.setdefault(history.key[index], start)
-        if total != expected:
+        if found != expected:
             of = "" if operation.key is None else f" of {name_of_key(operation.key)}"
             summary = (
                 f"G-single (read skew): the read at position {operation.invoke} found balances{of} that add"
-                f" up to {total:,}, and there are {expected:,}."
+                f" up to {found:,}, and there are {expected:,}."
             )
             return summary, operation
     return None

@@ -10,10 +10,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from .levels import ANOMALIES, CAUSAL, DEFAULT, LEVELS, LINEARIZABLE, OF_REGISTERS, SESSIONS
+from .levels import ANOMALIES, CAUSAL, DEFAULT, LEVELS, LINEARIZABLE, OF_REGISTERS, SESSIONS, implied
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable
 
     from ..result import CheckResult
 
@@ -91,6 +91,14 @@ def level_named(name: str) -> str:
     near = get_close_matches(level, DECIDED, 1)
     meant = f" (did you mean {near[0]}?)" if near else ""
     raise LevelError(f"There is no level {name!r}{meant}; known are {', '.join(DECIDED)}.")
+
+
+def not_implied(names: Iterable[str]) -> list[str]:
+    """Drop the levels that another one in a list implies. Unknown names are kept as they are."""
+    levels = list(dict.fromkeys(SYNONYMS.get(name.lower(), name.lower()) for name in names))
+    covered = {weaker for level in levels if level in LEVELS for weaker in implied(level) - {level}}
+    covered |= {level for level, (_, stronger, _) in BETWEEN.items() if stronger in (*covered, *levels)}
+    return [level for level in levels if level not in covered]
 
 
 def decide_between(level: str, decide: Callable[[str], CheckResult]) -> CheckResult:

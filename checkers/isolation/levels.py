@@ -20,7 +20,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Iterable
 
 PROCESS, REALTIME = "-process", "-realtime"
 """What the name of a cycle ends with if one of its edges is of this kind."""
@@ -134,10 +134,3 @@ def ruled_out(anomalies: Iterable[str]) -> list[str]:
     """Return the levels that a history with these anomalies does not have, weaker ones first."""
     found = set(anomalies)
     return [level for level in LEVELS if found & forbidden(level)]
-
-
-def strongest(levels: Collection[str]) -> list[str]:
-    """Return those of some levels that no other one of them implies."""
-    return [
-        level for level in levels if not any(level != other and level in implied(other) for other in levels)
-    ]

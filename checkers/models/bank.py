@@ -1,7 +1,8 @@
 """A bank: accounts, transfers between them, and reads of all balances at once.
 
 An account is named by a string or a number, and its name in a balance is text, as in JSON: 6 and "6" are one
-account. Accounts that nobody names hold 0.
+account. Balances may also be a list, whose positions are the accounts. An account that is not named holds 0.
+A balance of null is never legal, as in Jepsen's checker. Amounts may be decimals (`amounts.py`).
 
 *The opening balances.* Where they aren't stated (null), any will do that keep all accounts as they must be.
 Then the state before the first read in a linearization says how far each account has moved since the
@@ -15,7 +16,8 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from ..values import ANYTHING, same, show
-from .base import ILLEGAL, Call, Model, ModelMismatch, is_integer, reads_return, unapplied_complaint
+from .amounts import are_balances, by_account, is_amount, plus
+from .base import ILLEGAL, Call, Model, ModelMismatch, reads_return, unapplied_complaint
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -42,14 +44,14 @@ class Bank(Model):
         return reads_return(dict, calls)
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for accounts and whole amounts."""
+        """Ask for accounts and amounts."""
         problem = super().complaint(call) or unapplied_complaint(call)
         if problem:
             return problem
         if call.f == "transfer":
             return _transfer_complaint(call)
-        if call.known and call.result is not ANYTHING and not _are_balances(call.result):
-            return f"needs {{account: whole number}} as its result, not {show(call.result)}"
+        if call.known and call.result is not ANYTHING and not are_balances(call.result):
+            return f"needs {{account: number}} as its result, not {show(call.result)}"
         return None
 
     def is_observer(self, call: Call) -> bool:
@@ -60,7 +62,9 @@ class Bank(Model):
         """Ask for balances, or for null where they aren't known."""
         if initial is None:
             return (_UnopenedOverdraftBank if self.overdraft else _Unopened)(overdraft=self.overdraft), None
-        if not _are_balances(initial) or (not self.overdraft and any(each < 0 for each in initial.values())):
+        if not are_balances(initial) or any(
+            each is None or (each < 0 and not self.overdraft) for each in by_account(initial).values()
+        ):
             raise ModelMismatch(
                 f"The model {self.name} can't begin with {show(initial)}: name a balance for each account,"
                 ' such as {"a": 10, "b": 0}, or null for any.'
@@ -69,9 +73,9 @@ class Bank(Model):
 
     def step(self, state: Any, call: Call) -> Any:
         """Return the balances afterwards, without those that are 0."""
-        balances = _balances(state)
+        balances = by_account(state)
         if call.f == "read":
-            fits = not call.known or call.result is ANYTHING or _balances(call.result) == balances
+            fits = not call.known or call.result is ANYTHING or by_account(call.result) == balances
             return state if fits else ILLEGAL
         source, target, amount = str(call.value["from"]), str(call.value["to"]), call.value["amount"]
         if not self.overdraft and balances.get(source, 0) < amount:
@@ -107,8 +111,8 @@ class _Unopened(Bank):
         if state is not None and "balances" in state:
             after = self._bank.step(state["balances"], call)
             return after if after is ILLEGAL else {"balances": after}
-        moved: dict[str, int] = {} if state is None else state["moved"]
-        least: dict[str, int] = {} if state is None else state["least"]
+        moved: dict[str, float] = {} if state is None else state["moved"]
+        least: dict[str, float] = {} if state is None else state["least"]
         if call.f == "read":
             return (
                 state
@@ -117,14 +121,16 @@ class _Unopened(Bank):
             )
         source, target, amount = str(call.value["from"]), str(call.value["to"]), call.value["amount"]
         after = _moved(moved, source, target, amount)
-        low = min(least.get(source, 0), moved.get(source, 0) - amount)
+        low = min(least.get(source, 0), plus(moved.get(source, 0), -amount))
         return {"moved": after, "least": {**least, source: low}}
 
-    def _opened(self, moved: dict[str, int], least: dict[str, int], found: Mapping[Any, int]) -> Any:
-        balances = _balances(found)
+    def _opened(self, moved: dict[str, float], least: dict[str, float], found: Any) -> Any:
+        balances = by_account(found)
+        if None in balances.values():
+            return ILLEGAL
         if not self._overdraft:
             for account in {*balances, *moved, *least}:
-                opening = balances.get(account, 0) - moved.get(account, 0)
+                opening = plus(balances.get(account, 0), -moved.get(account, 0))
                 if opening < 0 or opening + least.get(account, 0) < 0:
                     return ILLEGAL
         return {"balances": balances}
@@ -142,21 +148,13 @@ def _transfer_complaint(call: Call) -> str | None:
         not isinstance(value, Mapping)
         or set(value) != _FIELDS
         or not all(type(value[end]) in (int, str) for end in ("from", "to"))
-        or not is_integer(value["amount"])
+        or not is_amount(value["amount"])
         or value["amount"] < 0
     ):
-        return f'needs {{"from": account, "to": account, "amount": whole number}}, not {show(value)}'
+        return f'needs {{"from": account, "to": account, "amount": number}}, not {show(value)}'
     if call.known and call.result is not None and not same(call.result, value):
         return f"was invoked with {show(value)} and completed with {show(call.result)}"
     return None
-
-
-def _are_balances(value: Any) -> bool:
-    return isinstance(value, Mapping) and all(map(is_integer, value.values()))
-
-
-def _balances(named: Mapping[Any, int]) -> dict[str, int]:
-    return {str(account): balance for account, balance in named.items() if balance}
 
 
 def _moves(call: Call) -> bool:
@@ -164,8 +162,8 @@ def _moves(call: Call) -> bool:
     return value["amount"] > 0 and str(value["from"]) != str(value["to"])
 
 
-def _moved(balances: dict[str, int], source: str, target: str, amount: int) -> dict[str, int]:
+def _moved(balances: dict[str, float], source: str, target: str, amount: float) -> dict[str, float]:
     after = dict(balances)
-    after[source] = after.get(source, 0) - amount
-    after[target] = after.get(target, 0) + amount
-    return after if all(after.values()) else _balances(after)
+    after[source] = plus(after.get(source, 0), -amount)
+    after[target] = plus(after.get(target, 0), amount)
+    return after if all(after.values()) else by_account(after)

@@ -6,11 +6,12 @@ first, any will do that all reads agree on.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from functools import reduce
 from typing import Any, ClassVar
 
 from ..values import ANYTHING, show
-from .base import ILLEGAL, Call, Model, ModelMismatch, is_integer, unapplied_complaint
+from .amounts import are_balances, by_account, is_amount, plus
+from .base import ILLEGAL, Call, Model, ModelMismatch, unapplied_complaint
 
 
 class BankTotal(Model):
@@ -30,13 +31,13 @@ class BankTotal(Model):
             return (
                 None
                 if total(call.result) is not None
-                else f"needs {{account: whole number}}, not {show(call.result)}"
+                else f"needs {{account: number}}, not {show(call.result)}"
             )
         return problem
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
         """Ask for a total, for balances, or for null where it isn't known."""
-        state = initial if is_integer(initial) else total(initial)
+        state = None if initial is None else plus(initial, 0) if is_amount(initial) else total(initial)
         if state is None and initial is not None:
             raise ModelMismatch(
                 f"The model {self.name} can't begin with {show(initial)}: name a total or balances."
@@ -55,8 +56,8 @@ class BankTotal(Model):
         return found if state in (None, found) else ILLEGAL
 
 
-def total(balances: Any) -> int | None:
-    """Return the sum of balances, or None if these are none."""
-    if not isinstance(balances, Mapping) or not all(map(is_integer, balances.values())):
+def total(balances: Any) -> float | None:
+    """Return the sum of the balances that are not null, or None if the value is something else."""
+    if not are_balances(balances):
         return None
-    return sum(balances.values())
+    return reduce(plus, filter(None, by_account(balances).values()), 0)

@@ -171,5 +171,8 @@ def _none_fits(calls: Sequence[_Placed], watch: Watch) -> str:
         closest = [model for model in models if call.f in model.functions]
         if not closest:
             return f"{where}: none has the operation {name}."
-        return f"{where}; {closest[0].name} comes closest, but {name} {closest[0].complaint(call)}."
+        # A model that takes the invocation objects only to the result, which is then what is wrong.
+        asked = call._replace(result=None, known=False)
+        best = next((model for model in closest if model.complaint(asked) is None), closest[0])
+        return f"{where}; {best.name} comes closest, but {name} {best.complaint(call)}."
     return "The history has no operation."

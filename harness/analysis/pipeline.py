@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import nullcontext
 from dataclasses import replace
+from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeAlias
 
@@ -95,34 +96,47 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         return conclude([result], operations=len(history), remarks=history.notes, history=history)
     options, defaults = (options, []) if of_run else _with_defaults(history, model, options)
     case = Case(history, model, options, budget)
-    result, remarks = decide(case), list[str]()
+    remarks: list[str] = []
+    decided = partial(_decided, remarks=remarks, of_run=of_run)
+    if history.tested is None:
+        results = [decided(case)]
+    else:
+        from .store_claims import check_claims  # noqa: PLC0415  only for files that say what was tested
+
+        results = check_claims(case, decided)
+    result = results[0]
+    measured = options.sensitivity and result.valid is True
+    return conclude(
+        results,
+        model=name,
+        operations=result.operations,
+        sensitivity=_sensitivity(history, model, result, budget) if measured else None,
+        remarks=(*history.notes, *defaults, *dict.fromkeys(remarks)),
+        history=history,
+    )
+
+
+def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
+    """Decide one case, try the other interpretations of its file, and append any remarks."""
+    history, model, options = case.history, case.model, case.options
+    result, said = decide(case), list[str]()
     if result.valid is False and not of_run:
         from .interpretations.second_look import look_again  # noqa: PLC0415  only for invalid histories
 
-        result, remarks = look_again(result, case)
+        result, said = look_again(result, case)
     if result.valid is True and options.order is None and needs_time_order(history):
         from .interpretations.second_look import confirm_by_time  # noqa: PLC0415  only for such files
 
         result = confirm_by_time(result, case)
     if result.valid is True and not isinstance(model, WorkloadModel):  # those have rules of their own
-        result, remarks = require_observations(result, history, model)
-    result = _completed(result, options)
-    measured = options.sensitivity and result.valid is True
-    return conclude(
-        [result],
-        model=name,
-        operations=result.operations,
-        sensitivity=_sensitivity(history, model, result, budget) if measured else None,
-        remarks=(*history.notes, *defaults, *remarks),
-        history=history,
-    )
+        result, said = require_observations(result, history, model)
+    remarks += said
+    return _completed(result, options)
 
 
 def _with_defaults(history: History, model: Model, options: CheckOptions) -> tuple[CheckOptions, list[str]]:
     """Fill in the options that the file leaves no doubt about, and say so."""
     remarks = []
-    if options.consistency is None and history.tested is not None and model.dependencies:
-        options = replace(options, consistency=history.tested.consistency)  # the history's notes say so
     if model.name == "kv" and not options.states_initial:
         from .interpretations.values import begins_with_empty_strings  # noqa: PLC0415  only for this model
 

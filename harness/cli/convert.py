@@ -41,7 +41,11 @@ def convert(file: Path, out: Path, **options: Any) -> int:
         raise UsageError(f"{out} can't be written: {error.strerror}.") from error
     click.echo(f"{len(history):,} operations are in {out}.")
     tested = history.tested
-    if tested is not None and (tested.consistency or tested.model):
-        flag = f"--consistency {tested.consistency}" if tested.consistency else f"--model {tested.model}"
-        click.echo(f"That format can't say what was tested, so check it with {flag}")
+    if tested is not None:
+        assumed = "".join(f" --assume {each}" for each in tested.assume)
+        checks = [f"--consistency {level}{assumed}" for level in tested.levels]
+        checks += [f"--model {tested.model}"] if tested.model else []
+        checks += [f"--model bank-total --initial {tested.total}"] if tested.total is not None else []
+        flags = ", and with ".join(checks) or assumed.lstrip()
+        click.echo(f"That format can't say what was tested, so check it with {flags}")
     return VALID

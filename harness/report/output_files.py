@@ -81,6 +81,7 @@ def write_files(files: Files, verdict: Verdict, path: Path) -> None:
             _say(f"the verdict is {why}, so {files.certificate} was not written.")
         else:
             _write(files.certificate, json.dumps(versioned(verdict.certificate)) + "\n", "certificate")
+            _say_what_is_not_proved(verdict)
     if files.dot is not None:
         from .witness.dot import render_dot  # noqa: PLC0415  only when asked for
 
@@ -106,6 +107,16 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
 
         document["context"] = {"operations": context_of(verdict.violations, verdict.history)["operations"]}
     return document
+
+
+def _say_what_is_not_proved(verdict: Verdict) -> None:
+    from .explanation import MODELS, OWN_MODEL, WORKLOADS  # noqa: PLC0415  only with a certificate
+
+    if verdict.model not in (*MODELS, *WORKLOADS):
+        _say(OWN_MODEL)
+    elif verdict.valid is True and len(verdict.checks) > 1:
+        first, *others = (check.checker for check in verdict.checks)
+        _say(f"the certificate proves {first} only, and not {', '.join(others)}.")
 
 
 def write_junit(target: Path, verdicts: Sequence[Mapping[str, Any]]) -> None:

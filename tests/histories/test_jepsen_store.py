@@ -76,7 +76,12 @@ def test_the_store_names_the_model(store, capsys, history, files, folder, model,
     [
         ("jepsen.log", "lein run test --consistency-models read-committed --rate 5", "read-committed"),
         ("jepsen.log", " :consistency-models (:read-uncommitted)\n", "read-uncommitted"),
-        ("jepsen.log", " :consistency-models [:read-committed :serializable]\n", "serializable"),
+        (
+            "jepsen.log",
+            " :consistency-models [:read-committed :serializable]\n",
+            "read-committed serializable",
+        ),
+        ("test.jepsen", "--consistency-models\xe3Acausal,PL-2+\xe3", "causal PL-2+"),
         ("jepsen.log", " :expected-consistency-model :snapshot-isolation\n", "snapshot-isolation"),
         (
             "test.jepsen",
@@ -86,7 +91,7 @@ def test_the_store_names_the_model(store, capsys, history, files, folder, model,
     ],
 )
 def test_the_store_names_the_level(store, name, text, level):
-    assert read_history(store(LOST_UPDATE, {name: text})).tested.consistency == level
+    assert read_history(store(LOST_UPDATE, {name: text})).tested.levels == tuple(level.split())
 
 
 def test_the_verdict_says_where_the_level_came_from_and_an_option_wins(store, capsys):
@@ -102,3 +107,70 @@ def test_the_link_to_the_latest_run_is_followed(store, capsys):
     run = store(STALE_SET, {}, "g-set")
     (latest := run.parents[1] / "latest").symlink_to(run)
     assert verdict(capsys, latest)["model"] == "g-set"
+
+
+def at_once(*transactions):
+    lines = [
+        f"{{:process {n}, :type :invoke, :f :txn, :value {each}}}\n" for n, each in enumerate(transactions)
+    ]
+    return "".join(lines) + "".join(lines).replace(":invoke", ":ok")
+
+
+WRITE_SKEW = at_once("[[:r 1 nil] [:w 2 1]]", "[[:r 2 nil] [:w 1 1]]")
+SERIAL = at_once("[[:w 1 1]]", "[[:r 1 1]]")
+
+
+@pytest.mark.parametrize(
+    ("history", "levels", "valid", "checks"),
+    [
+        (WRITE_SKEW, "[:snapshot-isolation :repeatable-read]", False, "repeatable-read snapshot-isolation"),
+        (WRITE_SKEW, "#{:PL-2.99\n  :PL-SI}", False, "repeatable-read snapshot-isolation"),
+        (WRITE_SKEW, "[:read-committed :PL-SI :cursor-stability]", True, "snapshot-isolation"),
+        (
+            WRITE_SKEW,
+            "[:read-committed :update-serializable]",
+            "unknown",
+            "update-serializable read-committed",
+        ),
+        (WRITE_SKEW, "[:view-serializable :serializable]", False, "serializable view-serializable"),
+        (SERIAL, "[:serializable :view-serializable]", "unknown", "view-serializable serializable"),
+        (SERIAL, "[:serializable :never-heard-of]", "unknown", "never-heard-of serializable"),
+        (SERIAL, "[:session-guarantees]", "unknown", "session-guarantees"),
+    ],
+)
+def test_every_level_in_the_list_is_checked_or_named_as_unchecked(
+    store, capsys, history, levels, valid, checks
+):
+    found = verdict(capsys, store(history, {"jepsen.log": f" :consistency-models {levels}\n :rate 5"}))
+    assert (found["valid"], [each["checker"] for each in found["checks"]]) == (valid, checks.split())
+    assert valid is True or checks.split()[0] in found["reason"]
+
+
+def bank(*reads):
+    move = "{:from 0, :to 1, :amount 0.1M}"
+    steps = [step for read in reads for step in (("transfer", move, move), ("read", "nil", read))]
+    return edn(*steps)
+
+
+@pytest.mark.parametrize(
+    ("reads", "log", "valid"),
+    [
+        (["{0 49.9M, 1 50.1M}", "{0 49.8M, 1 50.2M}"], ":total-amount 100\n", True),
+        (["{0 47.9M, 1 48.1M}", "{0 47.8M, 1 48.2M}"], ":total-amount 100\n", False),
+        (["[0.1 0.2]", "[0.0 0.3]"], ":total-amount 0.3M}", True),
+        (["[10 10]", "[9.9 10.1]"], "", True),
+        (["[10 10]", "[9 9]"], "", False),
+        (["{0 20, 1 nil}"], "", False),
+        (["[10 10]", "nil"], "", False),
+        (["[0 10]", "[-0.1 10.1]"], ":total-amount 10\n :negative-balances? true", True),
+    ],
+)
+def test_a_bank_has_the_stated_total_in_any_form_of_balances(store, capsys, tmp_path, reads, log, valid):
+    run, proof = store(bank(*reads), {"jepsen.log": log}), tmp_path / "proof.json"
+    assert verdict(capsys, run, "--certificate", proof)["valid"] is valid
+    assert main(["verify", str(proof), str(run)]) == 0
+
+
+def test_an_incomplete_answer_is_blamed_and_not_the_kind_of_transaction(store, capsys):
+    reason = verdict(capsys, store(edn(("txn", "[[:r 8 nil] [:w 8 1]]", "[[:r 8 nil]]")), {}))["reason"]
+    assert "rw-register comes closest" in reason

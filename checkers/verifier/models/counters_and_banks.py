@@ -9,6 +9,9 @@
                        hold 0
     total n            the total is n, or not known yet            it is n
 
+Amounts are exact fractions of the decimals as written. A read with a null balance is never legal, and a null
+counts as nothing in a total.
+
 A bank of which only the total counts holds that alone; a read of it may be left out of any legal order.
 
 A bank's register holds its balances, without those that are 0. Its opening balances may be unknown: then
@@ -19,6 +22,8 @@ was, and is legal if that plus the least is negative nowhere (with `overdraw`, a
 
 from __future__ import annotations
 
+from fractions import Fraction
+from math import isfinite
 from typing import TYPE_CHECKING, Any
 
 from .steps import (
@@ -77,7 +82,7 @@ def _bank_total(request: Request) -> tuple[Transition, ...]:
         raise no_such(request, "bank-total")
     if not _are_balances(request.result):
         raise malformed(request, "must return balances")
-    return (Transition("total", found=sum(request.result.values())),)
+    return (Transition("total", found=_total(request.result)),)
 
 
 def _movement(request: Request) -> Hashable:
@@ -86,17 +91,36 @@ def _movement(request: Request) -> Hashable:
         raise malformed(request, "must name the accounts `from` and `to`, and an `amount`")
     source, target, amount = value["from"], value["to"], value["amount"]
     named = all(type(account) in (int, str) for account in (source, target))
-    if not named or type(amount) is not int or amount < 0 or (request.known and not request.applied):
-        raise malformed(request, "must name two accounts and a whole amount")
-    return (str(source), str(target), amount)
+    if not named or not _is_amount(amount) or amount < 0 or (request.known and not request.applied):
+        raise malformed(request, "must name two accounts and an amount")
+    return (str(source), str(target), _exact(amount))
+
+
+def _is_amount(value: Any) -> bool:
+    return type(value) is int or (type(value) is float and isfinite(value))
+
+
+def _exact(amount: float | None) -> Any:
+    return Fraction(repr(amount)) if type(amount) is float else amount
+
+
+def _accounts(balances: Any) -> Mapping[Any, Any]:
+    return balances if isinstance(balances, dict) else dict(enumerate(balances or ()))
 
 
 def _are_balances(value: Any) -> bool:
-    return isinstance(value, dict) and all(type(balance) is int for balance in value.values())
+    return (value is None or isinstance(value, (dict, list, tuple))) and all(
+        each is None or _is_amount(each) for each in _accounts(value).values()
+    )
 
 
-def _held(balances: Mapping[Any, int]) -> Hashable:
-    return ("object", frozenset((str(name), balance) for name, balance in balances.items() if balance))
+def _total(balances: Any) -> Any:
+    return sum(_exact(each or 0) for each in _accounts(balances).values())
+
+
+def _held(balances: Any) -> Hashable:
+    named = _accounts(balances).items()
+    return ("object", frozenset((str(name), _exact(balance)) for name, balance in named if balance != 0))
 
 
 def _transfer(step: Transition, held: Any) -> Hashable:
@@ -148,10 +172,12 @@ def _unopened(held: Any, source: str, target: str, amount: int) -> Hashable:
 def _balances(step: Transition, held: Any) -> Hashable:
     if held[0] != UNOPENED:
         return held if held == step.found else ILLEGAL
-    if step.left is True:
-        return step.found
     found: Any = step.found
     now, moved, least = dict(found[1]), dict(held[1]), dict(held[2])
+    if None in now.values():
+        return ILLEGAL
+    if step.left is True:
+        return step.found
     for account in {*now, *moved, *least}:
         opening = now.get(account, 0) - moved.get(account, 0)
         if min(opening, opening + least.get(account, 0)) < 0:
@@ -176,9 +202,9 @@ def _number(initial: Any) -> Callable[[Hashable], Hashable]:
 
 
 def _known_total(initial: Any) -> Callable[[Hashable], Hashable]:
-    held = sum(initial.values()) if _are_balances(initial) else initial
-    if held is not None and type(held) is not int:
+    if not _is_amount(initial) and not _are_balances(initial):
         raise cannot_begin("bank-total", initial)
+    held = _exact(initial) if initial is None or _is_amount(initial) else _total(initial)
     return lambda _: held
 
 
@@ -186,7 +212,9 @@ def _opening(model: str) -> Start:
     def start(initial: Any) -> Callable[[Hashable], Hashable]:
         if initial is None:
             return lambda _: (UNOPENED, frozenset(), frozenset())
-        if not _are_balances(initial) or (model == "bank" and any(each < 0 for each in initial.values())):
+        if not _are_balances(initial) or any(
+            each is None or (each < 0 and model == "bank") for each in _accounts(initial).values()
+        ):
             raise cannot_begin(model, initial)
         held = _held(initial)
         return lambda _: held

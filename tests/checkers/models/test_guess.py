@@ -71,8 +71,8 @@ def test_failed_operations_choose_nothing():
             [("read", None, 3), ("add", 1, 1), ("read", None, [1])],
             (
                 "The operation at position 4 fits no model that those before it fit (counter): read needs a"
-                " whole number as its result, not [1]; by itself it would fit cas-register, kv, register,"
-                " grow-set, set-full."
+                " whole number as its result, not [1]; by itself it would fit cas-register, bank,"
+                " overdraft-bank, kv, register, grow-set, set-full, bank-total."
             ),
         ),
         (
