@@ -94,7 +94,15 @@ def check_history(  # noqa: C901 - one branch for each way to decide
         from .isolation.single_operations import check_operations  # noqa: PLC0415  as above
 
         start = model.initial if initial is UNSET else initial
-        return check_operations(history, model, level, budget, start, options.get("initials", ()))
+        return check_operations(
+            history,
+            model,
+            level,
+            budget,
+            start,
+            options.get("initials", ()),
+            options.get("failed_cas", "ignored"),
+        )
     if weaker and model.name in BANKS and method == "auto":
         from .isolation.bank import check_bank  # noqa: PLC0415  as above
 

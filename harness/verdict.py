@@ -67,6 +67,7 @@ GATES = {
     "served-during-faults": "operations were ok during the faults that the system claims to serve under",
     "served-after-faults": "the system served again in time after each fault",
     "served-while-healthy": "most operations were served while there was no fault",
+    "requests-answered": "every type of request succeeded once, and no reply was malformed",
     "final-reads-answered": "every node answered a final read",
     "harness-sound": "the harness itself had no error",
     "trace-repeats": "the simulation went the same way in another process",

@@ -11,6 +11,7 @@ import time
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories.history import OK
@@ -29,9 +30,10 @@ from .evidence import violation_of_cycle, violation_of_flaw
 from .inference import graph_of
 from .sources import session_edges, sessions
 from .weak_levels import ORDERED_WEAK, WEAK, find_missed_cycle, find_weak_cycle
+from .write_conflicts import CURSOR_STABILITY, UPDATE_ATOMIC, is_confirmed
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from splitbrain.histories.history import History
 
@@ -46,6 +48,12 @@ STRICT, WEAKER = "LIN", "ISO"
 The anomaly is no kind: a smaller run of the same bug may show another one.
 """
 METHOD = "dependencies"
+DIRTY_READ_LEVELS = levels.implied("strong-read-uncommitted")
+SINGLE_CYCLE_ATTEMPTS = 6
+"""Version orders that are corrected by their shortest cycles alone, which gives the shortest explanations.
+
+After that the levels that need no version order are tried, and each attempt learns from many cycles.
+"""
 UNTESTED = "No operation completed with ok, so nothing was tested."
 SOLVER_MISSING = (
     "Some values were overwritten before anything read them, so a SAT solver must find the order of writes: "
@@ -100,51 +108,79 @@ def check_isolation(
             for each in verdict.violations
         )
         verdict = replace(verdict, violations=violations, certificate=proof)
-    if assume:
+    if assume and (assume != levels.WFR_KEYS or consistency in DIRTY_READ_LEVELS):  # other levels imply it
         assumed = verdict.certificate and {**verdict.certificate, "assume": assume}
         verdict = replace(verdict, reason=f"{verdict.reason} Assumed: {assume}.", certificate=assumed)
     return replace(verdict, operations=len(history), seconds=clock() - start)
 
 
 def _decide(inference: Inference, consistency: str, model: str) -> CheckResult:
-    if inference.undecided:
-        return CheckResult(consistency, "unknown", METHOD, inference.undecided)
+    if consistency in (CURSOR_STABILITY, UPDATE_ATOMIC):  # asked for only by `level_names.decide_between`
+        is_shown = is_confirmed(inference, consistency)
+        return CheckResult(consistency, is_shown or "unknown", METHOD, "")
+    is_sound = not inference.undecided and not inference.flaws()
+    if is_sound:
+        if not levels.implied(consistency) & {"serializable", "repeatable-read"}:
+            inference = inference.for_snapshots()
+        if explained := _explain(inference, consistency, model):
+            return explained
+    if consistency in DIRTY_READ_LEVELS:
+        inference = inference.allowing_dirty_reads()
     forbidden = levels.forbidden(consistency)
-    flaws = inference.flaws()
-    violations = [violation_of_flaw(flaw, inference) for flaw in flaws if flaw.anomaly in forbidden]
-    if not flaws and not levels.implied(consistency) & {"serializable", "repeatable-read"}:
-        inference = inference.for_snapshots()
+    violations = [
+        violation_of_flaw(flaw, inference) for flaw in inference.flaws() if flaw.anomaly in forbidden
+    ]
+    undecided = inference.undecided
     try:
-        while True:
-            explained = None if flaws else _explain(inference, consistency, model)
-            if explained is not None:
-                return explained
-            if consistency in WEAK:
-                cycle = find_weak_cycle(inference, consistency)
-                if cycle:
-                    graph = _in_sessions(inference, inference.known)
-                    cycle = find_missed_cycle(graph, cycle.anomaly) or cycle
-                    violations.append(violation_of_cycle(cycle, inference))
-                break
-            if violations and inference.forked:
-                break
-            graph = graph_of(inference, inference.edges)
-            broken = list(find_cycles(graph, partial(_in_sessions, inference, inference.edges), forbidden))
-            if not broken:
-                break
-            inference = inference.instead(broken, in_time=levels.is_strong(consistency))
+        if consistency in WEAK and not undecided:
+            violations += _weak_violations(inference, consistency)
+        elif not undecided and not (violations and inference.forked):
+            for reordered in _reorderings(inference, consistency):
+                if is_sound and (explained := _explain(reordered, consistency, model)):
+                    return explained
     except NoOrderError as found:
         violations += found.reasons
     except BudgetExceeded:
         if not violations:  # otherwise only further anomalies are missing
             raise
     except SolverMissingError:
-        if not violations:
-            return CheckResult(consistency, "unknown", METHOD, SOLVER_MISSING)
-    if not violations:
-        reason = f"The history has the level {consistency}: nothing that it forbids was found."
-        return CheckResult(consistency, True, METHOD, reason)
-    return CheckResult(consistency, False, METHOD, violations[0].summary, tuple(violations))
+        undecided = SOLVER_MISSING
+    if violations:
+        return CheckResult(consistency, False, METHOD, violations[0].summary, tuple(violations))
+    if undecided:
+        return CheckResult(consistency, "unknown", METHOD, undecided)
+    reason = f"The history has the level {consistency}: nothing that it forbids was found."
+    return CheckResult(consistency, True, METHOD, reason)
+
+
+def _weak_violations(inference: Inference, level: str) -> list[Violation]:
+    cycle = find_weak_cycle(inference, level)
+    if cycle is None:
+        return []
+    plainer = find_missed_cycle(_in_sessions(inference, inference.known), inference.reads.key, cycle.anomaly)
+    return [violation_of_cycle(plainer or cycle, inference)]
+
+
+def _reorderings(inference: Inference, level: str) -> Iterator[Inference]:
+    """Yield other version orders until one has no cycle that the level forbids.
+
+    Raises:
+        NoOrderError: every version order has such a cycle.
+        SolverMissingError: the remaining orders need the SAT solver.
+    """
+    forbidden = levels.forbidden(level)
+    for attempt in count():
+        if attempt == SINGLE_CYCLE_ATTEMPTS:
+            weaker = "causal" if "causal" in levels.implied(level) else "read-atomic"
+            if violations := _weak_violations(inference, weaker):
+                raise NoOrderError(violations)
+        graph = graph_of(inference, inference.edges)
+        in_sessions = partial(_in_sessions, inference, inference.edges)
+        cycles = list(find_cycles(graph, in_sessions, forbidden, many=attempt >= SINGLE_CYCLE_ATTEMPTS))
+        if not cycles:
+            return
+        inference = inference.instead(cycles, in_time=levels.is_strong(level))
+        yield inference
 
 
 def _rule_out(inference: Inference, consistency: str, violations: Sequence[Violation], model: str) -> str:
@@ -171,8 +207,8 @@ def _explain(inference: Inference, consistency: str, model: str) -> CheckResult 
     graph, committed = graph_of(inference, inference.edges), inference.committed
     found = serial_order(graph, DEPENDENCIES, committed)
     if found is not None:
-        count = len(found.transactions)
-        many = "1 transaction has" if count == 1 else f"{count:,} transactions have"
+        total = len(found.transactions)
+        many = "1 transaction has" if total == 1 else f"{total:,} transactions have"
         reason = f"{many} a serial order that respects real time."
         if inference.transactions.history.versions:  # a linearization says nothing of them
             proof = of_commit_order(inference, model, levels.DEFAULT, found)

@@ -97,6 +97,10 @@ class Inference(Protocol):
         """
         ...
 
+    def allowing_dirty_reads(self) -> Inference:
+        """Return what still holds at read uncommitted, where reads don't show that writers committed."""
+        ...
+
     def for_snapshots(self) -> Inference:
         """Return the same with all writes to an object in an order, which is assumed where it isn't known.
 

@@ -116,15 +116,15 @@ def decide_between(level: str, decide: Callable[[str], CheckResult]) -> CheckRes
         return replace(below, checker=level, reason=f"{below.reason} So {level} is ruled out too.")
     if "unknown" in (above.valid, below.valid):
         return replace(below if below.valid == "unknown" else above, checker=level)
-    if not anomaly:
-        raise LevelError(
-            f"The level {level} can't be decided for this history. The nearest levels that can: {weaker},"
-            f" which holds, and {stronger}, which does not."
-        )
     found = [each for each in above.violations if each.evidence.get("anomaly") == anomaly]
     if found:
         proof = above.certificate if found[0] is above.violations[0] else None
         reason = f"{found[0].summary} That rules out {level}; {weaker} holds."
         return replace(above, checker=level, reason=reason, violations=found, certificate=proof)
-    reason = f"The history has the level {level}: {weaker} holds, and there is no {ANOMALIES[anomaly]}."
-    return replace(below, checker=level, reason=reason, certificate=None)
+    if anomaly and decide(level).valid is True:
+        reason = f"The history has the level {level}: {weaker} holds, and there is no {ANOMALIES[anomaly]}."
+        return replace(below, checker=level, reason=reason, certificate=None)
+    raise LevelError(
+        f"The level {level} can't be decided for this history. The nearest levels that can: {weaker},"
+        f" which holds, and {stronger}, which does not."
+    )

@@ -32,8 +32,8 @@ OF_REGISTERS = (SEQUENTIAL, CAUSAL, SESSIONS)
 """The weaker levels where there are no transactions (`single_operations`)."""
 SEQUENTIAL_TRANSACTIONS = "strong-session-serializable"
 """What sequential consistency is called where there are transactions."""
-SEQUENTIAL_KEYS = "sequential-keys"
-ASSUMPTIONS = (SEQUENTIAL_KEYS, "linearizable-keys")
+SEQUENTIAL_KEYS, LINEARIZABLE_KEYS, WFR_KEYS = "sequential-keys", "linearizable-keys", "wfr-keys"
+ASSUMPTIONS = (SEQUENTIAL_KEYS, LINEARIZABLE_KEYS, WFR_KEYS)
 """What may be assumed of each register by itself, beside a level (`stated_order`)."""
 REGISTERS = ("register", "cas-register", "kv")
 """The models that have these levels."""
@@ -78,10 +78,8 @@ class Level(NamedTuple):
 
 
 LEVELS = {
-    "read-uncommitted": Level(("G0", "duplicate-elements", "garbage-read"), ()),
-    "read-committed": Level(
-        ("G1a", "dirty-update", "G1b", "G1c", "future-read", "incompatible-order"), ("read-uncommitted",)
-    ),
+    "read-uncommitted": Level(("G0", "duplicate-elements", "garbage-read", "incompatible-order"), ()),
+    "read-committed": Level(("G1a", "dirty-update", "G1b", "G1c", "future-read"), ("read-uncommitted",)),
     "strong-session-read-uncommitted": Level(("G0-process",), ("read-uncommitted",)),
     "strong-read-uncommitted": Level(("G0-realtime",), ("strong-session-read-uncommitted",)),
     "strong-session-read-committed": Level(

@@ -17,7 +17,8 @@ from ..values import name_of_key, show
 from .choices import Choices, NoOrderError
 from .commit_order import likely_order
 from .dependency_graph import KINDS, RW, UPDATE, WR, WW, Edges, together
-from .evidence import violation_of_cycle
+from .dirty_reads import without_dirty_reads
+from .evidence import shortest_of_each_kind, violation_of_cycle
 from .inference import Flaw, graph_of
 from .list_dependencies import infer_edges
 from .list_versions import FLAWS, find_versions
@@ -51,6 +52,10 @@ class ListAppends:
     unread: Sequence[int] = ()
     """Appends that nobody read, in an order that is assumed; empty where none is asked for."""
     choices: Choices[Reason] = field(default_factory=Choices)
+    recorded: Transactions | None = None
+    """The transactions as the history has them, if dirty reads were removed from `transactions`."""
+    dirty_flaws: Sequence[Flaw] = ()
+    """The anomalies that only the removed elements show."""
 
     @property
     def initial(self) -> Mapping[Any, Any]:
@@ -101,6 +106,15 @@ class ListAppends:
         columns = (history.first, history.kind, history.key, version, self.committed)
         return replace(self, unread=plain(unread[: _find_unread(order, *columns, latest, unread)]))
 
+    def allowing_dirty_reads(self) -> ListAppends:
+        """Return the dependencies between the completed transactions alone."""
+        clean, duplicate, repeated = without_dirty_reads(self.transactions)
+        writers = find_versions(clean)
+        writers = writers._replace(repeated=repeated or writers.repeated)
+        flaws = [self._flaw("duplicate-elements", 1, *duplicate)] if duplicate else []
+        nodes, edges = infer_edges(clean, writers)
+        return ListAppends(clean, writers, nodes, edges, recorded=self.transactions, dirty_flaws=flaws)
+
     def instead(self, cycles: Sequence[Cycle], *, in_time: bool) -> ListAppends:
         """Return the dependencies with the appends that nobody read in another order.
 
@@ -122,7 +136,7 @@ class ListAppends:
             else:
                 certain.append(violation)
         if certain:
-            raise NoOrderError(certain)
+            raise NoOrderError(shortest_of_each_kind(certain))
         return replace(self, unread=reorder(self.unread, self.transactions.key, choices), choices=choices)
 
     def _is_assumed(self, edge: Edge) -> bool:
@@ -153,12 +167,14 @@ class ListAppends:
 
     def flaws(self) -> list[Flaw]:
         """Return the anomalies that need no cycle, the first of each kind."""
-        found = zip(FLAWS, *self.writers.found, strict=True)
-        return [
+        if self.undecided:
+            return []
+        found = [
             self._flaw(anomaly, int(times), int(action), int(other))
-            for anomaly, times, action, other in found
+            for anomaly, times, action, other in zip(FLAWS, *self.writers.found, strict=True)
             if times
         ]
+        return [*self.dirty_flaws, *found]
 
     def _flaw(self, anomaly: str, times: int, action: int, other: int) -> Flaw:
         """Put an anomaly into words; `other` is a place in what was read if no other action is to blame."""
@@ -207,7 +223,7 @@ class ListAppends:
 
     def did(self, action: int) -> str:
         """Say what an action did, and in which transaction."""
-        history = self.transactions
+        history = self.recorded or self.transactions
         group, name = history.keys[history.key[action]]
         target = name_of_key(name) if group is None else f"{name_of_key(name)} of {show(group)}"
         value = history.value(action)

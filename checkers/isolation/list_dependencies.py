@@ -117,7 +117,8 @@ def _look_at_each(
                     version[action] = -1
                     flaw, shows = FUTURE, writer
                 elif mine >= 0:
-                    version[action] = -1
+                    if writer >= 0 and owner[writer] == transaction:
+                        version[action] = -1
                     if found == 0 or version[mine] != found:
                         flaw, shows = INTERNAL, mine
                 else:

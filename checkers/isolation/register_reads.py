@@ -43,11 +43,12 @@ class Traced(NamedTuple):
     """Who wrote what was read, and for each action what is the matter with it."""
 
     reads: Reads
-    matter: Column
     shown: Column
     """The first action with which each of these is the matter, or -1."""
     writer: Column
     """Of each read the write whose value it found; -1 if there is none."""
+    missed: Column
+    """By read: the latest write of its own transaction, if the read returned another value; else -1."""
     committed: Column
     """Whether each transaction completed, or somebody read what it wrote."""
 
@@ -68,14 +69,16 @@ def trace(transactions: Transactions, initial: Column) -> Traced:
     keys = len(transactions.keys)
     replaced, repeated = zeros(actions), zeros(actions)
     _store_writes(*columns, filled(keys, -1), replaced, repeated)
-    source, matter, writer = (filled(actions, value) for value in (NOT_FOREIGN, FINE, -1))
+    source, matter, writer, missed = (filled(actions, value) for value in (NOT_FOREIGN, FINE, -1, -1))
     shown = filled(AMBIGUOUS + 1, -1)
     committed = zeros(len(transactions))
-    _look_reads_up(*columns, filled(keys, -1), replaced, repeated, initial, source, matter, writer, committed)
-    _show_first(matter, shown)
+    _look_reads_up(
+        *columns, filled(keys, -1), replaced, repeated, initial, source, matter, writer, missed, committed
+    )
+    _show_first(matter, missed, shown)
     written, written_key = written_keys(first, transactions.kind, transactions.key, keys)
     return Traced(
-        Reads(first, transactions.key, source, written, written_key, keys), matter, shown, writer, committed
+        Reads(first, transactions.key, source, written, written_key, keys), shown, writer, missed, committed
     )
 
 
@@ -138,6 +141,7 @@ def _look_reads_up(
     source: Column,
     matter: Column,
     writer: Column,
+    missed: Column,
     committed: Column,
 ) -> None:
     """Find the write of each value that was read."""
@@ -159,15 +163,13 @@ def _look_reads_up(
         if own[each] >= first[transaction]:
             if elements[start[own[each]]] == value:
                 continue
-            matter[action], writer[action] = INTERNAL, own[each]
-            if (
-                found > action
-                and owner[found] == transaction
-                and not repeated[found]
-                and value != initial[each]
-            ):
-                matter[action], writer[action] = FUTURE, found
-            continue
+            missed[action] = own[each]
+            is_own = False
+            for earlier in range(first[transaction], action):
+                if kind[earlier] == WRITE and key[earlier] == each and elements[start[earlier]] == value:
+                    is_own = True
+            if is_own:
+                continue
         if found < 0:
             if value == initial[each]:
                 source[action] = INITIAL
@@ -192,7 +194,9 @@ def _look_reads_up(
 
 
 @kernel
-def _show_first(matter: Column, shown: Column) -> None:
+def _show_first(matter: Column, missed: Column, shown: Column) -> None:
     for action in range(len(matter)):
+        if missed[action] >= 0 and shown[INTERNAL] < 0:
+            shown[INTERNAL] = action
         if shown[matter[action]] < 0:
             shown[matter[action]] = action

@@ -54,12 +54,12 @@ def _in_order(actions: Sequence[int], key: Column, pairs: Collection[Pair]) -> l
     for first, second in pairs:
         before[key[second]][second].add(first)
     for each, graph in before.items():
-        for place, action in zip(places[each], _sorted(graph), strict=True):
+        for place, action in zip(places[each], stable_topological_order(graph), strict=True):
             ordered[place] = action
     return ordered
 
 
-def _sorted(graph: dict[int, set[int]]) -> list[int]:
+def stable_topological_order(graph: dict[int, set[int]]) -> list[int]:
     """Sort topologically; what the graph leaves open stays in the order of its nodes.
 
     Raises:

@@ -19,9 +19,9 @@ from . import levels
 from .choices import Choices, NoOrderError
 from .cycles import REALTIME, Cycle, Edge
 from .dependency_graph import KINDS, RW, WR, WW, Edges, build, together
-from .evidence import violation_of_cycle
+from .evidence import shortest_of_each_kind, violation_of_cycle
 from .inference import Flaw
-from .register_reads import AMBIGUOUS, ANOMALIES, trace
+from .register_reads import AMBIGUOUS, ANOMALIES, INTERNAL, trace
 from .register_versions import arrange, find_chains, in_turn, infer_edges
 from .reordering import reorder
 from .serial_guess import guess
@@ -31,7 +31,7 @@ from .transactions import NAMED, READ, read_transactions
 from .visibility import seen_by_reading
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from splitbrain.histories.columns import Column
     from splitbrain.histories.history import History
@@ -54,6 +54,7 @@ class RwRegisters:
     chains: Chains
     initial: Mapping[Any, Any]
     stated: Sequence[Stated]
+    assume: Collection[str] = ()
     settled: Column | None = None
     """The writes that begin chains, in the order in which the chains are put, if that is no guess any
     more."""
@@ -139,7 +140,8 @@ class RwRegisters:
         for matter, anomaly in ANOMALIES.items():
             read = int(self.traced.shown[matter])
             if read >= 0:
-                found.append(self._flaw(anomaly, read, self.traced.writer[read]))
+                other = self.traced.missed if matter == INTERNAL else self.traced.writer
+                found.append(self._flaw(anomaly, read, other[read]))
         write, rival = self.chains.rivals
         if write >= 0:
             found.append(self._flaw("lost-update", write, rival))
@@ -173,9 +175,7 @@ class RwRegisters:
     def _statement(self, stated: Stated) -> str:
         """Say why one value is older than another."""
         earlier, later = self.did(stated.earlier), self.did(stated.later)
-        if stated.by_version:
-            return f"{earlier}, and with a higher version {later}"
-        return f"{earlier} and had returned before {later}"
+        return f"{earlier}{stated.link} {later}"
 
     def reason(self, edge: Edge) -> str:
         """Say which values show that one transaction depends on another."""
@@ -201,7 +201,13 @@ class RwRegisters:
 
     def assuming(self, assume: str) -> RwRegisters:
         """Return the same with the order of values that follows from an assumption about single keys."""
-        return replace(self, stated=stated_order(self.transactions, self.traced, assume))
+        names = assume.split(",")
+        return replace(self, assume=names, stated=stated_order(self.transactions, self.traced, names))
+
+    def allowing_dirty_reads(self) -> RwRegisters:
+        """Return the same with the stated order of the completed transactions' writes alone."""
+        stated = stated_order(self.transactions, self.traced, self.assume, dirty_reads=True)
+        return replace(self, stated=stated)
 
     def for_snapshots(self) -> RwRegisters:
         """Return the same: the order of all writes is assumed already."""
@@ -230,7 +236,7 @@ class RwRegisters:
             condition = " and ".join(map(self._told, sorted(pairs - known)))
             choices.exclude(pairs - known, (condition, violation))
         if certain:
-            raise NoOrderError(certain)
+            raise NoOrderError(shortest_of_each_kind(certain))
         starts = reorder(plain(self.starts), self.transactions.key, choices)
         return replace(self, settled=column(starts), choices=choices)
 
@@ -303,7 +309,7 @@ def infer(history: History, initial: Mapping[Any, Any]) -> RwRegisters:
     transactions = read_transactions(history, lists=False)
     traced = trace(transactions, _initial_elements(transactions, initial))
     chains = find_chains(traced.reads, transactions.kind, traced.writer, traced.committed)
-    return RwRegisters(transactions, traced, chains, initial, stated_order(transactions, traced, None))
+    return RwRegisters(transactions, traced, chains, initial, stated_order(transactions, traced, ()))
 
 
 def _initial_elements(transactions: Transactions, initial: Mapping[Any, Any]) -> Column:

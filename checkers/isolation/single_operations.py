@@ -13,8 +13,9 @@ from __future__ import annotations
 import json
 from array import array
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
+from splitbrain.histories.history import OK
 from splitbrain.systems.promise import Run
 
 from ..models.base import ModelMismatch
@@ -24,6 +25,7 @@ from ..protocols.session_guarantees import SessionGuarantees
 from ..values import freeze, same
 from .check import check_isolation
 from .levels import CAUSAL, REGISTERS, SEQUENTIAL_TRANSACTIONS, SESSIONS
+from .sequential import check_sequential
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -44,23 +46,42 @@ def check_operations(
     budget: Budget,
     initial: Any = None,
     initials: Sequence[tuple[Any, Any]] = (),
+    failed_cas: Literal["ignored", "observed"] = "ignored",
 ) -> CheckResult:
-    """Decide whether reads and writes of registers have a level.
+    """Decide whether reads, writes and cas on registers have a level.
 
-    `initial` is what they held at first, and `initials` tells of keys that held something else.
+    `initial` is the initial value of every register, and `initials` lists the keys that had another one.
 
     Raises:
-        ModelMismatch: the model has no registers, or the history has operations that are no reads and writes.
+        ModelMismatch: the model has no registers, or the history has other operations.
     """
     if model.name not in REGISTERS:
         raise ModelMismatch(f"The level {level} is one of a {', '.join(REGISTERS)}, not of a {model.name}.")
+    result = _by_writers(history, model, level, budget, initial, initials, failed_cas)
+    if result.valid != "unknown" or level == SESSIONS or OK not in history.status or budget.ended:
+        return result
+    searched = check_sequential(history, model, budget, initial, initials, failed_cas)
+    if level == CAUSAL and searched.valid is not True:
+        return result
+    reason = f"{searched.reason} That implies {CAUSAL}." if level == CAUSAL else searched.reason
+    return replace(searched, checker=level, reason=reason, operations=len(history))
+
+
+def _by_writers(
+    history: History,
+    model: Model,
+    level: str,
+    budget: Budget,
+    initial: Any,
+    initials: Sequence[tuple[Any, Any]],
+    failed_cas: str,
+) -> CheckResult:
+    """Decide a level by which write each read returned. The verdict is unknown where that is ambiguous."""
     unset = as_if_unset(history, initial, initials)
     if unset is not history:
-        result = check_operations(unset, model, level, budget)
+        result = _by_writers(unset, model, level, budget, None, (), failed_cas)
         proof = result.certificate if level != SESSIONS else None
-        if (
-            proof is not None
-        ):  # it names operations alone, so it holds of the history as it stands in the file
+        if proof is not None:  # it names only positions, so it holds of the original history too
             proof = {**proof, "initial": initial, "initials": [list(pair) for pair in initials]}
         said = (
             f"{result.reason} (Here null is what was there at first.)" if result.violations else result.reason
@@ -72,6 +93,8 @@ def check_operations(
             result, certificate=result.certificate and {**result.certificate, "keyed": history.keyed}
         )
     transactions, vague = as_transactions(history, model.name, level)
+    if failed_cas == "observed":
+        vague += sum(each.f == "cas" and each.status == "fail" for each in history)
     isolation = CAUSAL if level == CAUSAL else SEQUENTIAL_TRANSACTIONS
     result = check_isolation(transactions, RwRegister(), consistency=isolation, budget=budget)
     reason = result.reason.replace(SEQUENTIAL_TRANSACTIONS, level)
@@ -134,11 +157,15 @@ def _session_guarantees(history: History) -> CheckResult:
     result = decide(promise, run)
     if result.valid is False:
         return replace(result, operations=len(history))
-    missing = promise.untested(run)
+    missing = promise.untested(run) and f"{promise.untested(run)}, so nothing was tested."
+    if other := next((each for each in history if each.f not in (*READS, *WRITES)), None):
+        missing = (
+            f"Session guarantees are not decided for keys with a {other.f}, as at position {other.invoke}."
+        )
     return replace(
         result,
         valid="unknown" if missing else True,
-        reason=f"{missing}, so nothing was tested." if missing else "No session saw less than its past.",
+        reason=missing or "No session saw less than its past.",
         certificate=None if missing else {"kind": "promise-kept", "promise": promise.name, "notes": {}},
         operations=len(history),
     )

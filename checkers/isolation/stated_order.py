@@ -1,14 +1,15 @@
-"""What is known of the order of a register's values from outside the values themselves.
+"""Version order of registers that is stated from outside: by the database's versions, or by an assumption.
 
-A read or a write *meets* one value of its register. Three things say that one action met no newer value than
-another one (the last two are options of Elle: Kingsbury & Alvaro 2020):
+A read or a write *observes* one value of its register. One action observed no newer value than another if
+(the last three are options of Elle: Kingsbury & Alvaro 2020):
 
-    versions             the database told a lower version for it
+    versions             the database reported a lower version for it
     sequential-keys      its transaction had completed when the same process invoked the other one
-    linearizable-keys    its transaction had completed when anybody invoked the other one
+    linearizable-keys    its transaction had completed when any process invoked the other one
+    wfr-keys             it is a read, and the other one a later write of the same transaction
 
-Then whoever wrote the first value committed before whoever wrote the second: a ww edge, though other values
-may lie between the two. Only such pairs are listed as don't follow from others.
+The writer of the first value then committed before the writer of the second. That is a ww edge, though other
+values may lie between the two. Pairs that follow from others by transitivity are mostly left out.
 """
 
 from __future__ import annotations
@@ -17,44 +18,89 @@ from itertools import pairwise, product
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import plain
+from splitbrain.histories.history import OK
 
-from .levels import SEQUENTIAL_KEYS
+from .levels import LINEARIZABLE_KEYS, SEQUENTIAL_KEYS, WFR_KEYS
 from .sources import INITIAL, NOT_FOREIGN
 from .transactions import FOREVER, WRITE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
     from .register_reads import Traced
     from .transactions import Transactions
 
 
 class Stated(NamedTuple):
-    """Two actions on a register, of which the first met the older value, and who wrote these values."""
+    """Two actions on a register, of which the first observed the older value, and the values' writers."""
 
     earlier: int
     later: int
     older: int
     newer: int
-    """`INITIAL` is a contradiction: no value is older than the first."""
-    by_version: bool
+    """`INITIAL` is a contradiction: no value is older than the initial one."""
+    link: str
+    """The words that join the two actions in an explanation."""
 
 
-def stated_order(transactions: Transactions, traced: Traced, assume: str | None) -> list[Stated]:
-    """Return what the history's versions say, and what an assumption about single keys says."""
-    if not assume and not transactions.history.versions:
+def stated_order(
+    transactions: Transactions, traced: Traced, assume: Collection[str], *, dirty_reads: bool = False
+) -> list[Stated]:
+    """Return the pairs that the history's versions and the assumptions put in order.
+
+    With `dirty_reads`, a value counts only if it certainly belongs to a completed transaction. Without them
+    `wfr-keys` adds nothing, because every wr edge orders its two transactions already.
+    """
+    by_time = LINEARIZABLE_KEYS in assume or SEQUENTIAL_KEYS in assume
+    by_reads = dirty_reads and WFR_KEYS in assume
+    if not (by_time or by_reads or transactions.history.versions):
         return []
     committed = plain(traced.committed)
     actions = zip(*map(plain, (transactions.kind, transactions.owner, traced.reads.source)), strict=True)
     writer = [owner if kind == WRITE and committed[owner] else source for kind, owner, source in actions]
-    in_time = _in_time(transactions, writer, by_process=assume == SEQUENTIAL_KEYS) if assume else ()
+    if dirty_reads:
+        writer = _of_completed(transactions, writer)
+    orders = [(", and with a higher version", _by_version(transactions, writer))]
+    if by_time:
+        in_time = _in_time(transactions, writer, by_process=LINEARIZABLE_KEYS not in assume)
+        orders.append((" and had returned before", in_time))
+    if by_reads:
+        orders.append((", and then", _writes_after_reads(transactions, writer)))
     found: dict[tuple[int, int], Stated] = {}
-    for by_version, pairs in ((True, _by_version(transactions, writer)), (False, in_time)):
+    for link, pairs in orders:
         for earlier, later in pairs:
             older, newer = writer[earlier], writer[later]
             if older not in (INITIAL, newer) and (older, newer) not in found:
-                found[older, newer] = Stated(earlier, later, older, newer, by_version)
+                found[older, newer] = Stated(earlier, later, older, newer, link)
     return list(found.values())
+
+
+def _of_completed(transactions: Transactions, writer: Sequence[int]) -> list[int]:
+    """Forget the writer of each action whose value may come from a transaction that did not complete."""
+    kind, owner, status = map(plain, (transactions.kind, transactions.owner, transactions.status))
+    # A read of a transaction that did not complete has no element, and starts where the next action does.
+    elements = [*plain(transactions.elements), 0]
+    values = list(
+        zip(plain(transactions.key), (elements[at] for at in plain(transactions.start)), strict=True)
+    )
+    is_done = [status[each] == OK for each in owner]
+    dirty = {value for action, value in enumerate(values) if kind[action] == WRITE and not is_done[action]}
+    return [
+        who if is_done[action] and (kind[action] == WRITE or values[action] not in dirty) else NOT_FOREIGN
+        for action, who in enumerate(writer)
+    ]
+
+
+def _writes_after_reads(transactions: Transactions, writer: Sequence[int]) -> Iterator[tuple[int, int]]:
+    """Yield each read with the next write of its transaction to the same register."""
+    kind, key = plain(transactions.kind), plain(transactions.key)
+    for begin, end in pairwise(plain(transactions.first)):
+        reads: dict[int, list[int]] = {}
+        for action in range(begin, end):
+            if kind[action] == WRITE:
+                yield from ((read, action) for read in reads.pop(key[action], ()))
+            elif writer[action] != NOT_FOREIGN:
+                reads.setdefault(key[action], []).append(action)
 
 
 def _by_version(transactions: Transactions, writer: Sequence[int]) -> Iterator[tuple[int, int]]:

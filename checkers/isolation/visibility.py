@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from splitbrain.histories.columns import filled, zeros
 from splitbrain.kernels.runtime import kernel
 
-from .dependency_graph import FOREVER, KINDS, SEEN, Edges
+from .dependency_graph import KINDS, SEEN, Edges
 from .sources import INITIAL
 
 if TYPE_CHECKING:
@@ -130,64 +130,6 @@ def _seen_by_reading(
                     elif source[read] != writer:
                         other[key[action]] = read
                         newest[key[action]] = action
-    return count
-
-
-def seen_in_sessions(reads: Reads, sessions: SessionChains, returned: Column) -> Edges:
-    """Return what follows if transactions see all that completed in their session before."""
-
-    def find(*found: Column) -> int:
-        latest = filled(reads.keys, -1)
-        return _seen_in_sessions(
-            reads.first,
-            reads.key,
-            reads.source,
-            reads.written,
-            reads.written_key,
-            sessions.member,
-            sessions.before,
-            returned,
-            latest,
-            *found,
-        )
-
-    return _collect(find, reads)
-
-
-@kernel
-def _seen_in_sessions(
-    first: Column,
-    key: Column,
-    source: Column,
-    written: Column,
-    written_key: Column,
-    member: Column,
-    before: Column,
-    returned: Column,
-    latest: Column,
-    from_: Column,
-    to: Column,
-    label: Column,
-) -> int:
-    count, since = 0, 0
-    for at in range(len(member)):
-        reader = member[at]
-        if before[reader] < 0:
-            since = at
-        for read in range(first[reader], first[reader + 1]):
-            if source[read] < INITIAL or latest[key[read]] < since:
-                continue
-            writer = member[latest[key[read]]]
-            if writer == source[read]:
-                continue
-            if count < len(from_):
-                initial = source[read] == INITIAL
-                from_[count], to[count] = reader if initial else writer, writer if initial else source[read]
-                label[count] = read * KINDS + SEEN
-            count += 1
-        if returned[reader] != FOREVER:
-            for place in range(written[reader], written[reader + 1]):
-                latest[written_key[place]] = at
     return count
 
 

@@ -53,12 +53,14 @@ _BY_MISSING = {
 """The same anomalies where the order of versions is known: a read missed what the reader had to see."""
 
 
-def find_missed_cycle(graph: Graph, anomaly: str) -> Cycle | None:
+def find_missed_cycle(graph: Graph, key: Column, anomaly: str) -> Cycle | None:
     """Return the shortest cycle of an anomaly that needs no conclusion about versions, if there is one."""
     shape = _BY_MISSING.get(anomaly)
     part = cyclic_part(graph, only(WW, WR, RW, PROCESS)) if shape else None
     edges = shortest_cycle(part, shape) if part and shape else ()
-    return Cycle(anomaly, edges) if edges else None
+    # A ww edge makes nothing visible. It may only lead on to a later version of the key that was read.
+    keys = {int(key[edge.action]) for edge in edges if edge.kind in (RW, WW)}
+    return Cycle(anomaly, edges) if len(keys) == 1 else None
 
 
 def find_weak_cycle(inference: Inference, level: str) -> Cycle | None:

@@ -60,4 +60,5 @@ def total(balances: Any) -> float | None:
     """Return the sum of the balances that are not null, or None if the value is something else."""
     if not are_balances(balances):
         return None
-    return reduce(plus, filter(None, by_account(balances).values()), 0)
+    amounts: list[float] = [0, *filter(None, by_account(balances).values())]
+    return reduce(plus, amounts)

@@ -18,6 +18,7 @@ from ..budget import Budget, BudgetExceeded, resident_megabytes
 from .answer import RejectedError, Verification
 from .isolation.anomalies import verify_anomaly
 from .isolation.commit_orders import verify_commit_order
+from .isolation.no_interleaving import verify_no_interleaving
 from .isolation.no_order import verify_no_order
 from .linearizations import verify_linearizations
 from .liveness import verify_progress, verify_stall
@@ -41,6 +42,7 @@ OF_HISTORIES = {
     "anomaly": verify_anomaly,
     "commit-order": verify_commit_order,
     "no-order": verify_no_order,
+    "no-interleaving": verify_no_interleaving,
     "workload-valid": verify_workload_valid,
     "workload-anomaly": verify_workload_anomaly,
     "stall": verify_stall,

@@ -6,11 +6,12 @@ specifies the messages.
 
 from __future__ import annotations
 
+import re
 from abc import abstractmethod
 from collections.abc import Generator
-from typing import TYPE_CHECKING, Any, ClassVar, TypeAlias
+from typing import TYPE_CHECKING, Any, ClassVar, Literal, TypeAlias
 
-from splitbrain.checkers.values import show
+from splitbrain.checkers.values import same, show
 from splitbrain.systems.contract import (
     Body,
     Client,
@@ -31,6 +32,9 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import ClientEffect, ClientEvent
 
 FINAL_READ = "final-read"
+MALFORMED_REPLY = re.compile(r"\S+ answered `\w+` with .*; expected ")
+LATER_REQUEST = re.compile(r" \(at `(\w+)`\)$")
+"""Ends the error of an operation whose first request succeeded, and names the one that did not."""
 
 Exchange: TypeAlias = Generator[Body, Body, Complete]
 """An operation: it yields requests, is sent their replies, and returns how it ended."""
@@ -59,13 +63,14 @@ class MaelstromClient(Client):
     def step(self, event: ClientEvent, now: int) -> list[ClientEffect]:
         """Take one event at steady time `now` and return the effects, in order."""
         if type(event) is Invoke:
+            self._first_msg_id = self._msg_id + 1
             self._f, self._exchange = event.f, self.perform(event.f, event.key, event.value)
             return [SetTimer("deadline", event.deadline - now), self._go_on(None)]
         if type(event) is Received:
             return [self._replied(event.body)] if event.body.get("in_reply_to") == self._msg_id else []
         if type(event) is Unreachable:
             ours = event.msg_id == self._msg_id
-            return [Complete("fail", error=f"{self.preferred} is unreachable")] if ours else []
+            return [self._ended("fail", f"{self.preferred} is unreachable")] if ours else []
         error = "timeout" if type(event) is TimerFired else f"the connection to {self.preferred} broke"
         return [self._in_doubt(error)]
 
@@ -84,9 +89,7 @@ class MaelstromClient(Client):
         if kind == "error" and code not in self.results.get(self._type, ()):
             error = refusal(code, self.preferred, reply.get("text", ""))
             return (
-                Complete("fail", error=error)
-                if is_integer(code) and code in DEFINITE
-                else self._in_doubt(error)
+                self._ended("fail", error) if is_integer(code) and code in DEFINITE else self._in_doubt(error)
             )
         if kind not in ("error", f"{self._type}_ok"):
             return self._malformed(reply, f"the type `{self._type}_ok`")
@@ -101,7 +104,11 @@ class MaelstromClient(Client):
         return self._in_doubt(f"{self.preferred} answered `{self._type}` with {shown}; expected {expected}")
 
     def _in_doubt(self, error: str) -> Complete:
-        return Complete("fail" if self._f in self.harmless else "info", error=error)
+        return self._ended("fail" if self._f in self.harmless else "info", error)
+
+    def _ended(self, outcome: Literal["fail", "info"], error: str) -> Complete:
+        later = f" (at `{self._type}`)" if self._msg_id > self._first_msg_id else ""
+        return Complete(outcome, error=error + later)
 
 
 def field(reply: Body, name: str, what: str = "", fits: Callable[[Any], bool] = lambda _value: True) -> Any:
@@ -201,7 +208,14 @@ class KeyValueClient(MaelstromClient):
 
 
 class TransactionClient(MaelstromClient):
-    """`txn`."""
+    """`txn` on lists."""
+
+    read_values: ClassVar[str] = "lists"
+
+    @staticmethod
+    def is_read_value(value: Json) -> bool:
+        """Tell whether a read may return this."""
+        return value is None or type(value) is list
 
     def perform(self, f: str, key: Json, value: Json) -> Exchange:
         """Send a transaction and return it with its reads filled in."""
@@ -211,7 +225,10 @@ class TransactionClient(MaelstromClient):
             return type(txn) is list and len(txn) == len(value) and all(map(_completes, value, txn))
 
         reply = yield {"type": "txn", "txn": value}
-        return Complete("ok", field(reply, "txn", "the request's operations with reads filled in", completes))
+        txn = field(reply, "txn", "the request's operations with reads filled in", completes)
+        if not all(self.is_read_value(read) for f, _, read in txn if f == "r"):
+            raise MalformedReplyError(f"{self.read_values} or null as the values of reads")
+        return Complete("ok", txn)
 
 
 class RegisterTransactionClient(TransactionClient):
@@ -221,6 +238,13 @@ class RegisterTransactionClient(TransactionClient):
     0, so no anomaly is hidden.
     """
 
+    read_values = "single values"
+
+    @staticmethod
+    def is_read_value(value: Json) -> bool:
+        """Tell whether a read may return this. The checker reports a value that was never written."""
+        return type(value) not in (list, dict)
+
     def perform(self, f: str, key: Json, value: Json) -> Exchange:
         """Send a transaction and return it with its reads filled in, null for a register never written."""
         done = yield from super().perform(f, key, value)
@@ -228,5 +252,5 @@ class RegisterTransactionClient(TransactionClient):
 
 
 def _completes(asked: list[Json], done: Json) -> bool:
-    same = 2 if asked[0] == "r" else 3
-    return type(done) is list and len(done) == 3 and done[:same] == asked[:same]
+    fixed = 2 if asked[0] == "r" else 3
+    return type(done) is list and len(done) == 3 and same(done[:fixed], asked[:fixed])

@@ -18,8 +18,9 @@ from . import clients
 from .workloads import KEY_OPTIONS, RETRY, SETTLE, Keys, MaelstromWorkload
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
+    from splitbrain.histories import History, Operation
     from splitbrain.systems.contract import Json
 
 REASSIGN = 0.125
@@ -50,7 +51,8 @@ class KafkaClient(clients.MaelstromClient):
         if f == "poll":
             return (yield from self._poll())
         if f == "assign":
-            yield {"type": "list_committed_offsets", "keys": value}
+            reply = yield {"type": "list_committed_offsets", "keys": value}
+            clients.field(reply, "offsets", "integers by key", _are_offsets)
         self._commits = f == "assign"
         self._positions = {log: self._positions.get(log, 0) if f == "assign" else 0 for log in value}
         return Complete("ok", value)
@@ -66,6 +68,10 @@ class KafkaClient(clients.MaelstromClient):
         return Complete("ok", [["poll", logs]])
 
 
+def _are_offsets(value: Json) -> bool:
+    return value is None or (type(value) is dict and all(map(clients.is_integer, value.values())))
+
+
 def _are_logs(value: Json) -> bool:
     """Tell whether a value is what a poll returns. Null stands for an empty list or object, as in Go."""
     return value is None or (
@@ -78,6 +84,10 @@ def _are_logs(value: Json) -> bool:
 
 def _is_pair(value: Json) -> bool:
     return type(value) is list and len(value) == 2 and clients.is_integer(value[0])
+
+
+def _has_messages(poll: Operation) -> bool:
+    return any(poll.result[0][1].values())
 
 
 @dataclass
@@ -197,6 +207,20 @@ class Kafka(MaelstromWorkload):
 
     def __init__(self) -> None:
         self._ledger = Ledger()
+
+    @classmethod
+    def requests(cls, history: History) -> Iterator[tuple[str, bool]]:
+        """Yield each request's type, and whether it succeeded. A poll with messages also commits them."""
+        commits: dict[int, bool] = {}
+        for each in history:
+            is_ok = each.status == "ok"
+            if is_ok and each.f in cls.other_functions:
+                commits[each.process] = each.f == "assign"
+            later = clients.LATER_REQUEST.search(str(each.error))
+            if each.f != "rewind":
+                yield "list_committed_offsets" if each.f == "assign" else each.f, is_ok or bool(later)
+            if later or (is_ok and each.f == "poll" and commits.get(each.process) and _has_messages(each)):
+                yield "commit_offsets", is_ok
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Generator:
         """Return the endless stream of operations."""

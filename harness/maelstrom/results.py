@@ -1,4 +1,4 @@
-"""What a run of programs measures beyond any run, and whether every node answered a final read."""
+"""What a run of programs measures beyond any run, and its sanity checks of replies and final reads."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from splitbrain.checkers.values import freeze
 from splitbrain.systems.contract import MILLISECOND
 
 from ..verdict import Gate
-from .clients import FINAL_READ
-from .workloads import Broadcast, Converging, GSet
+from .clients import FINAL_READ, MALFORMED_REPLY
+from .workloads import Broadcast, Converging, GSet, MaelstromWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
@@ -72,6 +72,21 @@ def _as_set(elements: Sequence[object]) -> set[Hashable]:
         return set(elements)
     except TypeError:  # a program returned lists or objects, which the checker reports
         return set(map(freeze, elements))
+
+
+def replies(history: History, workload: type[Workload]) -> list[Gate]:
+    """Return the sanity check that every type of request succeeded once, and that no reply was malformed."""
+    if not issubclass(workload, MaelstromWorkload):
+        return []
+    outcomes = set(workload.requests(history))
+    never = sorted(kind for kind, _ in outcomes if (kind, True) not in outcomes)
+    malformed = [error for error in map(str, history.errors.values()) if MALFORMED_REPLY.match(error)]
+    observed: dict[str, object] = {"never succeeded": never} if never else {}
+    if malformed:
+        observed |= {"malformed replies": len(malformed), "first": malformed[0]}
+    return [
+        Gate("requests-answered", not observed, observed or {"types": len({kind for kind, _ in outcomes})})
+    ]
 
 
 def final_reads(history: History, workload: type[Workload], nodes: Sequence[str], threads: int) -> list[Gate]:

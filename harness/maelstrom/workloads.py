@@ -15,8 +15,9 @@ from .clients import FINAL_READ
 from .topologies import neighbours
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
+    from splitbrain.histories import History
     from splitbrain.systems.contract import Body
 
 SETTLE = 10.0
@@ -40,6 +41,11 @@ class MaelstromWorkload(Workload):
         """Return the requests that each node gets after `init`."""
         del names, options
         return ()
+
+    @classmethod
+    def requests(cls, history: History) -> Iterator[tuple[str, bool]]:
+        """Yield the type of each request that the clients sent, and whether it succeeded."""
+        return (("read" if each.f == FINAL_READ else each.f, each.status == "ok") for each in history)
 
 
 @dataclass(frozen=True, slots=True)
@@ -238,3 +244,4 @@ class TxnRwRegister(TxnListAppend):
     model = "rw-register"
     client = clients.RegisterTransactionClient
     write = "w"
+    assume = "wfr-keys"

@@ -110,9 +110,9 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
 
 
 def _say_what_is_not_proved(verdict: Verdict) -> None:
-    from .explanation import MODELS, OWN_MODEL, WORKLOADS  # noqa: PLC0415  only with a certificate
+    from .explanation import OWN_MODEL, where_the_proof_is  # noqa: PLC0415  only with a certificate
 
-    if verdict.model not in (*MODELS, *WORKLOADS):
+    if where_the_proof_is(verdict.to_json()) == OWN_MODEL:
         _say(OWN_MODEL)
     elif verdict.valid is True and len(verdict.checks) > 1:
         first, *others = (check.checker for check in verdict.checks)

@@ -115,7 +115,7 @@ def _consistent(
     assert model is not None  # without one nothing of this kind is promised
     options: dict[str, Any] = {} if workload.initial is None else {"initial": workload.initial}
     if promised in CONSISTENCY and promised not in LINEARIZABLE:
-        options["consistency"] = promised
+        options |= {"consistency": promised, "assume": workload.assume}
     result = _guarded(
         type(model),
         promised,

@@ -24,7 +24,7 @@ from ..compat.certificates import versioned
 from ..compat.runs import current_notes
 from ..errors import UsageError
 from ..faults.base import not_promised
-from ..maelstrom.results import final_reads, measure_programs
+from ..maelstrom.results import final_reads, measure_programs, replies
 from ..plugins import registry
 from ..servers.adapter import GAVE_UP, Servers
 from ..verdict import Gate, Requirement, Verdict, conclude
@@ -118,6 +118,7 @@ def judge(
             members=members,
             remarks=remarks,
         ),
+        *replies(history, resolved.workload),
         *final_reads(history, resolved.workload, resolved.system.served_by(members), spec.concurrency),
         *_repetition(outcome),
         *_seeded(spec.bugs, results),

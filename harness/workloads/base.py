@@ -47,6 +47,8 @@ class Workload(ABC):
     """The data type that decides its history; without one it can't be asked for linearizability."""
     initial: ClassVar[Any] = None
     """What each key holds at first, if not what its model begins with."""
+    assume: ClassVar[str | None] = None
+    """What its transactions may assume of each register, as with `check --assume`."""
     functions: ClassVar[tuple[str, ...]]
     other_functions: ClassVar[tuple[str, ...]] = ()
     """Operations that come only at the end, or only after certain answers. No gate asks for them."""

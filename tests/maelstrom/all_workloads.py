@@ -69,7 +69,7 @@ def serve(state, body):  # noqa: PLR0911  one for each request
                 "messages": state.get("set"),
                 "value": state.get("sum", 0) if "sum" in sys.argv else state.get("set"),
             }
-    return {}
+    return {"offsets": {}} if "keys" in body else {}
 
 
 def atomically(body):

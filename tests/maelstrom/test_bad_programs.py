@@ -169,3 +169,39 @@ def test_a_program_is_allowed_with_the_arguments_that_it_was_run_with(program):
         admit_program(node, ["one"])
         with pytest.raises(UsageError, match="--allow"):
             admit_program(node, ["another"])
+
+
+ONE_WRONG_ANSWER = """
+    logs, broken, answer = {}, sys.argv[1], json.loads(sys.argv[2])
+    for number, (message, body) in enumerate(messages()):
+        fields = {"offsets": {}, "id": number, "txn": body.get("txn")}
+        if body["type"] == broken or str(number) == broken:
+            fields = answer or {"txn": [[f, k, 7 if f == "r" else v] for f, k, v in body["txn"]]}
+        elif body["type"] == "send":
+            logs.setdefault(body["key"], []).append(body["msg"])
+            fields = {"offset": len(logs[body["key"]]) - 1}
+        elif body["type"] == "poll":
+            fields = {"msgs": {k: [*enumerate(logs.get(k, []))][at:] for k, at in body["offsets"].items()}}
+        reply(message, **fields)
+"""
+UNAVAILABLE = '{"type": "error", "code": 11}'
+
+
+@pytest.mark.parametrize(
+    ("workload", "broken", "answer", "words"),
+    [
+        ("kafka", "nothing", "null", None),
+        ("kafka", "commit_offsets", UNAVAILABLE, "'never succeeded': ['commit_offsets']"),
+        ("kafka", "list_committed_offsets", UNAVAILABLE, "'never succeeded': ['list_committed_offsets']"),
+        ("kafka", "list_committed_offsets", '{"offsets": "garbage"}', "expected integers by key"),
+        ("unique-ids", "3", '{"uid": 3}', "'malformed replies': 1"),
+        ("txn-list-append", "txn", "null", "expected lists or null"),
+    ],
+)
+def test_no_run_passes_with_a_malformed_reply_or_a_request_that_never_succeeds(
+    run, program, workload, broken, answer, words
+):
+    ended = run(program(ONE_WRONG_ANSWER), workload, "--nodes", 1, "--", broken, answer)
+    [gate] = [each for each in ended.verdict["gates"] if each["gate"] == "requests-answered"]
+    assert (ended.code, gate["held"]) == ((2, False) if words else (0, True)), ended.reason
+    assert (words or "'types': 4") in str(gate["observed"])

@@ -39,7 +39,9 @@ ORDERED = {"process": SESSION, "real-time": TIME}
 class Lists:
     """What the transactions of a history appended to lists and read there."""
 
-    def __init__(self, records: Mapping[int, Record], budget: Budget) -> None:
+    def __init__(self, records: Mapping[int, Record], budget: Budget, *, dirty_reads: bool) -> None:
+        self.dirty_reads = dirty_reads
+        """Whether the level allows reads of uncommitted elements. These then order nothing."""
         self.reads: dict[Hashable, list[tuple[Record, tuple[Hashable, ...]]]] = {}
         """Of each list: who read it, and what was found."""
         self.writers: dict[tuple[Hashable, Hashable], list[Record]] = {}
@@ -62,7 +64,18 @@ class Lists:
 
     def found(self, register: Hashable, by: Record | None = None) -> list[tuple[Hashable, ...]]:
         """Return what was read of a list, by anybody or one transaction."""
-        return [found for reader, found in self.reads.get(register, ()) if by is None or reader is by]
+        reads = self.reads.get(register, ())
+        return [self.clean(register, found) for reader, found in reads if by is None or reader is by]
+
+    def clean(self, register: Hashable, found: tuple[Hashable, ...]) -> tuple[Hashable, ...]:
+        """Return a read without the elements that may be uncommitted, if the level allows those."""
+        if not self.dirty_reads:
+            return found
+        return tuple(
+            element
+            for element in found
+            if all(writer.complete is not None for writer in self.writers.get((register, element), ()))
+        )
 
     def committed(self, record: Record) -> bool:
         """Whether a transaction certainly took effect: it completed, or something of it was read."""
@@ -133,12 +146,12 @@ def verify_anomaly(certificate: Mapping[str, Any], history: History, budget: Bud
     claim, records = read_records(certificate, history, budget)
     if claim.model != "list-append":
         raise RejectedError(f"Anomalies are re-checked on lists only, not on a {claim.model}.")
-    lists = Lists(records, budget)
+    lists = Lists(records, budget, dirty_reads=level.rank == 0)
     if certificate.get("edges"):
         edges = _edges(certificate, records)
         rank = _rank([why for _, _, why in edges])
-        if rank == CHAIN.index("read-atomic") and _missed_later(edges, lists):
-            rank = CHAIN.index("monotonic-atomic-view")
+        if rank in (CHAIN.index("read-atomic"), CHAIN.index("causal")):
+            rank = _rank_of_missed_write(rank, edges, lists)
         for one, other, why in edges:
             if ORDERED.get(why, ANY) > level.order or not _holds(one, other, why, lists):
                 raise RejectedError(
@@ -220,22 +233,33 @@ def _rank(whys: Sequence[str]) -> int:
     return CHAIN.index("parallel-snapshot-isolation")
 
 
-def _missed_later(edges: Sequence[tuple[Record, Record, str]], lists: Lists) -> bool:
-    """Tell whether the reader of a fractured read had seen the writer before it missed him."""
+def _rank_of_missed_write(rank: int, edges: Sequence[tuple[Record, Record, str]], lists: Lists) -> int:
+    """Correct the rank of a cycle of one rw edge, any ww edges, and a path by which the reader saw a writer.
+
+    Below parallel snapshot isolation a ww edge makes nothing visible, so the reader must have missed that
+    very writer. If it did so after reading from it, monotonic atomic view is violated too.
+    """
     begin = next(place for place, (_, _, why) in enumerate(edges) if why == "rw")
-    reader, writer, _ = edges[begin]
-    source = edges[begin - 1][0]
+    reader = edges[begin][0]
+    writer = next(one for one, _, why in (*edges[begin + 1 :], *edges[:begin]) if why != "ww")
+    if not lists.missed(reader, writer):
+        return CHAIN.index("parallel-snapshot-isolation")
     seen = False
     for register, found in _read(reader):
-        if seen and any(same == register and each not in found for same, each in lists.appends(writer)):
-            return True
-        seen = seen or any(same == register and each in found for same, each in lists.appends(source))
-    return False
+        holds = [element in found for same, element in lists.appends(writer) if same == register]
+        if seen and not all(holds):
+            return CHAIN.index("monotonic-atomic-view")
+        seen = seen or any(holds)
+    return rank
 
 
 def _duplicate(about: Sequence[Record], lists: Lists) -> bool:
     return any(
-        found.count(element) > 1 and len(lists.writers.get((register, element), ())) <= 1
+        found.count(element)
+        > max(
+            1,
+            sum(lists.dirty_reads or not each.failed for each in lists.writers.get((register, element), ())),
+        )
         for register, found in _read(about[0])
         for element in found
     )
@@ -270,7 +294,7 @@ def _dirty(about: Sequence[Record], lists: Lists) -> bool:
 
 def _incompatible(about: Sequence[Record], lists: Lists) -> bool:
     """Look for two reads of which neither continues the other, or one that turns a writer's around."""
-    reads = [read for each in about for read in _read(each)]
+    reads = [(register, lists.clean(register, found)) for each in about for register, found in _read(each)]
     if any(
         one == other and first[: len(second)] != second[: len(first)]
         for one, first in reads

@@ -79,7 +79,7 @@ def verify_commit_order(certificate: Mapping[str, Any], history: History, budget
     objects: dict[Hashable, _Object] = {}
     stated = Stated(certificate)
     for place, (record, snapshot) in enumerate(zip(ordered, snapshots, strict=True)):
-        for step in record.steps:
+        for step in (*record.steps, *record.unequal):
             if step.register not in objects:
                 initial = held_at_first(claim, step.register)
                 objects[step.register] = _Object(initial, is_list=claim.model == "list-append")
@@ -144,6 +144,8 @@ def _replay(
     record: Record, place: int, snapshot: int, objects: Mapping[Hashable, _Object], stated: Stated
 ) -> None:
     """Run a transaction on its snapshot, and commit what it wrote."""
+    if any(step.found == objects[step.register].at(snapshot, ()) for step in record.unequal):
+        raise RejectedError(f"The cas at {record.position} was not applied, and finds the value it expects.")
     own: dict[Hashable, list[Hashable]] = {}
     for at, step in enumerate(record.steps):
         held, mine = objects[step.register], own.get(step.register, [])

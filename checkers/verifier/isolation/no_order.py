@@ -26,14 +26,16 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import History
 
     from ...budget import Budget
+    from ..claim import Claim
     from ..models.steps import Transition
     from .records import Level, Record
 
 Writers: TypeAlias = "Mapping[tuple[Hashable, Hashable], Sequence[Record]]"
 """By register or list, and value or element: who wrote it."""
-MAV, ATOMIC, CAUSAL, PARALLEL, SNAPSHOT, SERIAL = (
+UNCOMMITTED, MAV, ATOMIC, CAUSAL, PARALLEL, SNAPSHOT, SERIAL = (
     CHAIN.index(name)
     for name in (
+        "read-uncommitted",
         "monotonic-atomic-view",
         "read-atomic",
         "causal",
@@ -83,13 +85,17 @@ class Part:
     def found(self, each: int, read: Read) -> None:
         """Take a read of a transaction."""
         self.reads[each].append(read)
-        self.behind[each] |= 1 << read.writer if read.writer >= 0 else 0
+        if read.writer != INITIAL and self.rank > UNCOMMITTED:
+            self.behind[each] |= 1 << read.writer
 
     def follow(self, stated: Stated) -> None:
         """Let writers commit in the order that is stated of their values."""
         for each, record in enumerate(self.about):
             for read in self.reads[each]:
                 stated.add(record, read.place, read.writer)
+                later = {step.register for step in record.steps[read.place :] if step.kind != "read"}
+                if "wfr-keys" in stated.assume and read.writer != INITIAL and read.register in later:
+                    self.behind[each] |= 1 << read.writer
             for place, step in enumerate(record.steps):
                 if step.kind != "read":
                     stated.add(record, place, each)
@@ -186,24 +192,9 @@ def verify_no_order(certificate: Mapping[str, Any], history: History, budget: Bu
         raise RejectedError("The certificate's `transactions` must be positions of some of the history's.")
     if len(positions) > MOST:
         raise RejectedError(f"The certificate names {len(positions)} transactions; at most {MOST} are tried.")
-    writers: dict[tuple[Hashable, Hashable], list[Record]] = {}
-    found: set[tuple[Hashable, Hashable]] = set()
-    for record in records.values():
-        for step in record.steps:
-            budget.charge(1)
-            if step.kind != "read":
-                writers.setdefault((step.register, step.left), []).append(record)
-            elif record.complete is not None:
-                held = (step.found,)
-                if isinstance(step.found, tuple) and claim.model == "list-append":
-                    held = step.found[1:]
-                found.update((step.register, each) for each in held)
-    about = [
-        record
-        for record in (records[each] for each in sorted(set(positions)))
-        if record.complete is not None
-        or any((step.register, step.left) in found and step.kind != "read" for step in record.steps)
-    ]
+    writers, about = _committed(
+        [records[each] for each in sorted(set(positions))], records, claim, level, budget
+    )
     part, stated = Part(about, level, budget), Stated(certificate)
     reason = f"no order explains {plural(len(about), 'transaction')}"
     try:
@@ -221,6 +212,38 @@ def verify_no_order(certificate: Mapping[str, Any], history: History, budget: Bu
     )
 
 
+def _committed(
+    named: Sequence[Record], records: Mapping[int, Record], claim: Claim, level: Level, budget: Budget
+) -> tuple[Writers, list[Record]]:
+    """Return the writers of every value, and those of the named transactions that certainly committed."""
+    writers: dict[tuple[Hashable, Hashable], list[Record]] = {}
+    found: set[tuple[Hashable, Hashable]] = set()
+    for record in records.values():
+        for step in record.steps:
+            budget.charge(1)
+            if step.kind != "read":
+                writers.setdefault((step.register, step.left), []).append(record)
+            elif record.complete is not None:
+                held = (step.found,)
+                if isinstance(step.found, tuple) and claim.model == "list-append":
+                    held = step.found[1:]
+                found.update((step.register, each) for each in held)
+
+    def is_committed(record: Record) -> bool:
+        """Tell whether a transaction completed, or is the only possible writer of a value that was read."""
+        if record.complete is not None or record.failed or level.rank == UNCOMMITTED:
+            return record.complete is not None
+        return any(
+            (step.register, step.left) in found
+            and step.left != held_at_first(claim, step.register)
+            and all(other is record or other.failed for other in writers[step.register, step.left])
+            for step in record.steps
+            if step.kind != "read"
+        )
+
+    return writers, list(filter(is_committed, named))
+
+
 def _trace_registers(part: Part, writers: Writers, initial: Callable[[Any], Hashable]) -> None:
     """Find out who wrote what each transaction read.
 
@@ -229,60 +252,49 @@ def _trace_registers(part: Part, writers: Writers, initial: Callable[[Any], Hash
     """
     number = {record.position: each for each, record in enumerate(part.about)}
     for each, record in enumerate(part.about):
-        own: dict[Hashable, Hashable] = {}
+        own: dict[Hashable, list[Hashable]] = {}
         for place, step in enumerate(record.steps if record.complete is not None else ()):
+            written = own.setdefault(step.register, [])
             if step.kind != "read":
-                own[step.register] = step.left
-            elif step.register not in own:
-                writer = _writer(record, step, writers, initial(step.register), part.rank)
-                if writer is None or writer.position in number:
-                    source = INITIAL if writer is None else number[writer.position]
-                    if source != each:
-                        part.found(each, Read(place, step.register, source))
-            elif own[step.register] != step.found and part.rank >= ATOMIC:
+                written.append(step.left)
+            elif written and written[-1] != step.found and part.rank >= ATOMIC:
                 raise UnexplainedError(record, step, "and had written something else")
-            elif _writes_only_later(record, place, writers) and step.found != initial(step.register):
-                _writer(record, step, writers, initial(step.register), part.rank)
+            elif step.found not in written:
+                writer = _writer(record, step, writers, initial(step.register), part.rank)
+                source = writer if writer in (INITIAL, None) else number.get(writer)
+                if source is not None:
+                    part.found(each, Read(place, step.register, source))
 
 
-def _writes_only_later(record: Record, place: int, writers: Writers) -> bool:
-    """Tell whether a step read a value that its own transaction writes later, and nobody else."""
-    step = record.steps[place]
-    written = [
-        one.left for one in record.steps[place:] if one.kind != "read" and one.register == step.register
-    ]
-    committed = [other for other in writers.get((step.register, step.found), ()) if not other.failed]
-    return step.found in written and len(committed) == 1
+def _writer(record: Record, step: Transition, writers: Writers, initial: Hashable, rank: int) -> int | None:
+    """Return the position of the transaction whose version a step read: `INITIAL`, or None if not known.
 
-
-def _writer(
-    record: Record, step: Transition, writers: Writers, initial: Hashable, rank: int
-) -> Record | None:
-    """Return who wrote what a step read, or None if it was there in the beginning.
-
-    Where that can't be known, it is the reader itself, which is never the answer otherwise.
+    Raises:
+        UnexplainedError: the level forbids this read in every order.
     """
-    candidates = [other for other in writers.get((step.register, step.found), ()) if not other.failed]
+    every = writers.get((step.register, step.found), ())
+    candidates = [other for other in every if rank == UNCOMMITTED or not other.failed]
     if step.found == initial:
-        return record if candidates else None
+        return None if candidates else INITIAL
     if not candidates:
-        raise UnexplainedError(record, step, "and nobody who may have committed wrote that")
+        raise UnexplainedError(record, step, "and no transaction that may have committed wrote that")
     writer = candidates[0]
-    if len(candidates) > 1:
-        return record
-    if writer is record:
-        if rank >= CHAIN.index("read-committed"):
-            raise UnexplainedError(record, step, "which it wrote only later")
-        return record
-    last = [each.left for each in writer.steps if each.kind != "read" and each.register == step.register]
-    if last[-1] != step.found:
-        raise UnexplainedError(record, step, "which its writer had replaced before it committed")
-    return writer
+    if any(other is not writer for other in candidates):
+        return None
+    last = [each.left for each in writer.steps if each.kind != "read" and each.register == step.register][-1]
+    if writer is not record and last == step.found:
+        return writer.position
+    if rank == UNCOMMITTED:
+        return None
+    why = "which it wrote only later" if writer is record else "which its writer replaced before it committed"
+    raise UnexplainedError(record, step, why)
 
 
 def _trace_lists(part: Part, writers: Writers, initial: Callable[[Any], Hashable]) -> None:
     """Find out who appended the last element that each transaction found, and who appended before whom."""
     del initial
+    if part.rank == UNCOMMITTED:
+        raise RejectedError("At read uncommitted, a violation on lists is proved by an `anomaly`.")
     number = {record.position: each for each, record in enumerate(part.about)}
     for each, record in enumerate(part.about):
         for place, step in enumerate(record.steps if record.complete is not None else ()):

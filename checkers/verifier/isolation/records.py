@@ -66,7 +66,9 @@ class Record(NamedTuple):
     failed: bool
     steps: tuple[Transition, ...]
     versions: Sequence[float | None]
-    """What the database told of each step, if anything."""
+    """The version that the database reported for each step, if any."""
+    unequal: tuple[Transition, ...]
+    """The comparisons of a cas that was not applied. A refutation may ignore them."""
 
 
 def read_level(certificate: Mapping[str, Any]) -> Level:
@@ -117,9 +119,10 @@ def read_records(
             operation.process,
             operation.complete if completed else None,
             claim.void(operation),
-            steps,
+            tuple(step for step in steps if step.kind != "unequal"),
             # A null read that says nothing is no step, so the places would differ.
             () if claim.nil_reads_any else history.versions.get(operation.index, ()),
+            tuple(step for step in steps if step.kind == "unequal"),
         )
     return claim, records
 
@@ -149,14 +152,14 @@ def _counts(operation: Operation, added: Sequence[Hashable]) -> tuple[Transition
 
 
 def _reads_and_writes(step: Transition, position: int) -> tuple[Transition, ...]:
-    """Return a step of a register as reads and writes.
+    """Split a cas into a read and a write. One that timed out made both if it committed.
 
     Raises:
-        RejectedError: it is neither, or a cas that says less than a read.
+        RejectedError: the step is an append.
     """
-    if step.kind in ("read", "write"):
+    if step.kind in ("read", "write", "unequal"):
         return (step,)
-    if step.kind == "equal":
+    if step.kind in ("equal", "attempt"):
         return step._replace(kind="read"), step._replace(kind="write")
     raise RejectedError(f"What operation {position} read and wrote is not known for certain.")
 

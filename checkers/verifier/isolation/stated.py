@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from .records import Record
 
-ASSUMPTIONS = (None, "sequential-keys", "linearizable-keys")
+ASSUMPTIONS = ("sequential-keys", "linearizable-keys", "wfr-keys")
 
 
 class Met(NamedTuple):
@@ -37,21 +37,22 @@ class Stated:
     """
 
     def __init__(self, certificate: Mapping[str, Any]) -> None:
-        self._assume = certificate.get("assume")
-        if self._assume not in ASSUMPTIONS:
-            raise RejectedError(f"The certificate's `assume` names no assumption: {show(self._assume)}.")
+        named = certificate.get("assume")
+        self.assume = [] if named is None else named.split(",") if isinstance(named, str) else [named]
+        if not all(each in ASSUMPTIONS for each in self.assume):
+            raise RejectedError(f"The certificate's `assume` names no assumption: {show(named)}.")
         self.lines: dict[Hashable, list[Met]] = {}
 
     def __str__(self) -> str:
-        return f" Also --assume {self._assume}." if self._assume else ""
+        return "".join(f" Also --assume {each}." for each in self.assume)
 
     def add(self, record: Record, place: int, writer: int) -> None:
         """Take a step of a transaction, by its place there."""
         register, position = record.steps[place].register, record.position
         if record.versions and (version := record.versions[place]) is not None:
             self.lines.setdefault((register,), []).append(Met(version, version, writer, position))
-        if self._assume:
-            whose = record.process if self._assume == "sequential-keys" else None
+        if "sequential-keys" in self.assume or "linearizable-keys" in self.assume:
+            whose = None if "linearizable-keys" in self.assume else record.process
             ends = inf if record.complete is None else record.complete
             self.lines.setdefault((register, whose), []).append(Met(position, ends, writer, position))
 

@@ -2,12 +2,15 @@
 
 import json
 from collections import Counter
+from contextlib import suppress
+from functools import cache
 
-from oracle import holds
+from oracle import BESIDE, holds
 from small_transactions import lines_of, with_versions
 
 from splitbrain.checkers.isolation.check import check_isolation
-from splitbrain.checkers.isolation.levels import LEVELS
+from splitbrain.checkers.isolation.level_names import LevelError, decide_between
+from splitbrain.checkers.isolation.levels import LEVELS, implied
 from splitbrain.checkers.models import ListAppend, RwRegister
 from splitbrain.checkers.verifier.verify import verify
 from splitbrain.histories import build_history
@@ -39,17 +42,41 @@ def compare(seeds, *, lists, least=0, assume=None, versions=False):
         history = build_history(with_versions(lines, seed) if versions else lines, keyed="no")
         if OK not in history.status:
             continue  # nothing was tested
-        expected = holds(history, assume)
+        expected, results = holds(history, assume), {}
+        check = cache(lambda level, of=history: check_isolation(of, model, consistency=level, assume=assume))
         for level in LEVELS:
-            found = check_isolation(history, model, consistency=level, assume=assume)
+            found = check(level)
             holds_here = DEFINED.get(level, (level, "any")) in expected
-            if not level.endswith("read-uncommitted"):  # the oracle forbids contradictory reads there, too
-                assert found.valid is holds_here, f"seed {seed}, {level}: {found.reason}"
-                told[level, holds_here] += 1
+            assert found.valid is holds_here, f"seed {seed}, {level}: {found.reason}"
+            told[level, holds_here] += 1
+            assert found.valid or found.certificate
             if found.certificate is not None:
                 verification = verify(json.loads(json.dumps(found.certificate)), history)
                 assert verification.holds is True, f"seed {seed}, {level}: {verification.reason}"
+            results[level] = found
+        _refuse_false_proofs(seed, history, results)
+        _compare_between(seed, check, expected)
     if least:
-        assert len(told) == 2 * (len(LEVELS) - 3)
+        assert len(told) == 2 * len(LEVELS)
         assert min(told.values()) >= least, told
     return told
+
+
+def _refuse_false_proofs(seed, history, results):
+    """Offer the verifier a refutation of a stronger level for each of the strongest levels that hold."""
+    proof = next((each.certificate for each in results.values() if each.valid is False), None)
+    held = [level for level, each in results.items() if each.valid]
+    for level in set(held).difference(*(implied(each) - {each} for each in held)) if proof else ():
+        for false in (proof, {**proof, "kind": "no-order", "transactions": list(history.invoke)}):
+            assert not verify({**false, "consistency": level}, history).holds, (
+                f"seed {seed}, {level}: {false}"
+            )
+
+
+def _compare_between(seed, check, expected):
+    """A level that is decided by its neighbours may be refused, but its verdict may not be wrong."""
+    for level in (*BESIDE, "causal-cerone"):
+        with suppress(LevelError):
+            found = decide_between(level, check)
+            holds_here = (level.removesuffix("-cerone"), "any") in expected
+            assert found.valid is holds_here, f"seed {seed}, {level}: {found.reason}"

@@ -1,25 +1,33 @@
 """Decides every isolation level for small histories of lists and registers, by trying every order.
 
-The definitions are axiomatic, and the same for all levels (Cerone, Bernardi & Gotsman 2015; Biswas & Enea
-2019). There has to be a total order in which the transactions commit, and for each transaction some of those
-before it that it *sees*. A read finds the newest version among what is seen. The levels differ in who must be
-seen:
+There must be a total order in which the transactions commit, which is also the order of each key's versions.
+The two weakest levels are Adya's (1999, section 3.2): a graph has no cycle exactly if such an order follows
+it.
 
-    read-uncommitted              nobody: writes are ordered, that is all
-    read-committed                nobody, but a version comes from a transaction that committed before
-    monotonic-atomic-view         whoever was read from earlier in the transaction
-    read-atomic                   whoever is read from in the transaction
-    causal                        those, and whom they saw
-    parallel-snapshot-isolation   those, and whoever committed a write to the same key before
-    snapshot-isolation    everybody up to some point, and whoever committed a write to the same key before
-    serializable          everybody before
+    read-uncommitted    no G0: the order exists. A read may return anything that any transaction wrote
+    read-committed      no G1: each read returns an earlier write of its own transaction, or the final version
+                        of a transaction that committed before. That includes reads after an own write
+    cursor-stability    and no other version lies between the last one read and the one written after it
+
+The others are axiomatic (Cerone, Bernardi & Gotsman 2015; Biswas & Enea 2019). Each transaction *sees* some
+of those before it, and a read returns the newest version among them (EXT). From read atomic on, a transaction
+also reads its own latest write (INT). The levels differ in what must be seen:
+
+    monotonic-atomic-view         the transactions that it has read from so far
+    read-atomic                   all that it reads from
+    update-atomic                 those, and earlier writers of the keys that it writes (NOCONFLICT)
+    causal                        all that it reads from, and what these saw (TRANSVIS)
+    parallel-snapshot-isolation   NOCONFLICT and TRANSVIS
+    prefix                        a prefix of the order (PREFIX)
+    snapshot-isolation            NOCONFLICT and PREFIX
+    serializable                  all before it (TOTALVIS)
 
 Each level exists three times: as it is, within sessions ("session": a transaction sees those that its process
-completed before) and in real time ("real-time": and those that anybody completed before). Levels below read
-atomic don't see them, but commit in that order.
+completed before) and in real time ("real-time": and those that any process completed before). Levels below
+read atomic don't see them, but commit in that order.
 
-A transaction that is info committed or did not, so both are tried. A list that was read, own appends
-included, is the beginning of one order of all appends: databases can't read a version that never was.
+A transaction that timed out committed or did not, so both are tried. The committed elements of a list that
+was read are a prefix of the list's final version.
 """
 
 from itertools import combinations, permutations, product
@@ -35,6 +43,8 @@ LEVELS = (
     "snapshot-isolation",
     "serializable",
 )
+"""Each of these implies those before it."""
+BESIDE = ("cursor-stability", "update-atomic", "prefix")
 ORDERS = ("any", "session", "real-time")
 NEVER = 1 << 60
 _NOBODY = -1
@@ -91,10 +101,15 @@ def _add_levels(committed, aborted, others, assume, found):
     for order in permutations(committed):
         place = {id(each): number for number, each in enumerate(order)}
         kept = [name for name in ORDERS if all(place[id(a)] < place[id(b)] for a, b in before[name])]
-        if all((level, name) in found for level in LEVELS for name in kept):
+        if all((level, name) in found for level in (*LEVELS, *BESIDE) for name in kept):
             continue
-        if _is_uncommitted_order(order, dirty):
+        if not _is_uncommitted_order(order, dirty):
+            continue
+        if _is_as_stated(order, _installed_sources(order, dirty), assume):
             found.update(("read-uncommitted", name) for name in kept)
+        levels = (
+            _MEETS if all(map(_reads_own_writes, order)) else ("monotonic-atomic-view", "cursor-stability")
+        )
         for sources in _sources(order):
             if not _is_as_stated(order, sources, assume):
                 continue
@@ -103,7 +118,7 @@ def _add_levels(committed, aborted, others, assume, found):
                 earlier = [set() for _ in order]
                 for a, b in before[name]:
                     earlier[place[id(b)]].add(place[id(a)])
-                found.update((level, name) for level in LEVELS[2:] if _MEETS[level](order, sources, earlier))
+                found.update((level, name) for level in levels if _MEETS[level](order, sources, earlier))
 
 
 def _is_as_stated(order, sources, assume):
@@ -116,7 +131,9 @@ def _is_as_stated(order, sources, assume):
     for (a, at_a, key_a, who_a), (b, at_b, key_b, who_b) in permutations(met, 2):
         if key_a == key_b and who_a > who_b:
             lower, higher = a.versions[at_a], b.versions[at_b]
-            counts = assume == "linearizable-keys" or (assume and a.process == b.process)
+            if assume == "wfr-keys" and a is b and at_a < at_b and b.actions[at_b][0] != "r":
+                return False
+            counts = assume == "linearizable-keys" or (assume == "sequential-keys" and a.process == b.process)
             if (counts and a.returned < b.invoked) or (None not in (lower, higher) and lower < higher):
                 return False
     return True
@@ -152,6 +169,34 @@ def _is_uncommitted_order(order, dirty):
             final = [one for one, _ in lists.get(key, ())]
             if any((key, one) not in written for one in value) or clean != final[: len(clean)]:
                 return False
+            if len(set(value)) < len(value):
+                return False
+    return True
+
+
+def _installed_sources(order, dirty):
+    """Return the register reads that found another committed transaction's version, as `_sources` does."""
+    return [
+        [
+            (at, key, who)
+            for at, (f, key, value) in enumerate(each.actions)
+            if each.known and f == "r" and not isinstance(value, list) and (key, value) not in dirty
+            for who in _register_sources(order, key, value)
+            if who != number
+        ]
+        for number, each in enumerate(order)
+    ]
+
+
+def _reads_own_writes(transaction):
+    own = {}
+    for f, key, value in transaction.actions if transaction.known else ():
+        if f != "r":
+            own[key] = [*own.get(key, ()), value]
+        elif key in own and (
+            value[-len(own[key]) :] != own[key] if isinstance(value, list) else value != own[key][-1]
+        ):
+            return False
     return True
 
 
@@ -171,8 +216,8 @@ def _sources(order):
                 held = own.get(key, [])
                 if isinstance(value, list) or (value is None and key in lists):
                     who = _list_source(lists.get(key, []), value or [], held, number)
-                elif held:
-                    who = None if value == held[-1] else ()
+                elif value in held:
+                    who = None
                 else:
                     who = _register_sources(order[:number], key, value)
                 if who is not None:
@@ -188,10 +233,8 @@ def _list_source(final, value, own, reader):
     """Return who appended the last foreign element, as a tuple of one; of none, if that list never was."""
     if value != [one for one, _ in final[: len(value)]]:
         return ()
-    foreign = final[: len(value) - len(own)]
-    if [one for one, who in final[: len(value)] if who == reader] != own or any(
-        who == reader for _, who in foreign
-    ):
+    foreign = [(one, who) for one, who in final[: len(value)] if who != reader]
+    if any(who == reader and one not in own for one, who in final[: len(value)]):
         return ()
     who = foreign[-1][1] if foreign else _NOBODY
     half = len(foreign) < len(final) and who != _NOBODY and final[len(foreign)][1] == who
@@ -241,12 +284,31 @@ def _sees_conflicts(order, sources, earlier):
     return _reads_newest(order, sources, _closed(seen))
 
 
-def _sees_a_snapshot(order, sources, earlier):
+def _sees_writers(order, sources, earlier):
+    seen = [
+        _read_from(reads) | earlier[n] | {o for o in range(n) if _writes(order[o]) & _writes(order[n])}
+        for n, reads in enumerate(sources)
+    ]
+    return _reads_newest(order, sources, seen)
+
+
+def _keeps_cursors(order, sources, earlier):
+    del earlier
+    for number, (each, reads) in enumerate(zip(order, sources, strict=True)):
+        for key in _writes(each):
+            written = min(at for at, (f, k, _) in enumerate(each.actions) if f != "r" and k == key)
+            before = [who for at, k, who in reads if k == key and at < written]
+            if before and before[-1] != _newest(order, key, range(number)):
+                return False
+    return True
+
+
+def _sees_a_snapshot(order, sources, earlier, *, conflicts=True):
     for number, reads in enumerate(sources):
         least = max(
             [
                 *earlier[number],
-                *(o for o in range(number) if _writes(order[o]) & _writes(order[number])),
+                *(o for o in range(number) if conflicts and _writes(order[o]) & _writes(order[number])),
                 _NOBODY,
             ]
         )
@@ -283,6 +345,9 @@ def _reads_newest(order, sources, seen):
 
 
 _MEETS = {
+    "cursor-stability": _keeps_cursors,
+    "update-atomic": _sees_writers,
+    "prefix": lambda *execution: _sees_a_snapshot(*execution, conflicts=False),
     "monotonic-atomic-view": _sees_earlier_sources,
     "read-atomic": _sees_sources,
     "causal": _sees_causes,

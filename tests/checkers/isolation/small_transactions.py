@@ -1,7 +1,8 @@
 """Small histories of transactions on lists or registers, as stores with some isolation make them.
 
 Transactions commit one after the other, and read from a snapshot that may be old, or from several. So most
-histories satisfy some levels and not others, which is where a checker can be wrong.
+histories satisfy some levels and not others, which is where a checker can be wrong. In half of the histories
+some reads are then replaced, to reach the anomalies of the weakest levels.
 """
 
 from random import Random
@@ -41,7 +42,26 @@ def lines_of(seed, *, lists):
         ends = random.choices(("ok", "info", "fail"), (16, 2, 1))[0]
         begin, end = number - spread * random.random(), number + spread * random.random()
         transactions.append((begin, end, ends, asked, told))
+    if random.random() < 0.5:
+        _garble(random, transactions, lists)
     return _interleaved(transactions)
+
+
+def _garble(random, transactions, lists):
+    """Let one to three reads return anything written: aborted, intermediate, own and future values too."""
+    actions = [action for *_, told in transactions for action in told]
+    reads = [action for action in actions if action[0] == "r"]
+    for read in random.sample(reads, min(len(reads), random.randint(1, 3))):
+        written = [value for f, key, value in actions if f != "r" and key == read[1]]
+        found = written[: random.randint(0, len(written))]
+        chance = random.random()
+        if chance < 0.25:
+            found = [each for each in found if random.random() < 0.7]
+        elif chance < 0.5:
+            random.shuffle(found)
+        elif chance < 0.56:
+            found.insert(random.randint(0, len(found)), random.choice([*written, 999]))
+        read[2] = _found(found, lists)
 
 
 def with_versions(lines, seed):

@@ -62,7 +62,7 @@ AT_ONCE = {
     "incompatible-order": (
         [[a("x", 1)], [a("x", 2)], [r("x", 1, 2)], [r("x", 2)]],
         [[a("x", 1)], [a("x", 2)], [r("x", 1, 2)], [r("x", 1)]],
-        "read-uncommitted",
+        None,
     ),
     "G1b": (
         [[a("x", 1), a("x", 2)], [r("x", 1)]],

@@ -94,7 +94,7 @@ LISTS = {
         [["r", "x", []], ["append", "y", 1]],
         [["r", "y", []], ["append", "x", 2]],
     ),
-    "own append not seen": ("read-uncommitted", [["append", "x", 1], ["r", "x", []]]),
+    "own append not seen": ("monotonic-atomic-view", [["append", "x", 1], ["r", "x", []]]),
 }
 
 

@@ -58,7 +58,7 @@ def test_a_broken_guarantee_is_named_and_re_checked():
     assert verify(json.loads(json.dumps(kept.certificate)), FORGOTTEN).holds is False
 
 
-def test_a_cas_counts_as_a_read_and_a_write_and_one_that_compared_unequal_leaves_a_doubt():
+def test_a_cas_counts_as_a_read_and_a_write_and_one_that_compared_unequal_as_a_comparison():
     swapped = one_by_one((0, "write", "x", 1), (0, "cas", "x", [1, 2]), (1, "read", "x", 1))
     assert check_history(swapped, CasRegister, consistency="sequential").valid is True
     again = one_by_one((0, "write", "x", 1), (0, "cas", "x", [1, 2]), (0, "read", "x", 1))
@@ -67,7 +67,8 @@ def test_a_cas_counts_as_a_read_and_a_write_and_one_that_compared_unequal_leaves
     unequal = build_history(
         {**line, "type": kind, "applied": False} for line in lines for kind in ("invoke", "ok")
     )
-    assert check_history(unequal, CasRegister, consistency="sequential").valid == "unknown"
+    assert check_history(unequal, CasRegister, consistency="sequential").valid is True
+    assert check_history(unequal, CasRegister, consistency="sequential", initial=1).valid is False
 
 
 def test_other_data_types_have_no_such_levels():
@@ -118,3 +119,9 @@ def test_a_verdict_is_proved_by_the_operations_themselves(history, level):
     proof = json.loads(json.dumps(result.certificate))
     assert verify(proof, history).holds is True
     assert verify(proof, FORGOTTEN).holds is False
+
+
+def test_session_guarantees_do_not_pass_a_key_that_they_skip():
+    skipped = (0, "write", "y", 1), (0, "cas", "y", [1, 2]), (0, "read", "y", None)
+    history = one_by_one((0, "read", "x", None), *skipped)
+    assert check_history(history, Kv, consistency="session-guarantees").valid == "unknown"
