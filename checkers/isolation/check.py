@@ -49,11 +49,8 @@ The anomaly is no kind: a smaller run of the same bug may show another one.
 """
 METHOD = "dependencies"
 DIRTY_READ_LEVELS = levels.implied("strong-read-uncommitted")
-SINGLE_CYCLE_ATTEMPTS = 6
-"""Version orders that are corrected by their shortest cycles alone, which gives the shortest explanations.
-
-After that the levels that need no version order are tried, and each attempt learns from many cycles.
-"""
+QUICK_CORRECTIONS = 2
+"""How often a guessed version order is corrected before the refutations that need no search are tried."""
 UNTESTED = "No operation completed with ok, so nothing was tested."
 SOLVER_MISSING = (
     "Some values were overwritten before anything read them, so a SAT solver must find the order of writes: "
@@ -170,13 +167,13 @@ def _reorderings(inference: Inference, level: str) -> Iterator[Inference]:
     """
     forbidden = levels.forbidden(level)
     for attempt in count():
-        if attempt == SINGLE_CYCLE_ATTEMPTS:
+        if attempt == QUICK_CORRECTIONS:
             weaker = "causal" if "causal" in levels.implied(level) else "read-atomic"
-            if violations := _weak_violations(inference, weaker):
+            if violations := inference.refute_by_reads() or _weak_violations(inference, weaker):
                 raise NoOrderError(violations)
         graph = graph_of(inference, inference.edges)
         in_sessions = partial(_in_sessions, inference, inference.edges)
-        cycles = list(find_cycles(graph, in_sessions, forbidden, many=attempt >= SINGLE_CYCLE_ATTEMPTS))
+        cycles = list(find_cycles(graph, in_sessions, forbidden))
         if not cycles:
             return
         inference = inference.instead(cycles, in_time=levels.is_strong(level))
@@ -194,8 +191,10 @@ def _rule_out(inference: Inference, consistency: str, violations: Sequence[Viola
             or found & levels.forbidden(level)
         ):
             continue
-        if _decide(inference, level, model).valid is True:
+        weaker = _decide(inference, level, model)
+        if weaker.valid is True:
             return f"That rules out {consistency}; {level} holds."
+        found |= {violation.kind for violation in weaker.violations}
     return f"That rules out {consistency} and all weaker levels."
 
 

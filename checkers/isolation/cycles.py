@@ -45,7 +45,6 @@ if TYPE_CHECKING:
 
 REALTIME = 5
 """The kind of an edge in a cycle: its source had returned when its target was invoked."""
-MAX_CYCLES_PER_SEARCH = 200
 IN_TIME = -1
 """As the goal of a search: any transaction that had returned when the first one was invoked."""
 
@@ -102,14 +101,13 @@ _ONE_STATE = ({WW: 0, WR: 0, RW: 0},)
 
 
 def find_cycles(
-    graph: Graph, in_sessions: Callable[[], Graph], forbidden: Collection[str], *, many: bool = False
+    graph: Graph, in_sessions: Callable[[], Graph], forbidden: Collection[str]
 ) -> Iterator[Cycle]:
     """Yield the shortest cycle of each class that is forbidden, the worst classes first.
 
     A class with sessions or real time is looked for only where the history doesn't show it without them, and
     not at all where nobody was invoked too late: the order of a session is one in time. `in_sessions` returns
-    the graph with that order. With `many`, short cycles from all over the graph are yielded instead, of the
-    first class that has any.
+    the graph with that order.
     """
     found: set[str] = set()
     ordered = order(graph, DEPENDENCIES)
@@ -121,11 +119,10 @@ def find_cycles(
             part = cyclic_part(in_sessions(), mask) if wanted else None
         for anomaly, shape in shapes.items() if part else ():
             if part and anomaly not in found and anomaly + suffix in forbidden:
-                for edges in _short_cycles(part, shape, MAX_CYCLES_PER_SEARCH if many else 1):
+                edges = shortest_cycle(part, shape)
+                if edges:
                     found.add(anomaly)
                     yield Cycle(anomaly + suffix, edges)
-                if many and found:
-                    return
     if late is None or not any(each.endswith(levels.REALTIME) for each in forbidden):
         return
     for steps in (({WW: 0},), ({WW: 0, WR: 0},), NOT_ADJACENT, _ONE_STATE):
@@ -151,28 +148,17 @@ def classify(edges: Sequence[Edge]) -> str:
 
 def shortest_cycle(part: Part, shape: Shape) -> tuple[Edge, ...]:
     """Return the shortest cycle of a shape, or nothing."""
-    return next(_short_cycles(part, shape, 1), ())
-
-
-def _short_cycles(part: Part, shape: Shape, slices: int) -> Iterator[tuple[Edge, ...]]:
-    """Split the edges that can begin a cycle into slices, and yield the shortest cycle of each slice."""
     graph, states = part.graph, len(shape.steps)
     closing, starts, goals = (zeros(len(graph.target)) for _ in range(3))
     count = _edges_of_kind(*graph[:3], shape.begins, states, shape.accepts, closing, starts, goals)
-    if count == 0:
-        return
-    unfolded, size = unfold(graph, shape.steps), -(-count // slices)
-    for begin in range(0, count, size):
-        end = min(begin + size, count)
-        found = _search(unfolded, states, starts[begin:end], goals[begin:end])
-        if found is None:
-            continue
-        number, path = begin + found[0], found[1]
-        edge = closing[number]
-        edges = _joined([(goals[number] // states, graph.target[edge], graph.label[edge]), *path], part.nodes)
-        # A walk that passes a transaction twice is two cycles, one of them of a worse class.
-        if len({each.source for each in edges}) == len(edges):
-            yield edges
+    found = _search(unfold(graph, shape.steps), states, starts[:count], goals[:count]) if count else None
+    if found is None:
+        return ()
+    number, path = found
+    edge = closing[number]
+    edges = _joined([(goals[number] // states, graph.target[edge], graph.label[edge]), *path], part.nodes)
+    # A walk that passes a transaction twice is two cycles, one of them of a worse class.
+    return edges if len({each.source for each in edges}) == len(edges) else ()
 
 
 def _shortest_in_time(part: Part, steps: Sequence[Mapping[int, int]]) -> tuple[Edge, ...]:

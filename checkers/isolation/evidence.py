@@ -58,17 +58,6 @@ def either(possibilities: Sequence[tuple[str, Violation]]) -> Violation:
     return Violation(main.kind, f"{main.summary} {more}", evidence)
 
 
-def shortest_of_each_kind(violations: Sequence[Violation]) -> list[Violation]:
-    """Keep the violation with the fewest transactions of each anomaly, in the order of the anomalies."""
-    return [
-        min(
-            (each for each in violations if each.kind == kind),
-            key=lambda each: len(each.evidence["operations"]),
-        )
-        for kind in dict.fromkeys(each.kind for each in violations)
-    ]
-
-
 def violation_of_flaw(flaw: Flaw, inference: Inference) -> Violation:
     """Return an anomaly that needs no cycle."""
     more = f" (the first of {flaw.times:,})" if flaw.times > 1 else ""

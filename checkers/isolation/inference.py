@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
     from splitbrain.histories.columns import Column
 
+    from ..result import Violation
     from .cycles import Cycle, Edge
     from .dependency_graph import Edges, Graph
     from .sources import Reads
@@ -106,6 +107,10 @@ class Inference(Protocol):
 
         Of two transactions on snapshots that wrote to one object, one must have seen the other.
         """
+        ...
+
+    def refute_by_reads(self) -> list[Violation]:
+        """Return a violation of parallel snapshot isolation that needs no search, if there is one."""
         ...
 
     def instead(self, cycles: Sequence[Cycle], *, in_time: bool) -> Inference:

@@ -18,7 +18,7 @@ from .choices import Choices, NoOrderError
 from .commit_order import likely_order
 from .dependency_graph import KINDS, RW, UPDATE, WR, WW, Edges, together
 from .dirty_reads import without_dirty_reads
-from .evidence import shortest_of_each_kind, violation_of_cycle
+from .evidence import violation_of_cycle
 from .inference import Flaw, graph_of
 from .list_dependencies import infer_edges
 from .list_versions import FLAWS, find_versions
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.columns import Column
     from splitbrain.histories.history import History
 
+    from ..result import Violation
     from .choices import Pair
     from .cycles import Cycle, Edge
     from .list_versions import Writers
@@ -115,6 +116,10 @@ class ListAppends:
         nodes, edges = infer_edges(clean, writers)
         return ListAppends(clean, writers, nodes, edges, recorded=self.transactions, dirty_flaws=flaws)
 
+    def refute_by_reads(self) -> list[Violation]:
+        """Return nothing: the order that reads force is in the known edges already."""
+        return []
+
     def instead(self, cycles: Sequence[Cycle], *, in_time: bool) -> ListAppends:
         """Return the dependencies with the appends that nobody read in another order.
 
@@ -136,7 +141,7 @@ class ListAppends:
             else:
                 certain.append(violation)
         if certain:
-            raise NoOrderError(shortest_of_each_kind(certain))
+            raise NoOrderError(certain)
         return replace(self, unread=reorder(self.unread, self.transactions.key, choices), choices=choices)
 
     def _is_assumed(self, edge: Edge) -> bool:

@@ -19,7 +19,8 @@ from . import levels
 from .choices import Choices, NoOrderError
 from .cycles import REALTIME, Cycle, Edge
 from .dependency_graph import KINDS, RW, WR, WW, Edges, build, together
-from .evidence import shortest_of_each_kind, violation_of_cycle
+from .evidence import either, violation_of_cycle
+from .forced_order import contradiction
 from .inference import Flaw
 from .register_reads import AMBIGUOUS, ANOMALIES, INTERNAL, trace
 from .register_versions import arrange, find_chains, in_turn, infer_edges
@@ -183,8 +184,12 @@ class RwRegisters:
             return f"{self.did(edge.action)}, which {self._name(edge.source)} had written"
         if stated := self._stated(edge):
             return self._statement(stated)
-        begin, write, _, version = self.versions
-        following = write[begin[self.transactions.key[edge.action]] + version[edge.action] + 1]
+        history = self.transactions
+        following = next(
+            action
+            for action in range(history.first[edge.target], history.first[edge.target + 1])
+            if history.key[action] == history.key[edge.action] and history.kind[action] != READ
+        )
         return f"{self.did(edge.action)}, and {self.did(following)} after that"
 
     def did(self, action: int) -> str:
@@ -213,6 +218,19 @@ class RwRegisters:
         """Return the same: the order of all writes is assumed already."""
         return self
 
+    def refute_by_reads(self) -> list[Violation]:
+        """Return a violation if the reads alone exclude every version order."""
+        possibilities = []
+        for pair, cycle in contradiction(self, self.known):
+            reads = [
+                read
+                for edge in cycle.edges
+                for read in ([edge.action] if edge.kind == RW else self.reads_of_order(edge))
+            ]
+            beside = tuple(edge for read in reads for edge in self._read_from(read))
+            possibilities.append((self._told(pair), violation_of_cycle(cycle._replace(beside=beside), self)))
+        return [either(possibilities)] if possibilities else []
+
     def instead(self, cycles: Sequence[Cycle], *, in_time: bool) -> RwRegisters:
         """Return the dependencies with versions in an order that makes none of these cycles or earlier ones.
 
@@ -236,7 +254,7 @@ class RwRegisters:
             condition = " and ".join(map(self._told, sorted(pairs - known)))
             choices.exclude(pairs - known, (condition, violation))
         if certain:
-            raise NoOrderError(shortest_of_each_kind(certain))
+            raise NoOrderError(certain)
         starts = reorder(plain(self.starts), self.transactions.key, choices)
         return replace(self, settled=column(starts), choices=choices)
 

@@ -138,11 +138,11 @@ def _search(accesses: list[Access], budget: Budget) -> tuple[list[int] | None, l
 def _shrunk(refuted: list[Access], budget: Budget) -> list[Access]:
     """Leave out ever smaller slices while the rest has no interleaving either."""
     work, size = budget.part(SHRINKING_STATES), len(refuted)
-    while size > 1 and not work.ended:
+    while size > 1:
         size = (size + 1) // 2
         for end in range(len(refuted), 0, -size):
             if work.ended:
-                break
+                return refuted
             rest = _with_writers([*refuted[: max(0, end - size)], *refuted[end:]], refuted)
             attempt = work.part(SHRINKING_STATES // 10)
             with suppress(BudgetExceeded):

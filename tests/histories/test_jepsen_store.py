@@ -174,3 +174,21 @@ def test_a_bank_has_the_stated_total_in_any_form_of_balances(store, capsys, tmp_
 def test_an_incomplete_answer_is_blamed_and_not_the_kind_of_transaction(store, capsys):
     reason = verdict(capsys, store(edn(("txn", "[[:r 8 nil] [:w 8 1]]", "[[:r 8 nil]]")), {}))["reason"]
     assert "rw-register comes closest" in reason
+
+
+@pytest.mark.parametrize(
+    ("log", "folder", "valid"),
+    [
+        ("", "test", True),
+        ("lein run test -w txn-rw-register --bin ./node", "test", False),
+        ("", "txn-rw-register", False),
+        (":wfr-keys? true\n :sequential-keys? true", "test", False),
+    ],
+)
+def test_writes_follow_reads_at_read_uncommitted_if_the_test_assumes_it(
+    store, capsys, tmp_path, log, folder, valid
+):
+    history = at_once("[[:w 1 1] [:r 2 2] [:w 2 1]]", "[[:w 2 2] [:r 1 1] [:w 1 2]]")
+    run = store(history, {"jepsen.log": f"{log} --consistency-models read-uncommitted"}, folder)
+    assert verdict(capsys, run, "--certificate", tmp_path / "proof.json")["valid"] is valid
+    assert valid or main(["verify", str(tmp_path / "proof.json"), str(run)]) == 0

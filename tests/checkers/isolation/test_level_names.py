@@ -74,3 +74,28 @@ def test_a_future_read_is_named_and_ruled_out_from_read_committed_on(actions):
     assert verdict.violations[0].evidence["anomaly"] == "future-read"
     assert splitbrain.verify(verdict.certificate, lines).holds is True
     assert splitbrain.verify({**verdict.certificate, "consistency": "read-uncommitted"}, lines).holds is False
+
+
+@pytest.mark.parametrize(
+    ("anomaly", "transactions"),
+    [
+        ("garbage-read", [[["w", "x", 1], ["r", "x", 9]]]),
+        ("G1b", [[["w", "x", 1], ["r", "x", 2]], [["w", "x", 2], ["w", "x", 3]]]),
+        ("G1b", [[["append", "x", 1], ["r", "x", [2]]], [["append", "x", 2], ["append", "x", 3]]]),
+        ("G1c", [[["w", "x", 1], ["w", "y", 1], ["r", "y", 2]], [["w", "y", 2], ["r", "x", 1]]]),
+        ("G1c", [[["append", "x", 1], ["r", "x", [1, 2]]], [["append", "x", 2]]]),
+    ],
+)
+def test_a_read_after_an_own_write_is_examined_at_read_committed(anomaly, transactions):
+    lines = at_once(*transactions)
+    verdict = splitbrain.check(lines, consistency="read-committed", initial=None)
+    assert verdict.violations[0].evidence["anomaly"] == anomaly
+    assert splitbrain.verify(verdict.certificate, lines).holds is True
+
+
+def test_update_atomic_does_not_pass_writers_of_one_key_that_miss_each_other():
+    lines = at_once(
+        [["r", "y", None], ["w", "x", 1], ["w", "z", 1]], [["r", "z", None], ["w", "x", 2], ["w", "y", 1]]
+    )
+    with pytest.raises(splitbrain.UsageError, match="read-atomic, which holds"):
+        splitbrain.check(lines, consistency="update-atomic")

@@ -15,6 +15,12 @@ def test_every_level_is_decided_as_by_trying_every_order(lists):
     compare(range(HISTORIES), lists=lists, least=2)
 
 
+@pytest.mark.parametrize("assume", [None, "wfr-keys"])
+def test_so_it_is_by_the_methods_for_hard_histories(monkeypatch, assume):
+    monkeypatch.setattr("splitbrain.checkers.isolation.check.QUICK_CORRECTIONS", 0)
+    compare(range(HISTORIES, HISTORIES + 60), lists=False, assume=assume)
+
+
 @pytest.mark.nightly
 @pytest.mark.timeout(14400)
 @pytest.mark.parametrize("lists", [False, True])
