@@ -26,9 +26,9 @@ from random import Random
 from typing import Any
 
 from machine import machine, peak_memory_mb
-from splitbrain.search.explore import summarise
 from splitbrain.search.generate.cases import draw, surveyed
 from splitbrain.search.generate.space import Limits
+from splitbrain.search.task import summarise
 from splitbrain.simulation.coverage import milestones_of
 
 PLAN = 'runs = {runs}\nseed = 0\n[[tests]]\nsystem = "raft"\n'

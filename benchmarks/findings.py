@@ -31,9 +31,9 @@ from splitbrain.replay.file import read_replay
 from splitbrain.replay.neighbours import near
 from splitbrain.replay.replay import check_case
 from splitbrain.runner.resolve import resolve
-from splitbrain.search.explore import Task
 from splitbrain.search.generate.cases import draw, surveyed
 from splitbrain.search.generate.space import Limits
+from splitbrain.search.task import Task
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 

@@ -9,11 +9,13 @@ from multiprocessing import get_context
 from time import process_time
 from typing import TYPE_CHECKING, TypeVar
 
-from splitbrain.search.explore import SearchResult, explore, plan_campaign
+from splitbrain.search.explore import explore, plan_campaign
 from splitbrain.search.generate.space import Limits
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
+
+    from splitbrain.search.tally import SearchResult
 
 Piece = TypeVar("Piece")
 Result = TypeVar("Result")

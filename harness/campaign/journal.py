@@ -56,6 +56,10 @@ class Run(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     started: str
     reason: str = ""
     """What was wrong, in a sentence."""
+    repeated: bool = True
+    """False if its violation did not appear in a second run of the case."""
+    divergence: str = ""
+    """How it differed in another process. Only the first simulated run of a test is compared."""
     reached: tuple[str, ...] = ()
     """The milestones of the system that a simulated run saw."""
     nodes: int = 0

@@ -148,11 +148,6 @@ class Test(Struct, frozen=True, kw_only=True):
         """What is fixed where cases are drawn."""
         return Limits(self.nodes, self.workload, self.faults, self.promises, self.settings)
 
-    @property
-    def is_free(self) -> bool:
-        """Whether runs are drawn from all that its system can do."""
-        return not self.bugs and self.limits == Limits()
-
     def options(self, seed: int) -> RunOptions:
         """Return what `run` is asked for, on real nodes."""
         return RunOptions(

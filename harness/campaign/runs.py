@@ -45,7 +45,10 @@ class Runs:
         begun, run, test = perf_counter(), self.begun(number), self._test(number)
         self.work.mkdir(parents=True, exist_ok=True)
         store = Path(tempfile.mkdtemp(prefix=f"{number}-", dir=self.work))
-        run = (simulate_one if test.on == SIM else deploy_one)(test, run, store)
+        if test.on == SIM:
+            run = simulate_one(test, run, store, check_determinism=run.seed == self.first and not test.canary)
+        else:
+            run = deploy_one(test, run, store)
         if run.verdict == "valid" and run.seed != self.first:
             run = replace(run, where=None)  # one real pass of each test is kept, for trends and comparisons
         if run.where is None:

@@ -1,4 +1,4 @@
-"""A simulated run of a campaign: drawn from its seed, judged, and kept if it failed."""
+"""A simulated run of a campaign: generated from its seed, checked, and kept if it failed."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from zlib import crc32
 from msgspec.structs import replace
 
 from ..findings.fingerprint import fingerprint
-from ..search.explore import summarise
 from ..search.generate.cases import draw, surveyed
+from ..search.task import Task, repeats, summarise
 from ..simulation.coverage import milestones_of
 from ..simulation.stored_run import keep_case
 
@@ -20,12 +20,15 @@ if TYPE_CHECKING:
     from .journal import Run
     from .plan import Test
 
-DIFFERED = "Its violation did not come back when it was repeated: {system} is not deterministic."
+NOT_DETERMINISTIC = "The same case ran differently a second time."
 
 
-def simulate_one(test: Test, run: Run, store: Path) -> Run:
+def simulate_one(test: Test, run: Run, store: Path, *, check_determinism: bool) -> Run:
     """Carry out the run of a seed; one that fails is simulated once more, and left in `store`."""
     space = surveyed(test.system, test.bugs, test.limits)
+    task = Task(test.system, test.bugs, test.limits, space.vocabulary)
+    if check_determinism and (divergence := repeats(task, run.seed)):
+        return replace(run, verdict="unknown", reason=NOT_DETERMINISTIC, divergence=divergence.sentence())
     case = draw(space, run.seed)
     summary, _ = summarise(space, case, milestones_of(space.described))
     of_test = crc32(repr(test).encode())
@@ -40,7 +43,7 @@ def simulate_one(test: Test, run: Run, store: Path) -> Run:
         states=tuple(sorted(crc32(repr(each).encode(), of_test) for each in summary.states)),
     )
     if not summary.repeated:
-        return replace(run, verdict="unknown", reason=DIFFERED.format(system=case.system))
+        return replace(run, verdict="unknown", repeated=False, reason=" ".join(summary.broken.values()))
     if not summary.broken:
         return replace(run, verdict="unknown", reason=summary.undecided) if summary.undecided else run
     if test.canary:

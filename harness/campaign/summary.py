@@ -12,13 +12,16 @@ sets the length, and short plans have passed since the first release that had ca
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..backends.capabilities import SIM
 from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, VALID
 from ..plugins import registry
-from ..search.extent import Extent, too_few
-from ..simulation.coverage import milestones_of
+from ..search.extent import too_few
+from ..search.tally import Tally
+from ..search.task import RunSummary, Task
+from ..search.verdict import doubts as doubts_about
 from .baseline import judge_bounds
 from .journal import FAILED, read_runs
 from .triage import subject_of, what_was_found
@@ -38,32 +41,27 @@ NAMED = 5
 GONE = "{} failed, but what they left in the store was removed, so nobody can say whether it is known."
 
 
-class Tally:
+class TestCounts:
     """What is counted of the runs of one test."""
 
-    def __init__(self, test: Test) -> None:
+    def __init__(self, test: Test, first: int) -> None:
         self.test = test
         self.system = registry.find("systems", test.system).value
         self.name = self.system.name
         settings = f" ({', '.join(test.settings)})" if test.settings else ""
         self.title = f"{self.name}{settings} on {test.on}"
-        self.extent = Extent()
+        self.search = Tally(Task(test.system, test.bugs, test.limits), first)
         self.outcomes: Counter[str] = Counter()
-        self.reached: set[str] = set()
-        self.undecided: Counter[str] = Counter()
 
-    def add(self, run: Run, turn: int) -> None:
-        """Count a run, which is the `turn`-th of its test."""
-        if run.nodes:
-            self.extent.add(turn, run.nodes, run.states, run.faults)
+    def add(self, run: Run) -> None:
+        """Count a run."""
+        self.search.add(summary_of(run))
+        self.search.divergence = self.search.divergence or run.divergence
         self.outcomes[run.verdict] += 1
-        self.reached.update(run.reached)
-        if run.verdict == "unknown":
-            self.undecided[run.reason] += 1
 
     def to_json(self) -> dict[str, Any]:
         """Return the counts."""
-        test = self.test
+        test, extent = self.test, self.search.result().extent
         return {
             "system": self.name,
             "on": test.on,
@@ -73,7 +71,7 @@ class Tally:
             "settings": list(test.settings),
             "runs": self.outcomes.total(),
             **{word: self.outcomes[word] for word in OUTCOMES},
-            **({"extent": self.extent.to_json(self.system)} if self.extent.sizes else {}),
+            **({"extent": extent.to_json(self.system)} if extent.sizes else {}),
             "too_few": self.too_few,
         }
 
@@ -97,15 +95,29 @@ class Tally:
             return
         if not runs:
             yield f"{name} was not run at all: the campaign ended before its turn. Give it more time or runs."
-        elif 2 * self.outcomes["unknown"] > runs:
-            reason = self.undecided.most_common(1)[0][0]
-            yield f"{name}: {self.outcomes['unknown']} of {runs} runs decided nothing: {reason}"
-        elif test.bugs and not self.outcomes["invalid"]:
-            yield f"{name}: the seeded bug {bugs} was not found in {runs} runs."
-        elif test.on == SIM and test.is_free and not too_few(runs):
-            wanted = milestones_of(self.system)
-            if missed := [name for name in wanted if name not in self.reached]:
-                yield f"{name}: no run saw {', '.join(missed)}."
+            return
+        result = self.search.result()
+        if test.on != SIM:
+            result = replace(result, milestones={})  # real runs don't record them
+        for doubt in doubts_about(result, may_be_short=True):
+            yield f"{name}: {doubt}"
+
+
+def summary_of(run: Run) -> RunSummary:
+    """Return what a line of the journal says, as a search counts it."""
+    failed = run.verdict == "invalid" or not run.repeated
+    return RunSummary(
+        seed=run.seed,
+        ended=0,
+        steps=0,
+        broken=dict.fromkeys(run.kinds or ("",), run.reason) if failed else {},
+        repeated=run.repeated,
+        undecided=run.reason or "no reason was recorded" if run.verdict == "unknown" else "",
+        milestones=run.reached,
+        nodes=run.nodes,
+        states=frozenset(run.states),
+        faults=frozenset(run.faults),
+    )
 
 
 def summarise(
@@ -116,7 +128,7 @@ def summarise(
     Raises:
         UsageError: its journal is damaged.
     """
-    tallies = [Tally(test) for test in campaign.tests]
+    tallies = [TestCounts(test, campaign.record.first) for test in campaign.tests]
     coverage: dict[tuple[str, str, str, str], Counter[str]] = defaultdict(Counter)
     ran: Counter[Subject] = Counter()
     failing: list[Run] = []
@@ -124,7 +136,7 @@ def summarise(
     seconds = 0.0
     for run in read_runs(campaign.folder):
         tally = tallies[run.number % len(tallies)]
-        tally.add(run, run.number // len(tallies) + 1)
+        tally.add(run)
         seconds += run.seconds
         if run.verdict == FAILED:
             broken.append(run)
@@ -209,7 +221,7 @@ def _conclude(
     return VALID, f"No {'other ' if expected else ''}violation in {runs:,} runs.{told}"
 
 
-def _barely_searched(tallies: Sequence[Tally]) -> str:
+def _barely_searched(tallies: Sequence[TestCounts]) -> str:
     """Return the sentence that qualifies a pass, about the test with the fewest runs."""
     if not tallies:
         return ""

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
 
     from ..runner.spec import RunSpec
-    from ..search.explore import SearchResult, Tally
     from ..search.generate.space import Limits
+    from ..search.tally import SearchResult, Tally
 
 DEFAULT_SECONDS = 60.0
 MOST_UNDECIDED = 3
@@ -70,7 +70,7 @@ HOUR = 3600 * 1_000_000_000
 @promise_option
 @click.option("--every-crash", is_flag=True, help="Crash once at each point of one case, systematically.")
 @click.option("--case", metavar="FILE|SEED", help="The case for --every-crash [default: a small one].")
-@click.option("--guided", is_flag=True, help="Let Hypothesis steer towards what was not reached yet.")
+@click.option("--guided", is_flag=True, help="Spend half of the runs on continuing from rare states.")
 @click.option("--keep-going", is_flag=True, help="Go on after the first violation.")
 @click.option(
     "--shrink",
@@ -121,16 +121,9 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
 
 def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_output: bool) -> int:
     from ..report.explore import ExplorationLine, render_campaign  # noqa: PLC0415  as above
-    from ..search.explore import (  # noqa: PLC0415  as above
-        SAMPLE,
-        STARTUP_SECONDS,
-        SearchResult,
-        plan_campaign,
-        repeats,
-        within,
-    )
     from ..search.explore import explore as run_seeds  # noqa: PLC0415  as above
-    from ..search.generate.cases import draw  # noqa: PLC0415  as above
+    from ..search.explore import plan_campaign  # noqa: PLC0415  as above
+    from ..search.task import SAMPLE, repeats  # noqa: PLC0415  as above
     from ..search.verdict import verdict_of  # noqa: PLC0415  as above
 
     seconds = options["seconds"]
@@ -138,7 +131,6 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
         seconds = DEFAULT_SECONDS
     sample = 1 if options["coverage"] else SAMPLE
     task = plan_campaign(options["system"], options["bugs"], limits, sample=sample, seconds=seconds)
-    longest = None if seconds is None else seconds + STARTUP_SECONDS
     with ExplorationLine() as line:
 
         def progress(tally: Tally) -> None:
@@ -149,30 +141,17 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
                 seconds=tally.seconds,
             )
 
-        asked = {
-            "first": options["first"],
-            "seeds": options["seeds"],
-            "seconds": seconds,
-            "progress": progress,
-            "keep_going": options["keep_going"],
-        }
-        with within(longest, "Repeating the first run"):
-            divergence = repeats(task, options["first"])
-        if divergence is not None:
-            campaign = SearchResult(task, options["first"], divergence=divergence.sentence())
-            cases: dict[int, RunSpec] = {}
-        elif options["guided"]:
-            from ..search.guided import explore as search  # noqa: PLC0415  needs Hypothesis
-
-            with within(longest, "The guided search"):
-                campaign, cases = search(task, **asked)
-        else:
-            campaign = run_seeds(task, jobs=options["jobs"], **asked)
-            space = task.space()
-            cases = {seed: draw(space, seed) for seed in _worth_keeping(campaign)}
+        campaign = run_seeds(
+            task,
+            seconds=seconds,
+            check_determinism=repeats,
+            progress=progress,
+            **{name: options[name] for name in ("first", "seeds", "jobs", "keep_going", "guided")},
+        )
     broken = {each.seed: each.broken for each in campaign.findings}
     files = {
-        seed: _keep(cases[seed], broken.get(seed, {}), store) for seed in sorted(_worth_keeping(campaign))
+        seed: _keep(campaign.case(seed), broken.get(seed, {}), store)
+        for seed in sorted(_worth_keeping(campaign))
     }
     _write_down(campaign, files.keys(), store)
     verdict = verdict_of(campaign, files)

@@ -43,6 +43,7 @@ MODULES: dict[str, tuple[str, ...]] = {
 """A module that is gone, and the modules in which its names are looked for, in this order."""
 
 NAMES: dict[str, dict[str, str]] = {
+    "splitbrain.explore.explore": {"Campaign": "splitbrain.search.tally:SearchResult"},
     "splitbrain.checkers.linearizability.fast.containers": {
         "gather": "splitbrain.checkers.linearizability.fast.by_value:gather"
     },
@@ -117,7 +118,6 @@ _MOVED_MODULES = {
     "explore.coverage": "simulation.coverage",
     "explore.crash_points": "search.crash_points",
     "explore.determinism": "simulation.determinism",
-    "explore.explore": "search.explore",
     "explore.extent": "search.extent",
     "explore.generate.rhythms": "search.generate.periodic_plans",
     "explore.guided": "search.guided",
@@ -186,7 +186,6 @@ _RENAMED = {
     "report.spacetime.marks": {"draw_lives": "draw_node_events"},
     "runner.client_threads": {"Sessions": "ClientThreads"},
     "runner.message_samples": {"speech_of": "sample_messages"},
-    "search.explore": {"Campaign": "SearchResult"},
     "search.generate.cases": {"draw_deviations": "draw_overrides"},
     "search.generate.fault_sequences": {"Step": "FaultStep"},
     "search.reproduce_run": {"Found": "Reproduction"},
@@ -200,6 +199,9 @@ _RENAMED = {
 }
 
 MODULES["splitbrain.explore"] = ()
+MODULES["splitbrain.explore.explore"] = tuple(
+    f"splitbrain.search.{each}" for each in ("explore", "task", "tally")
+)
 MODULES["splitbrain.agent.streams"] = ("splitbrain.agent.json_pipe", "splitbrain.systems.runtime.streams")
 MODULES |= {f"splitbrain.{old}": (f"splitbrain.{new}",) for old, new in _MOVED_MODULES.items()}
 for _module, _names in _RENAMED.items():

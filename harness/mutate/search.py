@@ -21,8 +21,8 @@ from .mutants import mutants_of
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ..search.explore import Task
     from ..search.generate.space import Limits
+    from ..search.task import Task
     from .mutants import Mutant
 
 CRASH = "CRASH"

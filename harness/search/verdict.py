@@ -1,14 +1,13 @@
-"""What many simulated runs prove together: the plain data that `explore --json` prints.
+"""The conclusion of a search, which `explore`, campaigns and `testing.simulate` share, and its JSON form.
 
-Finding nothing is a result only if there was something to find it in. So a campaign is valid when it was long
-enough, ran to its end, decided at least half of its runs and reached each milestone of the system; else it is
-unknown. It is unknown too if a bug was seeded and nothing was found: then the search was too weak. One
-that the user restricted (to a size, a workload, some faults) may not be able to reach every milestone: what
-it missed is said and decides nothing.
+A search without a violation is valid only if it could have found one: its runs are deterministic, it ran to
+its end, decided at least half of its runs, found any seeded bug, was long enough, and reached each milestone.
+Milestones are not required of a search that the user restricted to a size, a workload or some faults.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from ..faults.base import not_promised
@@ -17,10 +16,10 @@ from ..support.typed_json import to_json
 from .extent import too_few
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from .crash_points import CrashSearch
-    from .explore import SearchResult
+    from .tally import SearchResult
 
 HOUR = 3600 * 1_000_000_000
 SEEDS_SHOWN = 50
@@ -72,33 +71,49 @@ def verdict_of(campaign: SearchResult, files: Mapping[int, str]) -> dict[str, An
     }
 
 
-def judge(campaign: SearchResult) -> tuple[bool | str, str]:
-    """Return the verdict of a campaign and one sentence why."""
-    runs = campaign.runs
-    if campaign.findings:
-        kinds = ", ".join(campaign.by_kind())
-        return False, f"{len(campaign.findings)} of {runs} runs broke a promise: {kinds}."
-    doubt = ""
-    if campaign.divergence:
-        doubt = f"Runs can't be repeated, so nothing was searched. {campaign.divergence}"
-    elif campaign.stuck:
-        doubt = f"The search stopped after {runs} runs. {campaign.stuck[:1].upper()}{campaign.stuck[1:]}"
-    elif campaign.unrepeated:
-        seeds = ", ".join(map(str, campaign.unrepeated[:5]))
-        doubt = f"Runs are not deterministic: the violation of seed {seeds} did not come back."
-        doubt += f" It was: {campaign.unrepeated_violation}" if campaign.unrepeated_violation else ""
-    elif campaign.interrupted or not runs:
-        doubt = f"It ended after {runs} runs, before its time."
-    elif campaign.task.bugs:
-        bugs = " and ".join(campaign.task.bugs)
-        doubt = f"The seeded bug {bugs} was not found in {runs} runs: search for longer (--time, --seeds)."
-    elif few := too_few(runs):
-        doubt = f"No violation in {few} (--seeds, --time)."
-    elif 2 * len(campaign.undecided) > runs:
-        doubt = f"{len(campaign.undecided)} of {runs} runs decided nothing."
-    elif campaign.missed and not campaign.restricted:
-        doubt = " ".join(f"No run saw {article(name)}." for name in campaign.missed)
-    return ("unknown", doubt) if doubt else (True, f"No violation in {runs} runs.")
+def judge(search: SearchResult) -> tuple[bool | str, str]:
+    """Return the verdict of `explore`, and one sentence why."""
+    if search.findings:
+        kinds = ", ".join(search.by_kind())
+        return False, f"{len(search.findings)} of {search.runs} runs broke a promise: {kinds}."
+    doubt = next(doubts(search, may_be_short=False), None)
+    return ("unknown", doubt) if doubt else (True, f"No violation in {search.runs} runs.")
+
+
+def doubts(search: SearchResult, *, may_be_short: bool) -> Iterator[str]:
+    """Yield the reasons why the runs without a violation prove nothing, the most basic one first.
+
+    With `may_be_short`, fewer than `LEAST_RUNS` runs can pass, and need not reach the milestones. That is
+    for campaigns and tests, whose authors choose a length that fits their suite.
+    """
+    runs, few = search.runs, too_few(search.runs)
+    if search.divergence:
+        consequence = "they prove nothing" if runs else "nothing was searched"
+        yield f"Runs can't be repeated, so {consequence}. {search.divergence}"
+    if search.stuck:
+        yield f"The search stopped after {runs} runs. {search.stuck[:1].upper()}{search.stuck[1:]}"
+    if search.unrepeated:
+        seeds = ", ".join(map(str, search.unrepeated[:5]))
+        violation = f" It was: {search.unrepeated_violation}" if search.unrepeated_violation else ""
+        yield f"Runs are not deterministic: the violation of seed {seeds} did not come back.{violation}"
+    if search.interrupted or not runs:
+        yield f"It ended after {runs} runs, before its time."
+    if search.outcomes and not search.outcomes.get("ok"):
+        failed, unknown = (search.outcomes.get(each, 0) for each in ("fail", "info"))
+        yield (
+            f"In {runs} runs no operation succeeded, so nothing was tested: "
+            f"{failed} failed, {unknown} had an unknown outcome. Do the nodes answer?"
+        )
+    if 2 * len(search.undecided) > runs:
+        [(reason, _)] = Counter(search.undecided.values()).most_common(1)
+        yield f"{len(search.undecided)} of {runs} runs decided nothing: {reason}"
+    if search.task.bugs and not search.findings:
+        bugs = " and ".join(search.task.bugs)
+        yield f"The seeded bug {bugs} was not found in {runs} runs: search for longer."
+    if few and not may_be_short:
+        yield f"No violation in {few} (--seeds, --time)."
+    if search.missed and not (few or search.restricted or search.task.bugs):
+        yield " ".join(f"No run saw {article(name)}." for name in search.missed)
 
 
 def article(name: str) -> str:

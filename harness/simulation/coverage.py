@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.promise import NodeNote
     from splitbrain.systems.system import NotePattern, System
 
+    from ..backends.sim.cluster import SimulatedCluster
     from ..runner.resolve import Resolved
     from ..runner.spec import RunSpec
     from .simulate import Outcome
@@ -145,10 +146,12 @@ def rules_of(node: type[BaseNode]) -> dict[str, str]:
     return rules
 
 
-def measure(case: RunSpec, resolved: Resolved) -> tuple[Outcome, Coverage]:
+def measure(
+    case: RunSpec, resolved: Resolved, prepare: Callable[[SimulatedCluster], object] | None = None
+) -> tuple[Outcome, Coverage]:
     """Simulate a case and count what it reaches."""
     meter = Meter(resolved.classes, resolved.workload.name)
-    outcome = simulate(case, replace(resolved, classes=meter.classes), said=meter.said)
+    outcome = simulate(case, replace(resolved, classes=meter.classes), said=meter.said, prepare=prepare)
     return outcome, meter.coverage(outcome)
 
 

@@ -5,8 +5,8 @@ something in a module or class runs differently elsewhere: then nothing that is 
 shrunk. The other processes have other hash seeds, and run the case twice: the second run has the trace of the
 first only if nothing outlives a run. Digests are compared first; only where they differ are the traces
 themselves, and then the first entry that differs is told, with the line that is likely behind it
-(`suspects.py`, `outside_state.py`). State outside the nodes is told even if the traces are equal: another
-case may read what this one only wrote.
+(`nondeterminism.py`, `global_state.py`). State outside the nodes is told even if the traces are equal:
+another case may read what this one only wrote.
 
     python -m splitbrain.simulation.determinism
 
@@ -123,13 +123,29 @@ def first_difference(here: Sequence[str], there: Sequence[str], hint: Callable[[
 
 
 def compare_here(case: RunSpec, resolved: Resolved) -> Divergence | None:
-    """Return the first step in which two runs of a case with lockstep programs differ in this process."""
-    one, other = (simulate(case, resolved, trace=True, keep="lines").trace for _ in range(2))
-    assert one is not None
-    assert other is not None
-    if one.digest() == other.digest():
-        return None
-    return first_difference(one.lines, other.lines, _program_hint)
+    """Run a case twice in this process, and return the first step that differs, or None.
+
+    That finds clocks, unseeded randomness and state that outlives a run, but no dependence on the hash seed.
+    """
+    traces: list[Trace] = []
+
+    def once() -> None:
+        trace = simulate(case, resolved, trace=True, keep="lines").trace
+        assert trace is not None
+        trace.digest()
+        traces.append(trace)
+
+    programs = has_programs(resolved)
+    kept = changed_by(once, () if programs else resolved.classes.values())
+    once()
+    if programs:
+        hint = _program_hint()
+    elif kept:
+        hint = explain_outside([f"`{place.name}` is changed" for place in kept])
+    else:
+        hint = "Both ran in one process: the node reads a clock, or randomness that has no seed."
+    different = first_difference(traces[0].lines, traces[1].lines, lambda: hint)
+    return Divergence(0, 0, "", "", "", hint) if kept and different is None else different
 
 
 def has_programs(resolved: Resolved) -> bool:

@@ -65,6 +65,30 @@ def results(job: Job, numbers: Iterable[int], jobs: int) -> Generator[tuple[int,
         yield from pool.results(numbers)
 
 
+def in_order(job: Job, tasks: Iterable[Any], jobs: int, ahead: int = 4096) -> Generator[Any, None, None]:
+    """Yield the results in the order of their tasks; closing the iterator ends the workers.
+
+    Task `n` is taken from `tasks` only after result `n - ahead` was yielded, so it may depend on that.
+
+    Raises:
+        HarnessError: a task failed, its worker died, or it does not end.
+    """
+    if jobs == 1:
+        yield from map(job.prepare(), tasks)
+        return
+    rest, waiting, done = iter(tasks), deque[Any](), dict[Any, Any]()
+    with Pool(job, jobs) as pool:
+        while True:
+            for task in islice(rest, min(jobs - len(waiting) + len(done), ahead - len(waiting))):
+                pool.offer(task)
+                waiting.append(task)
+            if not waiting:
+                return
+            done.update(pool.collect(1.0))
+            while waiting and waiting[0] in done:
+                yield done.pop(waiting.popleft())
+
+
 class Pool:
     """Workers that stay while one series of tasks after the other is given to them.
 

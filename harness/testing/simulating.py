@@ -14,17 +14,14 @@ import inspect
 import re
 import sys
 import tempfile
-from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
-from time import monotonic
-from typing import TYPE_CHECKING, Any, NamedTuple
-
-from msgspec.structs import replace
+from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import BaseNode
 from splitbrain.systems.system import System, system_of
 
+from ..backends.sim.watchdog import StuckError
 from ..errors import HarnessError, UsageError
 from ..plugins import registry
 from ..replay.file import write_replay
@@ -33,29 +30,23 @@ from ..report.explore import extent_in_words
 from ..report.narrative.render import render_narrative
 from ..report.spacetime.diagram import render_lamport
 from ..report.text import plural
-from ..search.explore import reached
-from ..search.extent import Extent, states_of
+from ..search.explore import explore
 from ..search.generate.cases import draw, survey
 from ..search.generate.space import Limits
+from ..search.task import Task, repeats
+from ..search.verdict import doubts
 from ..shrink.shrinker import shrink
-from ..simulation.check_case import assess
-from ..simulation.coverage import milestones_of
-from ..simulation.determinism import Divergence, compare_traces, explain_outside, first_difference
-from ..simulation.global_state import changed_by
-from ..simulation.simulate import simulate as run
+from ..simulation.determinism import HASH_SEEDS
 from .failures import Inconclusive, NotDeterministic, ViolationFound
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from splitbrain.systems.contract import Client
 
-    from ..backends.sim.trace import Trace
     from ..faults.base import Fault
-    from ..runner.resolve import Resolved
     from ..runner.spec import RunSpec
-    from ..search.generate.space import Space
-    from ..simulation.simulate import Outcome
+    from ..search.tally import SearchResult
     from ..workloads.base import Workload
 
 SEEDS = 100
@@ -82,14 +73,6 @@ class Simulation:
     def __str__(self) -> str:
         looked = f": {extent_in_words(self.extent)}" if self.extent else "."
         return f"No violation in {plural(self.runs, 'run')}{looked}"
-
-
-class _Means(NamedTuple):
-    """What a test may spend, in real seconds, and where it may write."""
-
-    seconds: float | None
-    shrinking: float
-    directory: Path | str | None
 
 
 def simulate(
@@ -130,7 +113,8 @@ def simulate(
     Raises:
         ViolationFound: a promise was broken; the text tells the shrunk run and names its replay file.
         NotDeterministic: the same case ran differently twice.
-        Inconclusive: in no run did an operation succeed, or a check decided nothing.
+        Inconclusive: the runs prove nothing, by the rules of `explore`: most were undecided, say, or a seeded
+            bug was not found. Fewer than 100 runs may pass, and need not reach the milestones.
         UsageError: the arguments don't fit together.
     """
     __tracebackhide__ = True
@@ -146,99 +130,49 @@ def simulate(
         None if faults is None else allowed,
     )
     with registry.lending({**subject.lent, **lent_workloads, **lent_faults}):
-        space = survey(subject.name, tuple(bugs), limits)
-
-        def case_of(seed: int) -> RunSpec:
-            case = draw(space, seed)
-            return replace(case, settings={**case.settings, **(settings or {})})
-
+        vocabulary = survey(subject.name, tuple(bugs), limits).vocabulary
+        task = Task(subject.name, tuple(bugs), limits, vocabulary, sample=0, settings=settings or {})
         if check_determinism:
-            _deterministic(case_of(numbers[0]), space, subject)
-        return _runs(space, case_of, numbers, _Means(seconds, shrink_seconds, directory))
+            _check_determinism(task, numbers[0], findable=subject.findable)
+        search = explore(task, first=min(numbers), seeds=numbers, seconds=seconds)
+        return _conclude(search, shrink_seconds, directory)
 
 
-def _deterministic(case: RunSpec, space: Space, subject: Subject) -> None:
-    """Compare a case's trace with those of other processes; where they can't have it, of a second run."""
+def _check_determinism(task: Task, seed: int, *, findable: bool) -> None:
     __tracebackhide__ = True
-    resolved = space.resolve(case)
-    divergence = None
-    if subject.findable:
-        try:
-            divergence = compare_traces(case, resolved)
-        except HarnessError:
-            # Another process may lack the test's own paths; a second run here still tells the clock's part.
-            divergence = same_twice(case, resolved)
-    else:
-        divergence = same_twice(case, resolved)
+    try:
+        divergence = repeats(task, seed, HASH_SEEDS if findable else ())
+    except HarnessError:
+        # Another process may lack the paths that the test added.
+        divergence = repeats(task, seed, ())
     if divergence is not None:
-        raise NotDeterministic(f"seed {case.seed}: {divergence.sentence()}", divergence)
+        raise NotDeterministic(f"seed {seed}: {divergence.sentence()}", divergence)
 
 
-def _runs(
-    space: Space,
-    case_of: Callable[[int], RunSpec],
-    seeds: Sequence[int],
-    means: _Means,
-) -> Simulation:
+def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str | None) -> Simulation:
+    """Return what a search that passed did, and raise for any other."""
     __tracebackhide__ = True
-    begun = monotonic()
-    patterns = milestones_of(space.described)
-    outcomes: Counter[str] = Counter()
-    milestones: Counter[str] = Counter(dict.fromkeys(patterns, 0))
-    virtual = steps = runs = 0
-    undecided, extent = "", Extent()
-    for seed in seeds:
-        if runs and means.seconds is not None and monotonic() - begun >= means.seconds:
-            break
-        case = case_of(seed)
-        resolved = space.resolve(case)
-        outcome = run(case, resolved)
-        assessment = assess(resolved, outcome)
-        if assessment.kinds:
-            _fail(case, resolved, assessment.kinds[0], means)
-        ends = Counter(_ends(outcome))
-        # That one rough run served nobody proves nothing by itself; the others may.
-        if assessment.valid == "unknown" and ends["ok"] and not undecided:
-            reasons = (check.reason for check in assessment.checks if check.valid == "unknown")
-            undecided = f"seed {seed}: {next(reasons)}"
-        runs, virtual, steps = runs + 1, virtual + outcome.ended, steps + outcome.steps
-        outcomes.update(ends)
-        extent.add(runs, len(case.members), states_of(outcome), case.faults)
-        milestones.update(reached(outcome, patterns))
-    if undecided:
-        raise Inconclusive(f"A check was not decided, so nothing is proved. {undecided}")
-    if not outcomes["ok"]:
-        raise Inconclusive(
-            f"In {runs} runs no operation succeeded, so nothing was tested: "
-            f"{outcomes['fail']} failed, {outcomes['info']} had an unknown outcome. Do the nodes answer?"
-        )
+    space = search.task.space()
+    if search.interrupted:
+        raise KeyboardInterrupt
+    if search.findings:
+        seed, kind = search.findings[0].seed, search.findings[0].kinds[-1]
+        case = draw(space, seed)
+        if shrink_seconds > 0:
+            case = shrink(case, kind, seconds=shrink_seconds).case
+        folder = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))
+        raise found(case, seed=seed, kind=kind, directory=folder)
+    if search.stuck:
+        raise StuckError(search.stuck)
+    for doubt in doubts(search, may_be_short=True):
+        if search.unrepeated:
+            divergence = repeats(search.task, search.unrepeated[0], ())
+            raise NotDeterministic(f"{doubt}\n{divergence.sentence()}" if divergence else doubt, divergence)
+        raise Inconclusive(doubt)
+    extent = search.extent.to_json(space.described)
     return Simulation(
-        runs, virtual / 1e9, steps, dict(outcomes), dict(milestones), extent.to_json(space.described)
+        search.runs, search.virtual / 1e9, search.steps, search.outcomes, search.milestones, extent
     )
-
-
-def _ends(outcome: Outcome) -> list[str]:
-    return [line["type"] for line in outcome.lines if line["type"] != "invoke" and "f" in line]
-
-
-def _fail(case: RunSpec, resolved: Resolved, kind: str, means: _Means) -> None:
-    """Shrink what was found and fail with it.
-
-    Raises:
-        NotDeterministic: it did not show a second time.
-        ViolationFound: it did.
-    """
-    __tracebackhide__ = True
-    again = assess(resolved, run(case, resolved, trace=True))
-    if kind not in again.kinds:
-        divergence = same_twice(case, resolved)
-        told = divergence.sentence() if divergence else "the same case showed it once, and then not again."
-        raise NotDeterministic(f"seed {case.seed}: {kind} could not be repeated: {told}", divergence)
-    smallest = case
-    if means.shrinking > 0:
-        smallest = shrink(case, kind, seconds=means.shrinking).case
-    folder = Path(means.directory or tempfile.mkdtemp(prefix="splitbrain-"))
-    raise found(smallest, seed=case.seed, kind=kind, directory=folder)
 
 
 def found(case: RunSpec, *, seed: int, kind: str, directory: Path) -> ViolationFound:
@@ -262,31 +196,6 @@ def found(case: RunSpec, *, seed: int, kind: str, directory: Path) -> ViolationF
         "To keep it as a test: commit the replay file, and call splitbrain.testing.replay with its path."
     )
     return ViolationFound(text, kinds=again.assessment.kinds, seed=seed, narrative=narrative, path=path)
-
-
-def same_twice(case: RunSpec, resolved: Resolved) -> Divergence | None:
-    """Run a case twice in this process and return the first step that differs, None if none does.
-
-    That finds clocks and unseeded randomness, and what one run leaves behind for the next; not what follows
-    the hash seed, which is the same for both.
-    """
-    traces: list[Trace] = []
-
-    def once() -> None:
-        trace = run(case, resolved, trace=True).trace
-        assert trace is not None
-        traces.append(trace)
-
-    kept = changed_by(once, resolved.classes.values())
-    once()
-
-    if kept:
-        hint = explain_outside([f"`{place.name}` is changed" for place in kept])
-    else:
-        hint = "Both ran in one process: the node reads a clock, or randomness that has no seed."
-    here, there = ([each.line() for each in trace.entries] for trace in traces)
-    different = first_difference(here, there, lambda: hint)
-    return Divergence(0, 0, "", "", "", hint) if kept and different is None else different
 
 
 @dataclass(frozen=True)

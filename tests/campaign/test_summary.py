@@ -40,7 +40,8 @@ def conclude(tmp_path):
                 number = 1 if place == 0 else 2 * place
                 failed = run if isinstance(run, tuple) else ()
                 fields = keep(store, f"raft/night-{number}", failed, needs) if failed else run
-                fixed = {"system": "raft", "backend": "sim", "seed": place, "started": NOW.isoformat()}
+                seed = opened.record.first + place
+                fixed = {"system": "raft", "backend": "sim", "seed": seed, "started": NOW.isoformat()}
                 journal.append(Run(number=number, **fixed, **fields))
         before(store)
         return summarise(opened, NOW.date())
@@ -127,12 +128,18 @@ def test_a_campaign_whose_failures_were_removed_is_no_pass(conclude):
     assert (summary["exit_code"], summary["valid"]) == (2, "unknown")
 
 
-def test_half_the_runs_undecided_is_no_pass(conclude):
-    undecided = {"verdict": "unknown", "reason": "too few operations"}
-    assert conclude(VALID, undecided)["exit_code"] == 0
-    summary = conclude(VALID, undecided, undecided)
+@pytest.mark.parametrize(("undecided", "code"), [(1, 0), (2, 2)])
+def test_more_than_half_the_runs_undecided_is_no_pass(conclude, undecided, code):
+    summary = conclude(VALID, *[{"verdict": "unknown", "reason": "too few operations"}] * undecided)
+    assert summary["exit_code"] == code
+    assert ("too few operations" in summary["reason"]) is bool(code)
+
+
+def test_one_violation_that_did_not_repeat_is_no_pass(conclude):
+    unrepeated = {"verdict": "unknown", "repeated": False, "kinds": ("LIN",), "reason": "A stale read."}
+    summary = conclude(VALID, VALID, unrepeated)
     assert summary["exit_code"] == 2
-    assert "too few operations" in summary["reason"]
+    assert "did not come back. It was: A stale read." in summary["reason"]
 
 
 def test_every_report_names_the_finding_and_none_runs_what_a_system_said(conclude):

@@ -11,8 +11,9 @@ from pathlib import Path
 import pytest
 
 from splitbrain.search.conformance import RULES, check_conformance
-from splitbrain.search.explore import explore, plan_campaign, repeats
+from splitbrain.search.explore import explore, plan_campaign
 from splitbrain.search.generate.space import Limits
+from splitbrain.search.task import repeats
 from splitbrain.systems.lockstep.protocol import EFFECTS
 
 DOCS = Path(__file__).parents[2] / "docs"

@@ -85,7 +85,7 @@ def test_the_modules_of_a_moved_package_are_found_at_their_old_place():
     from splitbrain.explore.replay.file import read_replay
 
     assert check is splitbrain.check
-    assert Campaign is interface.find("splitbrain.search.explore:SearchResult")
+    assert Campaign is interface.find("splitbrain.search.tally:SearchResult")
     assert read_replay is interface.find("splitbrain.replay.file:read_replay")
     with pytest.raises(ImportError):
         __import__("splitbrain.checking.never_existed")

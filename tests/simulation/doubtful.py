@@ -1,6 +1,7 @@
 """Systems that an exploration must not take at their word."""
 
 import os
+import random
 from typing import ClassVar
 
 from splitbrain.systems.kv import KvSystem
@@ -29,6 +30,19 @@ class ForgetfulSystem(KvSystem):
     name = "forgetful"
     roles: ClassVar = {"server": Role(Forgetful, 1)}
     workloads = ("register",)
+
+
+class Unseeded(KvNode):
+    """Notes a number of the global random generator, and is correct otherwise."""
+
+    def started(self):
+        self.note("pick", number=random.random())
+        super().started()
+
+
+class UnseededSystem(KvSystem):
+    name = "unseeded"
+    roles: ClassVar = {"server": Role(Unseeded, 1)}
 
 
 class Deadly(KvNode):

@@ -5,18 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.search.explore import (
-    Finding,
-    RunSummary,
-    SearchResult,
-    Tally,
-    Task,
-    explore,
-    plan_campaign,
-    repeats,
-)
+from splitbrain.search.explore import explore, plan_campaign
 from splitbrain.search.extent import LEAST_RUNS
 from splitbrain.search.generate.space import Limits, Vocabulary
+from splitbrain.search.tally import Finding, SearchResult, Tally
+from splitbrain.search.task import RunSummary, Task, repeats
 from splitbrain.search.verdict import judge, verdict_of
 
 DOUBTFUL, UNFAITHFUL = (Path(__file__).with_name(f"{name}.py") for name in ("doubtful", "unfaithful"))

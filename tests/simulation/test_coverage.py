@@ -9,9 +9,9 @@ from msgspec import structs
 from splitbrain.backends.sim.environment import Environment
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.runner.resolve import resolve
-from splitbrain.search.explore import reached
 from splitbrain.search.generate.cases import draw, surveyed
 from splitbrain.search.generate.space import Limits
+from splitbrain.search.task import reached
 from splitbrain.simulation.coverage import NO_FAULT, Coverage, Under, measure, merge, milestones_of, rules_of
 from splitbrain.simulation.simulate import simulate
 from splitbrain.systems.kv.bugs import AckBeforeSync

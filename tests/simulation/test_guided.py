@@ -1,4 +1,4 @@
-"""Cases whose parts Hypothesis chooses."""
+"""The Hypothesis strategy for cases, and the guided search by its former signature."""
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -46,13 +46,6 @@ def test_a_search_finds_a_bug_and_keeps_its_case(search):
     assert found.kinds == assess(resolved, simulate(case, resolved)).kinds
     assert campaign.runs <= 300
     assert campaign.coverage.runs > 0
-
-
-def test_the_same_search_finds_the_same(search):
-    campaign, failing = search
-    again, cases_again = explore(campaign.task, seeds=300)
-    assert again.findings == campaign.findings
-    assert cases_again == failing
 
 
 def test_a_search_ends_after_the_runs_that_it_was_given():

@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 from splitbrain.errors import HarnessError
-from splitbrain.search.explore import Task, plan_campaign
+from splitbrain.search.explore import plan_campaign
 from splitbrain.search.generate.space import Limits, Vocabulary
+from splitbrain.search.task import Task
 from splitbrain.support.workers import results
 
 DOUBTFUL = Path(__file__).with_name("doubtful.py")

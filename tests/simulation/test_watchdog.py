@@ -10,8 +10,9 @@ from splitbrain.backends.sim import watchdog
 from splitbrain.backends.sim.watchdog import StuckError, watching_steps
 from splitbrain.main import main
 from splitbrain.search import explore as campaigns
-from splitbrain.search.explore import Task, explore, plan_campaign
+from splitbrain.search.explore import explore, plan_campaign
 from splitbrain.search.generate.space import Limits, Vocabulary
+from splitbrain.search.task import Task
 from splitbrain.search.verdict import judge
 
 NODE = """\

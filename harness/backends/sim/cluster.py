@@ -84,7 +84,7 @@ class SimulatedCluster:
             own = (environment.draws or {}).get(name, seed)
             hosts[name] = Host(name, clock, build, stream(own, "life", name))
         self.notes = {name: host.notes for name, host in hosts.items()}
-        self._queue = queue = EventQueue(trace)
+        self.queue = queue = EventQueue(trace)
         self._network = network = Network(queue, self.schedule, hosts)
         if isinstance(environment.settles, int):
             queue.at(environment.settles, self.schedule.settle)
@@ -109,7 +109,7 @@ class SimulatedCluster:
         for host in self.processes.hosts.values():
             # One that a crash point hit in its first step comes back by itself.
             if not self.processes.start(host) and not host.returning:
-                exits = [event for event in self._queue.events if isinstance(event, NodeExited)]
+                exits = [event for event in self.queue.events if isinstance(event, NodeExited)]
                 status = exits[-1].status if exits else "its log is corrupt"
                 raise HarnessError(f"The simulated node {host.name} did not come up: {status}.")
 
@@ -140,11 +140,11 @@ class SimulatedCluster:
             for host in self.processes.hosts.values():
                 host.blocked = host.node is not None
 
-        self._queue.at(time, halt)
+        self.queue.at(time, halt)
 
     def now(self) -> int:
         """Return the virtual time in nanoseconds."""
-        return self._queue.time
+        return self.queue.time
 
     def poll(self, until: int) -> list[BackendEvent]:
         """Let time pass until something happened that the runner has to know, or until then.
@@ -152,7 +152,7 @@ class SimulatedCluster:
         Raises:
             HarnessError: whoever drives it never lets time pass.
         """
-        now = self._queue.time
+        now = self.queue.time
         self._polls = self._polls + 1 if now == self._polled else 0
         self._polled = now
         if self._polls > SPIN:
@@ -160,7 +160,7 @@ class SimulatedCluster:
                 f"No time passes: {SPIN} steps in a row at {now / 1e9:.6f} s. Is a time-out of the "
                 "clients 0 or less (`settings`)?"
             )
-        return self._queue.advance(until)
+        return self.queue.advance(until)
 
     def close(self) -> None:
         """End the programs, and delete the folders, of nodes that have some."""

@@ -63,7 +63,7 @@ class Network:
         ):
             # What `carry` would do, on the way that nearly every message takes.
             arrivals = self._schedule.message(source, destination, body.get("type", ""), queue.time)
-            self._arrive(arrivals, self.to_node, source, destination, body, 0)
+            self._arrive(arrivals, self.to_node, source, destination, body, queue.count())
         else:
             self.carry(source, destination, body, self.to_node)
 

@@ -94,6 +94,8 @@ class Processes:
     ) -> None:
         self.hosts = hosts
         self.steps = 0
+        self.observer: Callable[[Host, Event, Iterable[Effect], int], None] | None = None
+        """Is called after each step and before its effects, with the number of the message, if any."""
         self._queue, self._network, self._schedule = queue, network, schedule
         self._watch = frozenset(watch)
         self._crash_points = {(each.node, each.label, each.ordinal): each for each in crash_points}
@@ -175,7 +177,7 @@ class Processes:
         elif host.paused or host.blocked or self._queue.trace is not None:
             self.deliver(host, source, body, number)
         else:
-            self._step(host, _new(Received, (source, body)))
+            self._step(host, _new(Received, (source, body)), number)
 
     def deliver(self, host: Host, source: str, body: Any, number: int) -> None:
         """Hand a node a message, or keep it until the node goes on."""
@@ -183,9 +185,9 @@ class Processes:
             host.inbox.append((self.deliver, host, source, body, number))
             return
         self._queue.tell("receive", host.name, source, number, fields=body)
-        self._step(host, _new(Received, (source, body)))
+        self._step(host, _new(Received, (source, body)), number)
 
-    def _step(self, host: Host, event: Event) -> None:
+    def _step(self, host: Host, event: Event, number: int = 0) -> None:
         node = host.node
         assert node is not None
         self.steps += 1
@@ -195,6 +197,8 @@ class Processes:
             effects = node.step(event, host.clock.read(self._queue.time))
             if effects is None:
                 raise returned_nothing(node)  # noqa: TRY301  it is a crash like any other
+            if self.observer is not None:
+                self.observer(host, event, effects, number)
             self._perform(host, effects)
         except (Exception, SystemExit) as error:  # noqa: BLE001  whatever a node raises is a crash of it
             self._raised(host, repr(event), error)

@@ -221,6 +221,10 @@ class Space:
         """Return the space with what pilot runs taught."""
         return replace(self, vocabulary=vocabulary)
 
+    def with_settings(self, settings: Mapping[str, Any]) -> Space:
+        """Return the space with more settings fixed."""
+        return replace(self, settings={**self.settings, **settings})
+
 
 def open_space(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
     """Find the system and whatever its cases may name; the vocabulary is still empty.

@@ -13,9 +13,9 @@ from splitbrain.backends.sim import watchdog
 from splitbrain.errors import UsageError
 from splitbrain.main import main
 from splitbrain.search import conformance
-from splitbrain.search.explore import Task, repeats
 from splitbrain.search.generate.cases import draw
 from splitbrain.search.generate.space import Limits, Vocabulary, open_space
+from splitbrain.search.task import Task, repeats
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 from splitbrain.systems.contract import CancelTimer, Note, Persist, Replace, Reply, Send, SetTimer

@@ -1,0 +1,194 @@
+"""One run of a search: generate the case of a seed, simulate it, check it, and summarise it.
+
+`explore`, campaigns and `testing.simulate` all run their seeds and check determinism through this module.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.histories.gc_pause import collection_rare
+
+from ..backends.sim.watchdog import StuckError
+from ..errors import HarnessError
+from ..simulation.check_case import assess
+from ..simulation.coverage import is_initial, measure, milestones_of
+from ..simulation.determinism import HASH_SEEDS, compare_here, compare_traces, has_programs
+from ..simulation.simulate import simulate
+from .extent import states_of
+from .generate.cases import draw
+from .generate.space import Limits, Vocabulary, open_space
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Hashable, Mapping, Sequence
+
+    from splitbrain.systems.system import NotePattern
+
+    from ..backends.sim.cluster import SimulatedCluster
+    from ..runner.spec import RunSpec
+    from ..simulation.check_case import Assessment
+    from ..simulation.coverage import Coverage
+    from ..simulation.determinism import Divergence
+    from ..simulation.simulate import Outcome
+    from .generate.space import Space
+
+SAMPLE = 16
+"""Rule coverage is measured in one of this many runs, since measuring doubles a run's time."""
+
+PROGRAM_REPEATS = 5
+"""How many runs of lockstep programs the determinism check repeats."""
+
+
+@dataclass(frozen=True)
+class RunSummary:
+    """What one run showed. `ended` is in virtual nanoseconds."""
+
+    seed: int
+    ended: int
+    steps: int
+    broken: Mapping[str, str] = field(default_factory=dict)
+    """A sentence for each kind of violation."""
+    finding: str = ""
+    """The ID of the finding that it belongs to."""
+    repeated: bool = True
+    """False if the violation did not appear in a second run of the case."""
+    undecided: str = ""
+    """Why the verdict is unknown, if it is."""
+    milestones: tuple[str, ...] = ()
+    coverage: Coverage | None = None
+    stuck: str = ""
+    """Where a step hung, if one did. Then the other fields are empty."""
+    nodes: int = 0
+    states: frozenset[Hashable] = frozenset()
+    faults: frozenset[str] = frozenset()
+    outcomes: Mapping[str, int] = field(default_factory=dict)
+    """The number of operations that ended as ok, fail and info."""
+    case: RunSpec | None = None
+    """Of a run that did not pass, if its case doesn't follow from its seed alone."""
+
+
+@dataclass(frozen=True)
+class Task:
+    """What is searched, as plain data that can be sent to a worker."""
+
+    system: str
+    bugs: tuple[str, ...]
+    limits: Limits
+    vocabulary: Vocabulary = field(default_factory=Vocabulary)
+    sample: int = SAMPLE
+    settings: Mapping[str, Any] = field(default_factory=dict, hash=False)
+    """Replace the settings of each case. Unlike those in `limits`, the system need not declare them."""
+
+    def space(self) -> Space:
+        """Return the space that cases are drawn from."""
+        space = open_space(self.system, self.bugs, self.limits)
+        return space.with_vocabulary(self.vocabulary).with_settings(self.settings)
+
+    def prepare(self) -> Callable[[int], RunSummary]:
+        """Return the function that runs a seed."""
+        space = self.space()
+        patterns = milestones_of(space.described)
+        return lambda seed: self.run(space, patterns, seed, draw(space, seed))
+
+    def run(
+        self,
+        space: Space,
+        patterns: Mapping[str, NotePattern],
+        number: int,
+        case: RunSpec,
+        prepare: Callable[[SimulatedCluster], object] | None = None,
+    ) -> RunSummary:
+        """Run a case as the run with this number. `prepare` gets the cluster before its nodes start."""
+        covered = self.sample > 0 and number % self.sample == 0
+        try:
+            return replace(summarise(space, case, patterns, covered=covered, prepare=prepare)[0], seed=number)
+        except StuckError as error:
+            return RunSummary(number, 0, 0, stuck=str(error))
+
+
+@collection_rare()
+def summarise(
+    space: Space,
+    case: RunSpec,
+    patterns: Mapping[str, NotePattern],
+    *,
+    covered: bool = False,
+    prepare: Callable[[SimulatedCluster], object] | None = None,
+) -> tuple[RunSummary, Outcome]:
+    """Run and check a case. If it has a violation, run it again to confirm that.
+
+    Raises:
+        HarnessError: a node did not start.
+    """
+    resolved, coverage = space.resolve(case), None
+    try:
+        if covered:
+            outcome, coverage = measure(case, resolved, prepare)
+        else:
+            outcome = simulate(case, resolved, prepare=prepare)
+    except HarnessError as error:
+        raise type(error)(f"seed {case.seed}: {error}") from error
+    assessment = assess(resolved, outcome)
+    kinds, repeated = assessment.kinds, True
+    if kinds:
+        again = assess(resolved, simulate(case, resolved, trace=True)).kinds
+        repeated = set(kinds) <= set(again)
+    summary = RunSummary(
+        seed=case.seed,
+        ended=outcome.ended,
+        steps=outcome.steps,
+        broken={each.kind: each.summary for each in reversed(assessment.violations)},
+        finding=assessment.finding(resolved.system.name),
+        repeated=repeated,
+        undecided=undecided(assessment),
+        milestones=reached(outcome, patterns),
+        coverage=coverage,
+        nodes=len(case.members),
+        states=states_of(outcome),
+        faults=case.faults,
+        outcomes=Counter(line["type"] for line in outcome.lines if line["type"] != "invoke" and "f" in line),
+    )
+    return summary, outcome
+
+
+def undecided(assessment: Assessment) -> str:
+    """Return why a run's verdict is unknown, or "" if it isn't."""
+    if assessment.valid != "unknown":
+        return ""
+    return next(each.reason for each in assessment.checks if each.valid == "unknown")
+
+
+def repeats(task: Task, seed: int, hash_seeds: Sequence[str] = HASH_SEEDS[:1]) -> Divergence | None:
+    """Check determinism: return where the run of a seed differs when it is repeated, or None.
+
+    It is repeated in a new process for each of `hash_seeds`. If there are none, it is repeated in this one.
+
+    Raises:
+        HarnessError: a node did not start, or the other process failed.
+    """
+    space = task.space()
+    case = draw(space, seed)
+    resolved = space.resolve(case)
+    # Lockstep programs are other processes anyway, so repeating costs little. One run may miss the cause.
+    for number in range(PROGRAM_REPEATS if has_programs(resolved) else 0 if hash_seeds else 1):
+        later = draw(space, seed + number)
+        if divergence := compare_here(later, space.resolve(later)):
+            return divergence
+    return compare_traces(case, resolved, hash_seeds=hash_seeds) if hash_seeds else None
+
+
+def reached(outcome: Outcome, patterns: Mapping[str, NotePattern]) -> tuple[str, ...]:
+    """Return the milestones that a run reached."""
+    return tuple(
+        name
+        for name, pattern in patterns.items()
+        if any(
+            note.kind == pattern.kind
+            and pattern.matches(note.kind, note.fields)
+            and not is_initial(note, notes)
+            for notes in outcome.notes.values()
+            for note in notes
+        )
+    )
