@@ -96,7 +96,8 @@ def _burst(space: Space, point: Point, cluster: Cluster, draws: Draws, at: float
     for _ in range(draws.randint(1, 4)):
         sender = point.sender or draws.choice(nodes)
         node = draws.choice([point.node, point.node, sender, draws.choice(nodes)])
-        target: Target = draws.choice([(node,), (node,), *cluster.leaders])
+        targets: list[Target] = [(node,), (node,), *cluster.leaders]
+        target = draws.choice(targets)
         move = draws.weighted([each for each in MOVES if each[0] != "change" or changing])
         fault, lasts, how = "partition", draws.spread(0.3, 2.0), dict[str, Any]()
         if move == "restart":

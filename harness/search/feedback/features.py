@@ -83,7 +83,7 @@ class FeatureRecorder:
             kind = type(effect)
             label = (
                 effect.body.get("type") if kind is Send else effect.kind if kind is Note else kind.__name__
-            )  # type: ignore[union-attr]  # by `kind`
+            )
             if label not in transition and kind is not Reply:
                 transition.append(str(label))
         key = tuple(transition)
