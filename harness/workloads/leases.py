@@ -34,8 +34,8 @@ class LeaseWorkload(Workload):
     name: ClassVar[str] = "lease"
     summary: ClassVar[str] = "grant leases on keys, renew them, and revoke them or let them expire"
     model: ClassVar[str] = "lease"
-    functions: ClassVar[tuple[str, ...]] = ("grant", "leased-keys")
-    other_functions: ClassVar[tuple[str, ...]] = ("renew", "revoke")
+    functions: ClassVar[tuple[str, ...]] = ("grant", "renew", "leased-keys")
+    other_functions: ClassVar[tuple[str, ...]] = ("revoke",)
     options: ClassVar[Mapping[str, Any]] = {"ttl": 2}
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:

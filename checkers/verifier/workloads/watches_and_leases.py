@@ -150,9 +150,12 @@ def _lease(
     renewed = [grant, *(each for each in renewals if each.result)]
     revoked = min((each.invoke for each in revokes), default=math.inf)
     certain = [each for each in renewed if end(each) < revoked]
+    latest = max((each.time for each in certain), default=-math.inf)
     for gone in (*absent, *refused):
         since = gone.end_time - ttl * CERTAIN_NANOSECONDS_PER_SECOND
-        if end(gone) < revoked and any(each.invoke < end(gone) and each.time > since for each in certain):
+        if since >= latest or end(gone) > revoked:
+            continue
+        if any(each.invoke < end(gone) and each.time > since for each in certain):
             yield "refused-renewal" if gone.f == "renew" else "early-expiry", gone
     ended = min(map(end, (*absent, *refused, *revokes)), default=math.inf)
     yield from (("surviving-key", read) for read in found if read.invoke > ended)
