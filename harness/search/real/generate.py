@@ -149,7 +149,8 @@ class Generator:
         """Let a fault draw its target and parameters, and push them further than a routine run would."""
         random, fault = self._random, self._space.faults[name]
         room = random.choice(self._space.rooms[case.nodes])
-        wild = random.random() < 0.2
+        # A fault that the system doesn't claim to survive, such as bit rot, would prove nothing on a majority.
+        wild = random.random() < 0.2 and name in self._space.system.tolerated()
         spare = len(room.nodes) if wild else max(1, room.spare)
         target, drawn = fault.draw(random, room._replace(spare=spare, turn=random.randrange(2), wild=wild))
         parameters = dict(drawn)
