@@ -13,6 +13,8 @@ from ..backends.capabilities import LOCAL, NETNS, SIM
 from ..backends.netns.network import become_root
 from ..errors import UsageError
 from ..maelstrom.system import Executable
+from ..plugins import registry
+from ..plugins.allowed_code import allow
 from ..report.progress import LiveLine
 from ..report.real_search import progress_line, render_search
 from ..runner.prepare import RunOptions
@@ -46,8 +48,11 @@ def usual_backend(system: type[System]) -> str:
 
 def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) -> int:
     """Search, shrink each finding and print the verdict; return the exit code."""
+    system = registry.find("systems", options["system"]).value
     for name in filter(options.get, SIMULATION_ONLY):
         raise UsageError(f"--{name.replace('_', '-')} works only in simulation; leave it out.")
+    if issubclass(system, Executable):
+        allow(system.path)  # it stands on the command line, and so do its arguments
     given = ("system", "on", "nodes", "settings", "workload", "faults", "bugs", "promises")
     space = open_space(RunOptions(**{name: options[name] for name in given}))
     if space.fixed.on == NETNS:

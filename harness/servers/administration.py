@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 RETRY_SECONDS = 0.2
 MEMBERSHIP_SECONDS = 25.0
 """How long one step of a membership change is tried. The nemesis gives up an action after 30 s."""
+GRACE_SECONDS = 8.0
+"""How long after its window a maintenance task is still tried: other faults may have been in its way."""
 RESULT_CHARACTERS = 200
 
 
@@ -72,7 +74,7 @@ class Administrator:
     def _maintain(
         self, order: Mapping[str, Any], node: ServerNode, stop: Event, outcome: Future[dict[str, Any]]
     ) -> None:
-        """Call a task once, or repeatedly. If it has succeeded nowhere by `stop`, it gets `recovery` more."""
+        """Call a task once, or repeatedly. If it has succeeded nowhere by `stop`, it gets a little longer."""
         task, fault, every = self._adapter.maintenance_tasks[order["task"]], order["fault"], order["every"]
         successes: list[dict[str, Any]] = []
         deadline = float("inf")
@@ -80,7 +82,7 @@ class Administrator:
         def is_late() -> bool:
             nonlocal deadline
             if stop.is_set():
-                grace = 0 if fault in self._succeeded else self._adapter.recovery
+                grace = 0 if fault in self._succeeded else GRACE_SECONDS
                 deadline = min(deadline, time.monotonic() + grace)
             return time.monotonic() >= deadline
 

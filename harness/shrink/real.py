@@ -129,7 +129,7 @@ class PlanShrinker:
         faults = sorted(plan.faults, key=lambda each: rank.get(each.id, len(rank)))
         if not faults:
             return
-        choices = [faults[:1], [], faults[:2], faults[: (len(faults) + 1) // 2]]
+        choices = [faults[:1], [], _overlapping(faults), faults[:2], faults[: (len(faults) + 1) // 2]]
         choices += [[each] for each in faults[1:]]
         choices += [[other for other in faults if other is not each] for each in reversed(faults)]
         for kept in (*choices, faults):
@@ -173,6 +173,12 @@ def compact(plan: Plan, kept: Sequence[PlannedFault], gap: float) -> Plan:
         moved.append(replace(fault, at=round(fault.instant - saved, 3)))
         end = max(end, moved[-1].instant + fault.lasts)
     return replace(plan, faults=tuple(moved), duration=min(plan.duration, round(end + TAIL, 3)))
+
+
+def _overlapping(faults: Sequence[PlannedFault]) -> list[PlannedFault]:
+    """Return the first fault and those that are on at the same time."""
+    start, end = faults[0].instant, faults[0].instant + faults[0].lasts
+    return [each for each in faults if each.instant < end and start < each.instant + each.lasts]
 
 
 def _milder(plan: Plan) -> Iterator[Plan]:

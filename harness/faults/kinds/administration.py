@@ -13,7 +13,7 @@ from ...errors import UsageError
 from ...servers.adapter import MaintenanceTask  # noqa: TC001  a plan's parameters are read by annotation
 from ..base import Draw, Fault, Injection
 from ..evidence import Evidence, actions_succeeded
-from ..targets import leader, resolve
+from ..targets import choose, resolve
 from .membership import check_one_target
 
 if TYPE_CHECKING:
@@ -50,7 +50,10 @@ class Maintenance(Fault):
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Start the task on the target, a random node by default."""
-        nodes = (leader(view, random),) if self.task.on_leader else resolve(entry, view, random, default=1)
+        if self.task.on_leader:  # each attempt looks for the leader anew, so it can begin without one
+            nodes = view.leading[view.cluster.leaders[0]][:1] or choose(view, random, 1)
+        else:
+            nodes = resolve(entry, view, random, default=1)
         return Injection(
             nodes=nodes,
             begin=tuple(Maintain(node, entry.id, self.name, self.every) for node in nodes),

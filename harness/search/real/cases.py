@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ...runner.prepare import RunOptions
     from .space import Space
 
-GAP_SHARE = 0.4
+GAP_SHARE = 0.5
 """The gap between episodes, as a share of the system's recovery time: enough to elect a leader."""
 TAIL_SECONDS = 0.3
 HEAVY_RATE_FACTOR, HEAVY_CLIENTS_FACTOR = 10, 3

@@ -26,9 +26,12 @@ if TYPE_CHECKING:
 
     from .space import Space
 
-LENGTHS = {"blink": (0.05, 0.12), "short": (0.2, 0.6), "long": (1.2, 2.0), "very long": (4.0, 6.0)}
-"""How long a main fault lasts, in multiples of the system's recovery time. A long one outlasts the server's
-timeouts, and a very long one what it keeps for a replica that has fallen behind."""
+LENGTHS = {"blink": (0.05, 0.12), "short": (0.2, 0.6), "long": (1.2, 2.0)}
+"""How long a main fault lasts, in multiples of the system's recovery time. A long one outlasts timeouts."""
+OUTAGE, OUTAGE_LENGTH, OUTAGE_SHARE = "outage", (4.5, 6.0), 0.25
+"""Some cases are one very long outage of a minority under heavy load, so that it falls behind by more than
+the others retain, and has to catch up from a snapshot."""
+OUTAGE_FAULTS = ("partition", "pause", "kill")
 SHORTEST_SECONDS, LONGEST_SECONDS = 0.25, 40.0
 CASE_LENGTH = 2.0
 """A case gets episodes until they last this many times the recovery time, or there are `MOST_EPISODES`."""
@@ -52,7 +55,7 @@ class Generator:
         self._tasks = [name for name, each in space.faults.items() if isinstance(each, Maintenance)]
         self._others = [name for name in space.faults if name not in self._tasks]
 
-    def fresh(self, seconds: float = float("inf")) -> Case:
+    def fresh(self, seconds: float = float("inf"), *, may_be_heavy: bool = True) -> Case:
         """Return a new case. It avoids episodes of more than `seconds`."""
         space, random = self._space, self._random
         usual_size, *other_sizes = space.rooms
@@ -61,10 +64,12 @@ class Generator:
             workload=min(_shuffled(space.workloads, random), key=lambda each: self.tried["workload", each]),
             nodes=random.choice(other_sizes) if other_sizes and random.random() < 0.15 else usual_size,
             settings=self._settings(),
-            is_heavy=space.varies_load and random.random() < 0.4,
+            is_heavy=space.varies_load and may_be_heavy and random.random() < 0.25,
         )
         self.tried["workload", case.workload] += 1
         tasks = self._some_tasks()
+        if may_be_heavy and self._outage_is_due(seconds):
+            return self._outage(case, tasks)
         enough = min(CASE_LENGTH * space.system.recovery, seconds / 2)
         while space.faults and len(case.episodes) < MOST_EPISODES:
             case = _arranged(case, (*case.episodes, self._least_tried(case, tasks, seconds)))
@@ -72,29 +77,48 @@ class Generator:
                 break
         return case
 
-    def mutate(self, parent: Case, seconds: float = float("inf")) -> Case:
+    def mutate(self, parent: Case, seconds: float = float("inf"), *, may_be_heavy: bool = True) -> Case:
         """Return a case that keeps one episode of its parent, with another load, company or neighbour."""
         random, case = self._random, replace(parent, seed=next(self._seeds))
         fitting = [each for each in parent.episodes if each.seconds <= seconds]
-        if not fitting:
-            return self.fresh(seconds)
+        if not fitting or (parent.is_heavy and not may_be_heavy):
+            return self.fresh(seconds, may_be_heavy=may_be_heavy)
         kept = random.choice(fitting)
         change = random.choice(["load", "company", "length", "neighbour"])
         if change == "load":
-            is_heavy = self._space.varies_load and not case.is_heavy
+            is_heavy = self._space.varies_load and may_be_heavy and not case.is_heavy
             case = replace(case, is_heavy=is_heavy, settings=self._settings())
         elif change == "company":
             kept = self._episode(case, kept.faults[0], kept.length, self._some_tasks())
         elif change == "length":
-            names = list(LENGTHS)
-            longer = names[min(names.index(kept.length) + 1, len(names) - 1)]
-            main = self._fault(case, kept.faults[0].fault, 0.0, min(self._seconds(longer), seconds))
-            kept = self._episode(case, main, longer, self._some_tasks())
+            length = random.choice([each for each in LENGTHS if each != kept.length])
+            main = self._fault(case, kept.faults[0].fault, 0.0, self._seconds(*LENGTHS[length]))
+            kept = self._episode(case, main, length, self._some_tasks())
         self.tried.update(combinations(case, kept))
         episodes = [kept]
         if change == "neighbour" or kept.seconds < self._space.system.recovery:
             episodes.append(self._least_tried(case, self._some_tasks(), seconds - kept.seconds))
         return _arranged(case, _shuffled(episodes, random))
+
+    def _outage_is_due(self, seconds: float) -> bool:
+        space = self._space
+        can_spare = all(room.spare for room in next(iter(space.rooms.values())))
+        fits = min(OUTAGE_LENGTH[1] * space.system.recovery, LONGEST_SECONDS) <= seconds
+        cases = sum(self.tried["workload", each] for each in space.workloads)
+        is_behind = self.tried[OUTAGE,] + 1 <= OUTAGE_SHARE * cases
+        return can_spare and fits and is_behind and any(each in space.faults for each in OUTAGE_FAULTS)
+
+    def _outage(self, case: Case, tasks: Sequence[str]) -> Case:
+        random, space = self._random, self._space
+        names = _shuffled([each for each in OUTAGE_FAULTS if each in space.faults], random)
+        name = min(names, key=lambda each: self.tried[OUTAGE, case.workload, each])
+        self.tried.update([(OUTAGE,), (OUTAGE, case.workload, name)])
+        settings = {name: random.choice(values) for name, values in space.variations.items()}
+        case = replace(case, nodes=next(iter(space.rooms)), settings=settings, is_heavy=space.varies_load)
+        main = self._fault(case, name, 0.0, self._seconds(*OUTAGE_LENGTH), may_be_wild=False)
+        # Company would slow the others down, so most outages have none.
+        alone = Episode((main,), OUTAGE)
+        return _arranged(case, [self._episode(case, main, OUTAGE, tasks) if random.random() < 0.3 else alone])
 
     def _settings(self) -> dict[str, Any]:
         """Vary most settings: their usual values have been tested by everyone who runs the server."""
@@ -115,14 +139,12 @@ class Generator:
 
     def _random_episode(self, case: Case, tasks: Sequence[str]) -> Episode:
         name = self._random.choice(self._others or self._tasks)
-        # A node that is down is no more down after half a minute, unless the others write a lot meanwhile.
-        is_light = self._space.varies_load and not case.is_heavy
-        length = self._random.choice([each for each in LENGTHS if not (is_light and each == "very long")])
-        main = self._fault(case, name, 0.0, self._seconds(length))
+        length = self._random.choice(list(LENGTHS))
+        main = self._fault(case, name, 0.0, self._seconds(*LENGTHS[length]))
         return self._episode(case, main, length, [each for each in tasks if each != name])
 
-    def _seconds(self, length: str) -> float:
-        seconds = self._space.system.recovery * self._random.uniform(*LENGTHS[length])
+    def _seconds(self, least: float, most: float) -> float:
+        seconds = self._space.system.recovery * self._random.uniform(least, most)
         return min(max(seconds, SHORTEST_SECONDS), LONGEST_SECONDS)
 
     def _episode(self, case: Case, main: PlannedFault, length: str, tasks: Sequence[str]) -> Episode:
@@ -145,12 +167,14 @@ class Generator:
     def _overlaps(self, entry: PlannedFault) -> bool:
         return self._space.faults[entry.fault].overlaps
 
-    def _fault(self, case: Case, name: str, at: float, lasts: float) -> PlannedFault:
+    def _fault(
+        self, case: Case, name: str, at: float, lasts: float, *, may_be_wild: bool = True
+    ) -> PlannedFault:
         """Let a fault draw its target and parameters, and push them further than a routine run would."""
         random, fault = self._random, self._space.faults[name]
         room = random.choice(self._space.rooms[case.nodes])
-        # A fault that the system doesn't claim to survive, such as bit rot, would prove nothing on a majority.
-        wild = random.random() < 0.2 and name in self._space.system.tolerated()
+        # On a majority, a fault that the system doesn't claim to survive would prove nothing.
+        wild = may_be_wild and random.random() < 0.2 and name in self._space.system.tolerated()
         spare = len(room.nodes) if wild else max(1, room.spare)
         target, drawn = fault.draw(random, room._replace(spare=spare, turn=random.randrange(2), wild=wild))
         parameters = dict(drawn)

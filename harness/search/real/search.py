@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 from ...errors import HarnessError, UsageError
 from ...findings.fingerprint import fingerprint
 from ...store.directory import RunDirectory, move_run
+from ...support.workers import cores
 from .coverage import features_of, leader_changes
 from .generate import Generator
 from .runs import Capacity, RunProcess, write_plan
@@ -142,12 +143,15 @@ class Search:
 
     def _start(self, work: Path) -> None:
         seconds, progress = self._seconds_for_faults(), self.progress
+        # Two heavy loads would take the CPU from each other, unless there is plenty.
+        is_free = sum(case.is_heavy for case, _ in self._running.values()) < max(1, cores() // 2)
         if self._corpus and len(progress.trials) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
             # A case is worth as much as its features are rare, so it fades as its mutants show them too.
             weights = [sum(1 / progress.seen[each] ** 2 for each in found) for _, found in self._corpus]
-            case = self._generator.mutate(self._random.choices(self._corpus, weights)[0][0], seconds)
+            parent, _ = self._random.choices(self._corpus, weights)[0]
+            case = self._generator.mutate(parent, seconds, may_be_heavy=is_free)
         else:
-            case = self._generator.fresh(seconds)
+            case = self._generator.fresh(seconds, may_be_heavy=is_free)
         plan, folder = case.plan(self._space), work / str(case.seed)
         options = replace(case.options(self._space), plan=write_plan(folder / "plan.json", plan))
         self._running[RunProcess(options, folder, plan.duration + plan.recovery)] = (case, plan)
