@@ -49,7 +49,7 @@ The anomaly is no kind: a smaller run of the same bug may show another one.
 """
 METHOD = "dependencies"
 DIRTY_READ_LEVELS = levels.implied("strong-read-uncommitted")
-QUICK_CORRECTIONS = 2
+QUICK_CORRECTIONS = 3
 """How often a guessed version order is corrected before the refutations that need no search are tried."""
 UNTESTED = "No operation completed with ok, so nothing was tested."
 SOLVER_MISSING = (
