@@ -1,4 +1,4 @@
-"""Each row of docs/databases.md has its verdict on the real server. CI runs four; the others are nightly."""
+"""Each row of docs/databases.md has its verdict on the real server. CI runs five; the others are nightly."""
 
 import re
 import shutil
@@ -17,6 +17,7 @@ ROWS = ROW.findall((DOCS / "databases.md").read_text(encoding="utf-8"))
 IN_CI = (
     "etcd --faults partition,kill,pause,power-cut ",
     "etcd --setting serializable=true ",
+    "etcd --workload watch --faults compact ",
     "postgresql --faults kill ",
     "postgresql --setting isolation=repeatable-read --faults ",
 )
@@ -55,7 +56,8 @@ def cases():
 
 def test_the_page_has_every_adapter_and_the_rows_that_ci_runs():
     assert {arguments.split()[0] for arguments, _ in ROWS} == set(registry.names("servers"))
-    assert [bool(words) for arguments, words in ROWS if arguments.startswith(IN_CI)] == [False, True] * 2
+    in_ci = [bool(words) for arguments, words in ROWS if arguments.startswith(IN_CI)]
+    assert in_ci == [False, True, True, False, True]
 
 
 @pytest.mark.cluster
