@@ -12,6 +12,7 @@ from collections import defaultdict, deque
 from typing import TYPE_CHECKING, Any
 
 from .clock_readings import ClockReadings
+from .disk.crash_points import is_disk_effect
 from .hostile import HostileClient
 
 if TYPE_CHECKING:
@@ -65,6 +66,7 @@ class Actions:
             incarnation.ending = how
             incarnation.cut = cut
             self.failed_to_start(node.name, f"{node.name} was killed while it started.")
+        node.devices.tell_disk("freeze")  # a sync in progress must not finish
         node.signal(signal.SIGKILL)
 
     def died(self, node: NodeProcess, incarnation: Incarnation) -> None:
@@ -94,6 +96,7 @@ class Actions:
 
     def started(self, node: str, pid: int) -> None:
         """A node became ready."""
+        self._supervisor.nodes[node].devices.tell_disk("serving")
         for ticket in self._starts.pop(node, ()):
             self._done(ticket, {"pid": pid})
 
@@ -103,7 +106,7 @@ class Actions:
             self._done(ticket, {"pid": None}, sentence)
 
     def gave_up(self, node: str, status: str) -> None:
-        """A server refused to start on a damaged disk, which is no error."""
+        """A node refused to start on a bad disk, which is no error."""
         for ticket in self._starts.pop(node, ()):
             self._done(ticket, {"pid": None, "gave_up": status})
 
@@ -139,16 +142,34 @@ class Actions:
     def _Arm(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
         node = self._node(command)
         trigger = {name: command[name] for name in ("trigger", "effect", "where", "skip")}
+        if is_disk_effect(command["effect"]):  # the disk keeps it, also while the node is down
+            node.devices.tell_disk("arm", **trigger)
+            self._done(ticket, {"armed": node.devices.disk is not None})
+            return
         node.armed[command["trigger"]] = trigger
         self._done(ticket, {"armed": node.tell({"arm": trigger})})
 
     def _Disarm(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
         node = self._node(command)
         node.armed.pop(command["trigger"], None)
+        node.devices.tell_disk("disarm", trigger=command["trigger"])
         self._done(ticket, {"disarmed": node.tell({"disarm": command["trigger"]})})
 
     def _Release(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
-        self._done(ticket, {"released": self._node(command).tell({"resume": True})})
+        node = self._node(command)
+        node.devices.tell_disk("resume")
+        self._done(ticket, {"released": node.tell({"resume": True})})
+
+    def disk_said(self, node: NodeProcess, event: dict[str, Any]) -> None:
+        """Pass an event of a node's disk on to the controller."""
+        if "points" in event:
+            self._supervisor.pipe.write({"points": {"node": node.name, "seen": event["points"]}})
+            return
+        if node.incarnation is not None and event["triggered"]["effect"]:
+            # The node is held in its recovery, and the fault can't strike before its restart is answered.
+            for ticket in self._starts.pop(node.name, ()):
+                self._done(ticket, {"pid": node.incarnation.pid, "held": True})
+        self._supervisor.pipe.write({"triggered": {"node": node.name, **event["triggered"]}})
 
     # Clocks and disks
 
@@ -165,7 +186,11 @@ class Actions:
         self._or_error(ticket, lambda: self._node(command).devices.set_disk(**settings))
 
     def _SpoilDisk(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
-        self._or_error(ticket, lambda: self._node(command).devices.spoil(command["how"], command["seed"]))
+        devices = self._node(command).devices
+        self._or_error(ticket, lambda: devices.spoil(command["how"], command["seed"], command["file"]))
+
+    def _FailCall(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
+        self._or_error(ticket, lambda: self._node(command).devices.fail_call(command["error"]))
 
     # Links
 

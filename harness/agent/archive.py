@@ -24,7 +24,7 @@ import sys
 import sysconfig
 import zipfile
 from importlib.machinery import SourceFileLoader
-from importlib.util import MAGIC_NUMBER, find_spec
+from importlib.util import MAGIC_NUMBER
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -35,9 +35,6 @@ if TYPE_CHECKING:
 
 EXTENSIONS = "extensions"
 """The package of the archive that holds a user's own system."""
-
-LIBRARIES = ("mfusepy",)
-"""Others' modules, of one file each, that are shipped as well."""
 
 FORWARDING = ("__init__.py", "forwarding.py", "moved.py", "old_systems.py", "signatures.py")
 """The files of `compat` that a user's system needs on a node."""
@@ -54,7 +51,7 @@ if sys.argv[1:] == ["node"]:
     import extensions
     from splitbrain.systems.runtime.main import main
 elif sys.argv[1:2] == ["disk"]:
-    from splitbrain.agent.faulty_disk import main
+    from splitbrain.agent.disk.faulty_disk import main
 elif sys.argv[1:2] == ["programs"]:
     from splitbrain.agent.programs.supervisor import main
 elif sys.argv[1:2] == ["serve"]:
@@ -108,10 +105,6 @@ def build_archive(target: Path, extra: Path | None = None, siblings: Sequence[Pa
             contents[name] = path.read_bytes()
             if path.suffix == ".py":
                 contents[f"{name}c"] = _compiled(path)
-    for module in LIBRARIES:
-        found = find_spec(module)  # which doesn't import it: that would need the host's own libraries
-        if found is not None and found.origin is not None:
-            contents[f"{module}.py"] = Path(found.origin).read_bytes()
     contents[f"{EXTENSIONS}/__init__.py"] = b"" if extra is None else _imports(extra)
     for root in () if extra is None else (extra, *siblings):
         contents |= _user_files(root)

@@ -6,8 +6,9 @@ can't do its part says so before anything has happened.
 
 from __future__ import annotations
 
-import os
 import random
+from contextlib import suppress
+from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.runtime.log import PENDING, cut, materialise
@@ -44,10 +45,11 @@ class HostDevices:
         if self._mounts:
             see_mounts_alone(as_anybody=not sudo)
 
-    def prepare_devices(self, folders: Mapping[str, Path]) -> dict[str, NodeDevices]:
+    def prepare_devices(self, folders: Mapping[str, Path], seed: int = 0) -> dict[str, NodeDevices]:
         """Return what each node has, by the folder where it keeps its data. Raises OSError as above."""
         if self._mounts:
-            self._disks = {node: Disk(folder, self._disk_command) for node, folder in folders.items()}
+            for node, folder in folders.items():
+                self._disks[node] = Disk(folder, self._disk_command, f"{seed}/{node}")
             for disk in self._disks.values():
                 disk.wait()
         return {node: self._prepare_devices(node, folder) for node, folder in folders.items()}
@@ -75,47 +77,77 @@ class NodeDevices:
         self.environment = environment
         self.clock = clock
         self.disk = disk
+        self.excuse = ""
+        """Why the current incarnation may stop by itself: its disk was "full", "failing" or "damaged"."""
         self._full = False
-        self.was_full = False
-        """Whether the disk had no room at some time of the node's life, which may have ended by it."""
         self._folder = folder
+        self._real_folder = folder if disk is None else disk.real_folder
 
     def begin_incarnation(self) -> None:
         """Take note that the node is about to start."""
-        self.was_full = self._full
+        self.excuse = "full" if self._full else ""
+
+    def tell_disk(self, order: str, **arguments: Any) -> None:
+        """Give the faulty disk, if there is one, an order without a result."""
+        if self.disk is not None:
+            with suppress(OSError):  # a disk that has ended is reported by `settle`
+                self.disk.order(order, **arguments)
+
+    def _faulty_disk(self) -> Disk:
+        if self.disk is None:
+            raise OSError("The nodes' disks are the host's own, and can't be set.")
+        return self.disk
 
     def settle(self, power_cut: Mapping[str, Any] | None) -> dict[str, Any]:
-        """Give the disk of a dead node what it had of its writes: all, or what a power cut leaves.
+        """Leave on the disk of a dead node all of its writes, or what a power cut spares.
 
         Raises:
             OSError: the files can't be read or written.
         """
+        if self.disk is not None:
+            self.disk.order("died")
         if power_cut is None:
             materialise(self._folder)
             return {}
         result = cut(self._folder, power_cut["seed"], power_cut["tear"])
-        unsynced, kept = result.unsynced, result.kept
+        outcome = {"unsynced": result.unsynced, "kept": result.kept, "torn": result.torn}
         if self.disk is not None:
-            volatile = self.disk.order(cut=power_cut["seed"])
-            unsynced, kept = unsynced + volatile["unsynced"], kept + volatile["kept"]
+            volatile = self._cut_power(power_cut)
+            outcome |= volatile | {name: outcome[name] + volatile[name] for name in ("unsynced", "kept")}
             # Of the mapping an old page may be left, which would count as news.
             (self._folder / PENDING).unlink(missing_ok=True)
-        return {"unsynced": unsynced, "kept": kept, "torn": result.torn}
+        return outcome
+
+    def _cut_power(self, power_cut: Mapping[str, Any]) -> dict[str, Any]:
+        return self._faulty_disk().order(
+            "cut_power", **{key: power_cut[key] for key in ("seed", "tear", "names")}
+        )
 
     def set_disk(self, **settings: Any) -> dict[str, Any]:
-        """Let the disk lie, dawdle or be full from now on, and return how it is."""
-        if self.disk is None:
-            raise OSError("The nodes' disks are the host's own, and can't be set.")
-        self._full = settings["full"]
-        self.was_full = self.was_full or self._full
-        return self.disk.order(**settings)
+        """Let the disk ignore syncs, be slow or be full from now on, and return its settings."""
+        outcome = self._configure(settings)
+        del outcome["hits"]  # only a server has to be seen to meet the fault
+        return outcome
 
-    def spoil(self, how: str, seed: int) -> dict[str, Any]:
+    def _configure(self, settings: Mapping[str, Any]) -> dict[str, Any]:
+        self._full = settings["full"]
+        self.excuse = self.excuse or ("full" if self._full else "")
+        return self._faulty_disk().order("configure", **settings)
+
+    def fail_call(self, error: str) -> dict[str, Any]:
+        """Let the next write, sync or rename fail, or with "" none. Return which call has failed."""
+        self.excuse = self.excuse or ("failing" if error else "")
+        return self._faulty_disk().order("fail_call", error=error)
+
+    def spoil(self, how: str, seed: int, pattern: str | None = None) -> dict[str, Any]:
         """Flip a bit in a file of a dead node, truncate one, or delete them all; count by lines."""
-        paths = [path for path in sorted(self._folder.rglob("*")) if path.is_file() and path.name != PENDING]
+        self.tell_disk("sync")  # or a later power cut would undo writes on top of the damage
+        folder = self._real_folder
+        paths = [path for path in sorted(folder.rglob("*")) if path.is_file() and path.name != PENDING]
+        paths = [path for path in paths if fnmatchcase(str(path.relative_to(folder)), pattern or "*")]
         lines = sum(path.read_bytes().count(b"\n") for path in paths)
         if how == "wipe":
-            for path in (*paths, self._folder / PENDING):
+            for path in (*paths, folder / PENDING):
                 path.unlink(missing_ok=True)
             return {"records": lines, "spoiled": lines}
         draw = random.Random(seed)
@@ -126,15 +158,8 @@ class NodeDevices:
         data = bytearray(path.read_bytes())
         if how == "truncate":
             length = draw.randrange(len(data))
-            truncate(path, length)
+            path.write_bytes(data[:length])
             return {"records": lines, "spoiled": max(1, data[length:].count(b"\n"))}
         data[draw.randrange(len(data))] ^= 1 << draw.randrange(8)
         path.write_bytes(data)
         return {"records": lines, "spoiled": 1}
-
-
-def truncate(path: Path, length: int) -> None:
-    """Cut a file to a length, durably."""
-    with path.open("r+b") as file:
-        file.truncate(length)
-        os.fsync(file.fileno())

@@ -1,8 +1,7 @@
-"""Disks of single nodes: a file system that can fail is mounted over the folder where a node keeps its data.
+"""The agent's side of the faulty disks (`disk/`), which are mounted over the nodes' data folders.
 
-It is a process of its own (`faulty_disk.py`), one for each node. The agent first gets a view of the host's
-mounts that only it and what it starts have. So nobody else sees these disks, and when the last of those
-processes ends the kernel has unmounted them all.
+Each disk is a process of its own. The agent first enters a mount namespace, so no other program sees these
+disks, and the kernel unmounts them when the last process of the run has ended.
 """
 
 from __future__ import annotations
@@ -18,58 +17,84 @@ from typing import TYPE_CHECKING, Any
 
 from . import namespaces
 from .commands import run
-from .faulty_disk import ORDERS
+from .disk import fuse
+from .json_pipe import JsonPipe
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    import selectors
+    from collections.abc import Callable, Sequence
 
 WHY_NOT = "Disks can't be made to fail here"
-DEVICE = Path("/dev/fuse")
+DEVICE = Path(fuse.DEVICE)
 
 
 class Disk:
     """The disk of one node."""
 
-    def __init__(self, folder: Path, command: Sequence[str]) -> None:
-        """Begin to mount it over an empty folder; `command` starts the file system, given the folder."""
+    def __init__(self, folder: Path, command: Sequence[str], seed: str = "") -> None:
+        """Begin to mount it over a folder. `command` starts the disk's process."""
         self._folder = folder
         folder.mkdir(parents=True, exist_ok=True)
+        self._underneath = os.open(folder, os.O_RDONLY)
+        self.real_folder = Path(f"/proc/self/fd/{self._underneath}")
+        """The folder under the mount. Walking it costs the disk nothing, and works while that is frozen."""
         self._log = folder.with_name("disk.log")
+        self._events, events = os.pipe()
         with self._log.open("wb") as errors:
             self._process = subprocess.Popen(  # noqa: S603  this Python, and our own archive
-                [*command, str(folder)],
+                [*command, str(folder.absolute()), str(events), seed],
                 stdin=subprocess.PIPE,  # it ends with us
                 stdout=subprocess.PIPE,
                 stderr=errors,
-                text=True,
+                bufsize=0,
+                pass_fds=[events],
                 process_group=0,
             )
+        os.close(events)
         self.pid = self._process.pid
 
     def wait(self) -> None:
-        """Wait until it is there.
+        """Wait until it is mounted.
 
         Raises:
             OSError: it can't be mounted; the text is a sentence.
         """
         assert self._process.stdout is not None
-        if self._process.stdout.readline() != "mounted\n":
-            log = self._log.read_text(encoding="utf-8", errors="replace")
-            raise OSError(f"{WHY_NOT}: {device_problem() or _problem_in(log)}.")
+        if self._process.stdout.readline() != b"mounted\n":
+            raise OSError(f"{WHY_NOT}: {device_problem() or self._last_words()}.")
 
-    def order(self, **order: Any) -> dict[str, Any]:
-        """Give the disk an order, and return what came of it (`faulty_disk.py`)."""
-        os.setxattr(self._folder, ORDERS, json.dumps(order).encode())
-        outcome: dict[str, Any] = json.loads(os.getxattr(self._folder, ORDERS))
-        return outcome
+    def listen(self, selector: selectors.BaseSelector, on_event: Callable[[dict[str, Any]], None]) -> None:
+        """Have the disk's events passed to a function."""
+        JsonPipe(selector, os.dup(self._events), os.open(os.devnull, os.O_WRONLY), on_event, lambda: None)
+
+    def order(self, name: str, **arguments: Any) -> dict[str, Any]:
+        """Call a method of the `FaultyDisk`, and return its result.
+
+        Raises:
+            OSError: the disk's process has ended.
+        """
+        assert self._process.stdin is not None
+        assert self._process.stdout is not None
+        with suppress(BrokenPipeError):
+            self._process.stdin.write(json.dumps([name, arguments]).encode() + b"\n")
+        line = self._process.stdout.readline()
+        if not line:
+            raise OSError(f"the process of its faulty disk has ended ({self._last_words()})")
+        result: dict[str, Any] = json.loads(line)
+        return result
+
+    def _last_words(self) -> str:
+        lines = self._log.read_text(encoding="utf-8", errors="replace").strip().splitlines()
+        return lines[-1] if lines else "it gave no reason"
 
     def remove(self) -> None:
-        """Unmount it, and leave in the folder what it had, durable or not. Nobody may use it any more."""
-        with suppress(OSError):  # still in use: then what it had is lost, and it is gone with the last of us
-            run(["umount", str(self._folder)])
-            self._process.wait()
+        """Unmount it. The folder keeps what the disk had, durable or not."""
+        with suppress(OSError):  # it was never mounted
+            fuse.unmount(self._folder)
         self._process.kill()
         self._process.communicate()
+        os.close(self._events)
+        os.close(self._underneath)
 
 
 def device_problem() -> str | None:
@@ -90,20 +115,10 @@ def device_problem() -> str | None:
     return None
 
 
-def _problem_in(log: str) -> str:
-    """Return the cause from the log of a file system that was not mounted."""
-    if "Unable to find libfuse" in log:
-        return "libfuse is not installed. Install it, such as with `apt install fuse3`"
-    lines = log.strip().splitlines()
-    # libfuse prints the cause itself; the traceback that follows has only its exit code.
-    causes = [line for line in lines if line.startswith(("fuse: ", "fusermount"))]
-    return (causes or lines or ["nothing was mounted"])[-1]
-
-
 def see_mounts_alone(*, as_anybody: bool) -> None:
-    """Have mounts from now on that nobody else has but our children.
+    """Enter a mount namespace that only this process and its children see.
 
-    It takes root, of a user namespace at least. With `as_anybody` a user gets one; there is no `sudo` in it.
+    That needs root. With `as_anybody` another user enters a user namespace first, where `sudo` doesn't work.
 
     Raises:
         OSError: this host or this user can't; the text is a sentence.

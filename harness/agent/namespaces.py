@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-import ctypes
 import os
 from pathlib import Path
+
+from .libc import call
 
 NETWORK = 0x40000000
 """CLONE_NEWNET."""
@@ -19,7 +20,7 @@ USERS = 0x10000000
 
 def leave(kind: int) -> None:
     """Move this thread into a new namespace of that kind. Raises OSError if that isn't allowed."""
-    _call("unshare", kind)
+    call("unshare", kind)
 
 
 def become_root() -> None:
@@ -40,10 +41,4 @@ def become(user: int, group: int) -> None:
 
 def enter(namespace: int, kind: int) -> None:
     """Move this thread into the namespace of a descriptor. Raises OSError if that isn't allowed."""
-    _call("setns", namespace, kind)
-
-
-def _call(name: str, *arguments: int) -> None:
-    if getattr(ctypes.CDLL(None, use_errno=True), name)(*arguments):
-        number = ctypes.get_errno()
-        raise OSError(number, os.strerror(number))
+    call("setns", namespace, kind)

@@ -14,6 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from .exits import excerpt
 from .json_pipe import JsonPipe
 
 if TYPE_CHECKING:
@@ -25,8 +26,9 @@ if TYPE_CHECKING:
 
 START_SECONDS = 30.0
 """A node that isn't ready after this long will not be."""
-LOG_LINES = 20
-LOG_BYTES = 16 * 1024
+LOG_BYTES = 1 << 20
+"""How much of a log's end is searched for the cause of an exit. A dump of all stacks may follow that."""
+LOG_LINE_CHARACTERS = 800
 RESET = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGPIPE, signal.SIGCHLD)
 """Signals that a node starts with in their default meaning, whatever the supervisor does with them."""
 
@@ -165,6 +167,8 @@ class NodeProcess:
         if self.incarnation is not None:
             with suppress(ProcessLookupError, PermissionError):
                 os.killpg(self.incarnation.pid, number)
+            if number == signal.SIGKILL:
+                self.devices.tell_disk("killed")
 
     def evidence(self) -> dict[str, Any]:
         """Return what else was seen of the last signal, for the outcome of an action."""
@@ -191,7 +195,7 @@ class NodeProcess:
         return incarnation
 
     def log_end(self, incarnation: Incarnation) -> str:
-        """Return the last lines that this life wrote to its log."""
+        """Return the lines of its log that say why this incarnation ended, or else its last ones."""
         try:
             with self.log.open("rb") as log:
                 size = log.seek(0, os.SEEK_END)
@@ -199,7 +203,7 @@ class NodeProcess:
                 text = log.read().decode("utf-8", "replace")
         except OSError:
             text = ""
-        lines = text.splitlines()[-LOG_LINES:]
+        lines = [line[:LOG_LINE_CHARACTERS] for line in excerpt(text)]
         if incarnation.failure and incarnation.failure not in text:
             lines.append(incarnation.failure)
         return "\n".join(lines)

@@ -2,6 +2,9 @@
 
 PostgreSQL's children call setsid(), so a signal to the process group reaches one process of six. The tree is
 read from /proc and frozen before anything else is done to it: a stopped process can't fork.
+
+A thread in a call on the faulty disk neither stops nor dies until the disk answers. So the functions here
+take `unblock`, which makes the disk answer, and call it once the signals are sent.
 """
 
 from __future__ import annotations
@@ -13,9 +16,13 @@ import time
 from collections import defaultdict
 from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-PATIENCE = 3.0
-"""Seconds that processes get to stop or die. One that waits for a slow disk does neither until it is done."""
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+TIMEOUT_SECONDS = 3.0
+"""How long processes get to stop or die."""
 
 DEAD = frozenset("ZX")
 STOPPED = frozenset("Tt") | DEAD
@@ -46,14 +53,15 @@ def descendants(root: int) -> list[int]:
     return found
 
 
-def stop(root: int) -> tuple[list[int], list[int]]:
+def stop(root: int, unblock: Callable[[], None] = lambda: None) -> tuple[list[int], list[int]]:
     """Stop all descendants of a process. Return them, and those that were not seen stopped in time."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     tree: list[int] = []
     running: list[int] = []
     while (current := descendants(root)) != tree and time.monotonic() < deadline:
         tree = current
         _send(tree, signal.SIGSTOP)
+        unblock()
         running = _await_state(tree, STOPPED, deadline)
     return current, [*running, *(pid for pid in current if pid not in tree)]
 
@@ -65,12 +73,18 @@ def resume(root: int) -> list[int]:
     return tree
 
 
-def kill(root: int) -> list[int]:
+def kill(root: int, unblock: Callable[[], None] = lambda: None) -> list[int]:
     """Kill all descendants of a process, and return them. None gets to react to the death of another."""
-    tree, _ = stop(root)
-    _send(tree, signal.SIGKILL)
-    _await_state(tree, DEAD, time.monotonic() + PATIENCE)
-    return tree
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    killed: list[int] = []
+    # A fork that was under way when its parent got the signal shows only afterwards.
+    while (tree := [pid for pid in descendants(root) if pid not in killed]) and time.monotonic() < deadline:
+        _send(tree, signal.SIGSTOP)
+        _send(tree, signal.SIGKILL)
+        unblock()
+        _await_state(tree, DEAD, deadline)
+        killed += tree
+    return killed
 
 
 def _send(pids: list[int], number: signal.Signals) -> None:

@@ -10,7 +10,8 @@ It reads commands as JSON lines from its standard input and writes events to its
     end of file                         the controller is gone: everything is killed at once
 
 and without being asked: {"up": {node, pid, client}}, {"down": {node}}, {"noted": {node, kind, fields}},
-{"exited": {node, status, log, error}}, {"triggered": {node, trigger, effect}}.
+{"exited": {node, status, log, error}}, {"gave_up": {node, status, disk, reason}},
+{"triggered": {node, trigger, effect}}, {"points": {node, seen}}.
 
 It is a session leader, so that a terminal's Ctrl-C reaches the controller alone, which then decides.
 One thread; whatever must wait for a child or a message leaves a continuation and returns.
@@ -24,11 +25,13 @@ import signal
 import sys
 import time
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.runtime.log import DISK
 
+from . import exits
 from .actions import Actions
 from .devices import HostDevices
 from .event_loop import MISSED, Loop, changed_children
@@ -111,6 +114,8 @@ class Supervisor:
             self._abandoned()
             return
         for node in self.nodes.values():
+            if node.devices.disk is not None:
+                node.devices.disk.listen(self.loop.selector, partial(self._actions.disk_said, node))
             if not self._closing:
                 self.start(node)
 
@@ -120,7 +125,8 @@ class Supervisor:
         self._devices = HostDevices(
             what["needs"], Path(what["archive"]).parent, what["command"], sudo=self.links.need_root()
         )
-        devices = self._devices.prepare_devices({name: parent / name / DISK for name in what["nodes"]})
+        folders = {name: parent / name / DISK for name in what["nodes"]}
+        devices = self._devices.prepare_devices(folders, what["seed"])
         return {name: self._node(name, parent / name, what, devices[name]) for name in what["nodes"]}
 
     def _node(self, name: str, directory: Path, what: Mapping[str, Any], devices: NodeDevices) -> NodeProcess:
@@ -212,8 +218,8 @@ class Supervisor:
         self.links.locate(node.name, None)
         self.pipe.write({"down": {"node": node.name}})
         if self._closing or (
-            incarnation.failure and node.devices.was_full
-        ):  # a node that can't write has to end
+            incarnation.failure and self._excused(node, incarnation.describe(status), incarnation.failure)
+        ):
             self._actions.died(node, incarnation)
         elif incarnation.ending is None:
             self._actions.died(node, incarnation)
@@ -243,6 +249,15 @@ class Supervisor:
         elif not self._closing:
             self.pipe.write({"refused": {"node": node.name, "sentence": sentence, "log": log}})
             self._abandoned()
+
+    def _excused(self, node: NodeProcess, status: str, log: str) -> bool:
+        """Report a deliberate stop on a bad disk, if that is what this exit was, and tell whether it was."""
+        if not node.devices.excuse or exits.is_crash(status, log):
+            return False
+        why = {"status": status, "disk": node.devices.excuse, "reason": exits.reason(log)}
+        self.pipe.write({"gave_up": {"node": node.name, **why}})
+        self._actions.gave_up(node.name, status)
+        return True
 
     def _exited(self, node: NodeProcess, status: str, log: str, error: str) -> None:
         self.pipe.write({"exited": {"node": node.name, "status": status, "log": log, "error": error}})

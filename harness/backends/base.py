@@ -58,12 +58,14 @@ class PowerCut:
     """SIGKILL, and of the unsynced bytes only a seeded prefix survives.
 
     `tear` asks that the kept prefix end inside a record where there is one to tear. Outcome:
-    {"pid": old, "unsynced": bytes, "kept": bytes, "torn": bool}.
+    {"pid": old, "unsynced": bytes, "kept": bytes, "torn": bool}. With `names`, unsynced creations, renames
+    and deletions can be lost too, and "names_lost" lists those that were.
     """
 
     node: str
     seed: int
     tear: bool | None = None
+    names: bool | None = None
 
 
 @dataclass(frozen=True)
@@ -176,6 +178,19 @@ class SpoilDisk:
     node: str
     how: str
     seed: int = 0
+    file: str | None = None
+    """A glob pattern for the file to damage."""
+
+
+@dataclass(frozen=True)
+class FailCall:
+    """Let the disk's next write, sync or rename fail with `error`, the name of an errno; "" cancels that.
+
+    Outcome: {"failed": the call that failed since the last such action, or ""}.
+    """
+
+    node: str
+    error: str = ""
 
 
 @dataclass(frozen=True)
@@ -245,6 +260,7 @@ Action: TypeAlias = (
     | SetClock
     | SetDisk
     | SpoilDisk
+    | FailCall
     | Request
     | Harass
     | Maintain
@@ -308,9 +324,15 @@ class NodeExited(NamedTuple):
 
 
 class NodeGaveUp(NamedTuple):
-    """A server exited because a fault had damaged its disk. It is no crash, and the node stays down."""
+    """A node stopped deliberately on a disk that was "full", "failing" or "damaged". That is no crash.
+
+    `reason` is the line of its log that says why.
+    """
 
     node: str
+    status: str = ""
+    disk: str = "damaged"
+    reason: str = ""
 
 
 class HostLost(NamedTuple):
@@ -328,11 +350,15 @@ class Aborted(NamedTuple):
 
 
 class Triggered(NamedTuple):
-    """A node stopped behind the effect that an armed trigger names, and waits."""
+    """A node stopped behind the effect that an armed trigger names, and waits.
+
+    For a trigger on the disk, `where` has the rest of the crash point; it is empty if the disk was idle.
+    """
 
     node: str
     trigger: str
     effect: str
+    where: Mapping[str, Any] | None = None
 
 
 class ActionDone(NamedTuple):
@@ -356,6 +382,16 @@ BackendEvent: TypeAlias = (
     | Triggered
     | ActionDone
 )
+
+
+@dataclass(frozen=True)
+class DiskPoint:
+    """A crash point of a server's disk: how often its call was `seen`, and how many faults `hit` it."""
+
+    effect: str
+    follows: str
+    seen: int
+    hit: int = 0
 
 
 @dataclass(frozen=True)

@@ -24,9 +24,11 @@ from .base import (
     ActionDone,
     BackendEvent,
     ClearLinks,
+    DiskPoint,
     HostClock,
     LinkCounters,
     NodeExited,
+    NodeGaveUp,
     NodeNoted,
     NodeUp,
     Probe,
@@ -97,6 +99,9 @@ class ProcessCluster(ABC):
         self._refusal: Mapping[str, str] | None = None
         self._closed = False
         self._tickets = 0
+        self._points: dict[str, list[DiskPoint]] = {}
+        self.gave_up: list[NodeGaveUp] = []
+        """The exits that a bad disk excused."""
         self._laid: dict[str, Collection[tuple[str, str]]] = {}
         self._events: deque[BackendEvent] = deque()
         self._selector = selectors.DefaultSelector()
@@ -186,6 +191,11 @@ class ProcessCluster(ABC):
     def clocks(self) -> Sequence[HostClock]:
         """The clocks of all hosts but the controller's own."""
         return ()
+
+    @property
+    def crash_points(self) -> Sequence[DiskPoint]:
+        """The points that the faulty disks have seen, node after node."""
+        return [point for points in self._points.values() for point in points]
 
     def now(self) -> int:
         """Return nanoseconds since `open` returned (monotonic)."""
@@ -354,12 +364,21 @@ class ProcessCluster(ABC):
                 self._connections.addresses[what["node"]] = None
             case "exited":
                 self._events.append(NodeExited(**what))
-            case "triggered":
-                self._events.append(Triggered(what["node"], what["trigger"], what["effect"]))
             case "opened":
                 self._opened.add(host)
             case "refused":
                 self._refusal = what
+            case _:
+                self._heard_of_faults(kind, what)
+
+    def _heard_of_faults(self, kind: str, what: dict[str, Any]) -> None:
+        if kind == "triggered":
+            self._events.append(Triggered(what["node"], what["trigger"], what["effect"], what.get("where")))
+        elif kind == "gave_up":
+            self.gave_up.append(NodeGaveUp(**what))
+            self._events.append(self.gave_up[-1])
+        elif kind == "points":
+            self._points[what["node"]] = [DiskPoint(*each) for each in what["seen"]]
 
     @abstractmethod
     def _address(self, host: str) -> str:

@@ -159,11 +159,9 @@ def check_usable(name: str, fault: Fault, backend: str, system: type[System]) ->
 
 def capabilities_for(plan: Plan, faults: Mapping[str, Fault]) -> frozenset[str]:
     """Return what a plan asks of a backend."""
-    return frozenset(
-        capability
-        for entry in plan.faults
-        for capability in faults[entry.fault].with_parameters(entry).capabilities()
-    )
+    asked = [faults[entry.fault].with_parameters(entry).capabilities() for entry in plan.faults]
+    asked += [("disks",) for entry in plan.faults if entry.when is not None and entry.when.on_disk]
+    return frozenset().union(*asked)
 
 
 BY_ALL = ("hostile-clients",)
@@ -173,7 +171,8 @@ BY_ALL = ("hostile-clients",)
 def not_promised(system: type[System], faults: Collection[str]) -> str:
     """Return a sentence on the faults that a system doesn't promise to survive, "" if there are none."""
     beyond = sorted(set(faults).difference(registry.references(system, system.tolerated()), BY_ALL))
-    beyond = [name for name in beyond if name != "blackout" or "power-cut" not in system.tolerates]
+    if "power-cut" in system.tolerates:
+        beyond = [name for name in beyond if name not in ("blackout", "strict-power-cut")]
     if not beyond:
         return ""
     named = " and ".join(name.rpartition(":")[2] for name in beyond)

@@ -14,6 +14,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from ..backends.base import (
     Action,
     ClearLinks,
+    FailCall,
     Harass,
     Kill,
     LinkCounters,
@@ -236,6 +237,12 @@ def calls_hit(observations: Sequence[Observation]) -> bool:
         for stage in stages
     )
     return not after or None in after or before != after
+
+
+def call_failed(observations: Sequence[Observation]) -> bool | None:
+    """Judge a disk error: by its end, the disk had failed a call."""
+    ends = _node_actions(observations, "end", FailCall)
+    return any(each.outcome.get("failed") for each in ends.values()) if ends else None
 
 
 def syncs_lost(observations: Sequence[Observation]) -> bool | None:

@@ -22,6 +22,8 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from msgspec import UNSET
+
 from splitbrain.systems.contract import SECOND
 
 from ..backends.base import (
@@ -38,6 +40,7 @@ from ..backends.base import (
     Triggered,
 )
 from .actions import Performer
+from .crash_points import Series
 from .evidence import action_to_json
 from .executor import Executor
 from .node_state import Nodes
@@ -56,7 +59,7 @@ if TYPE_CHECKING:
     from .evidence import Observation, Stage
     from .observation import Sight
     from .occurrence import FaultRecord
-    from .plan import Plan, Trigger
+    from .plan import Plan, PlannedFault, Trigger
     from .targets import Cluster
 
 RETRY = SECOND // 50
@@ -73,7 +76,8 @@ class Nemesis:
 
     `faults` maps the names that the plan uses to faults. `journal` appends a line to `faults.jsonl`,
     `record(f, value, now)` one to the history. `clock_bound` is the drift that the system tolerates, as
-    a share. Times are nanoseconds since the run began.
+    a share. `served` counts the operations that have succeeded, by which series of strikes are paced. Times
+    are nanoseconds since the run began.
 
     It is polled at each of the thousands of events of a simulated run and has something to do at a few
     dozen of them, so `next_wake` and `settled` are worked out when its state changes (`_refresh`).
@@ -90,6 +94,7 @@ class Nemesis:
         journal: Callable[[Mapping[str, Any]], object],
         record: Callable[[str, Mapping[str, Any], int], object],
         clock_bound: float = 0.0,
+        served: Callable[[], int] = lambda: 0,
     ) -> None:
         self._plan = plan
         self._cluster = cluster
@@ -100,16 +105,23 @@ class Nemesis:
         self._performer = Performer(backend)
         self._executor = Executor(self._performer, self._nodes)
         self._closing = False
-        self._occurrences = {
-            entry.id: Occurrence(
-                entry, faults[entry.fault].with_parameters(entry), wake=round(entry.instant * SECOND)
-            )
-            for entry in plan.faults
-        }
+        self._faults, self._served = faults, served
+        self._occurrences: dict[str, Occurrence] = {}
+        self._series: list[Series] = []
+        for entry in plan.faults:
+            if entry.when is None or entry.when.until is UNSET:
+                self._add(entry)
+            else:
+                self._series.append(Series(entry, cluster, plan.seed))
         self.settled = True
         """Whether nothing is under way: no fault on, none about to end, no action open."""
         self._wake = NEVER
         self._refresh()
+
+    def _add(self, entry: PlannedFault, series: str = "") -> Occurrence:
+        fault = self._faults[entry.fault].with_parameters(entry)
+        self._occurrences[entry.id] = Occurrence(entry, fault, round(entry.instant * SECOND), series=series)
+        return self._occurrences[entry.id]
 
     # What the loop and the live line ask.
 
@@ -120,7 +132,7 @@ class Nemesis:
 
     @property
     def records(self) -> list[FaultRecord]:
-        """What became of each planned fault, in the order of the plan."""
+        """What became of each planned fault, in the order of the plan; then the strikes of its series."""
         return [each.record() for each in self._occurrences.values()]
 
     def next_wake(self) -> int | None:
@@ -131,6 +143,7 @@ class Nemesis:
         """Work out `next_wake` and `settled` after a change."""
         wakes = [each.next_wake() for each in self._occurrences.values()]
         wakes += [self._performer.next_wake(), self._executor.next_wake()]
+        wakes += [series.next_wake() for series in self._series]
         self._wake = min((wake for wake in wakes if wake is not None), default=NEVER)
         self.settled = self._performer.idle and all(each.phase in IDLE for each in self._occurrences.values())
 
@@ -142,12 +155,11 @@ class Nemesis:
             return
         self._performer.advance(now)
         self._executor.advance(now)
+        for series in self._series:
+            self._continue(series, now)
         for each in self._occurrences.values():
             if each.phase is Phase.WAITING and each.wake <= now:
-                if each.entry.when is None:
-                    self._begin(each, now)
-                else:
-                    self._arm(each, each.entry.when, now)
+                self._start(each, now)
             elif each.phase is Phase.ON and each.watch is not None and each.due is not None:
                 each.watch.advance(now)
                 if now >= each.due:
@@ -170,8 +182,8 @@ class Nemesis:
         elif isinstance(event, NodeUp):
             self._nodes.came_up(event.node)
             for each in self._occurrences.values():
-                # A process forgets its triggers when it dies.
-                if each.phase is Phase.ARMED and event.node in self._watched(each):
+                # A process forgets its triggers when it dies; its disk does not.
+                if each.phase is Phase.ARMED and not each.on_disk and event.node in self._watched(each):
                     self._arm_on(event.node, each, now)
         elif isinstance(event, NodeExited):
             self._nodes.failed(event.node)
@@ -188,6 +200,9 @@ class Nemesis:
         """End every fault and begin no more. Idempotent; the cluster is whole once `settled`."""
         self._executor.close(now)
         self._closing = True
+        for series in self._series:
+            series.close()
+            self._continue(series, now)
         for each in self._occurrences.values():
             if each.phase is Phase.WAITING:
                 self._abandon(each, "The run ended before it could begin.", now)
@@ -200,6 +215,26 @@ class Nemesis:
                 self._end(each, now)
         self._refresh()
 
+    def _continue(self, series: Series, now: int) -> None:
+        """Start the next strike of a series if it is due, and withdraw one that is no longer wanted."""
+        wake, last = series.next_wake(), series.last
+        due = wake is not None and wake <= now
+        entry = series.next_strike(now, self._served(), self._nodes.down) if due else None
+        if last is not None and last.phase is Phase.ARMED and (entry is not None or series.withdrawn):
+            self._disarm(last, now)
+            self._say(last, "withdrawn", now)
+            last.phase = Phase.OVER
+            del self._occurrences[last.entry.id]
+        if entry is not None:
+            series.last = self._add(entry, series.entry.id)
+            self._start(series.last, now)
+
+    def _start(self, each: Occurrence, now: int) -> None:
+        if each.entry.when is None:
+            self._begin(each, now)
+        else:
+            self._arm(each, each.entry.when, now)
+
     # Triggers: armed inside nodes; a node that meets one stops there until it is released.
 
     def _watched(self, each: Occurrence) -> Sequence[str]:
@@ -210,7 +245,7 @@ class Nemesis:
         each.phase = Phase.ARMED
         self._say(each, "armed", now, effect=when.effect, where=dict(when.where), node=when.node)
         for node in self._watched(each):
-            if node not in self._nodes.down:
+            if when.on_disk or node not in self._nodes.down:
                 self._arm_on(node, each, now)
 
     def _arm_on(self, node: str, each: Occurrence, now: int, *, again: bool = False) -> None:
@@ -220,7 +255,7 @@ class Nemesis:
 
     def _disarm(self, each: Occurrence, now: int) -> None:
         for node in self._watched(each):
-            if node != each.triggered and node not in self._nodes.down:
+            if node != each.triggered and (each.on_disk or node not in self._nodes.down):
                 self._submit(Disarm(node, each.entry.id), now)
 
     def _release(self, node: str, now: int) -> None:
@@ -242,6 +277,8 @@ class Nemesis:
             return
         each.triggered = event.node
         each.triggered_by = {"node": event.node, "effect": event.effect}
+        if event.where is not None:
+            each.triggered_by = {**each.triggered_by, "where": event.where}
         self._say(each, "fired", now, **each.triggered_by)
         self._disarm(each, now)
         self._begin(each, now)

@@ -28,7 +28,8 @@ class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):
     undone. While it was on the nodes in `silent` didn't run as they should, and the links in `impaired`
     lost, held or slowed messages; those in `strained` delivered some, or late. `took_effect` and
     `has_ended` are what was observed, None where nothing could be. `evidence` holds the observations,
-    `triggered_by` the node and the effect that set a triggered fault off.
+    `triggered_by` the node and the effect that set a triggered fault off, with `where` at a crash point.
+    `series` is the id of the plan's entry if this is one of its repeated strikes.
     """
 
     id: str
@@ -46,6 +47,7 @@ class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):
     evidence: tuple[Mapping[str, Any], ...] = ()
     triggered_by: Mapping[str, Any] | None = None
     error: str | None = None
+    series: str = ""
 
 
 class Phase(Enum):
@@ -89,6 +91,7 @@ class Occurrence:
     took_effect: bool | None = None
     has_ended: bool | None = None
     error: str | None = None
+    series: str = ""
     lasting: bool = False
     """Whether a server stayed down on the disk that it damaged, so that it is never cleared."""
 
@@ -100,6 +103,11 @@ class Occurrence:
             for action in (self.injection.begin if self.injection is not None else ())
             if isinstance(action, SpoilDisk) or (isinstance(action, SetDisk) and action.lose_syncs)
         )
+
+    @property
+    def on_disk(self) -> bool:
+        """Whether its trigger waits for a call on the faulty disk."""
+        return self.entry.when is not None and self.entry.when.on_disk
 
     @property
     def lasts(self) -> int:
@@ -149,6 +157,7 @@ class Occurrence:
             evidence=tuple(observation_to_json(each) for each in last.values()),
             triggered_by=self.triggered_by,
             error=self.error,
+            series=self.series,
         )
 
 

@@ -12,6 +12,8 @@ seconds on), and lasts `for` seconds. What a node does is named as in `systems/o
 `answer write`, `persist commit`. The node stops right behind it, so a power cut then hits a window one
 message wide. `target` is null for the fault's own choice, or what `targets.py` lists.
 
+A server's triggers wait for calls on its disk instead, such as `fsync wal/*.log` (`crash_points.py`).
+
 The same plan runs on every backend. Real backends replay the plan, not the schedule.
 """
 
@@ -19,11 +21,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeAlias
 
-from msgspec import Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 from msgspec.structs import force_setattr
 
+from ..agent.disk.crash_points import ANY_POINT, CALLS, is_disk_effect
 from ..compat.plans import current_plan
 from ..errors import UsageError
 from ..limits import FAULTS
@@ -43,7 +46,8 @@ class Trigger(Struct, frozen=True, forbid_unknown_fields=True):
     """The effect that a triggered fault waits for: its name, and what its fields must hold.
 
     `node` is "any", a member, a role, a group or a kind of leader; `skip` matching effects (counted on each
-    node) pass first; it is armed `after` seconds into the run.
+    node) pass first; it is armed `after` seconds into the run. With `until`, a trigger on the disk is armed
+    again after each strike until that second of the run.
     """
 
     effect: str
@@ -51,6 +55,22 @@ class Trigger(Struct, frozen=True, forbid_unknown_fields=True):
     node: str = "any"
     skip: Count = 0
     after: Seconds = 0.0
+    until: Seconds | UnsetType = UNSET
+
+    @property
+    def on_disk(self) -> bool:
+        """Whether it waits for a call on the faulty disk."""
+        return is_disk_effect(self.effect)
+
+
+class _DiskConditions(Struct, forbid_unknown_fields=True):
+    """What `where` may hold in a trigger on the disk."""
+
+    phase: Literal["before", "after"] = "before"
+    follows: str = "*"
+    recovery: bool = False
+    failing: bool = False
+    stall: Annotated[float, Meta(ge=0, le=10)] = 0.0
 
 
 class PlannedFault(Struct, frozen=True, forbid_unknown_fields=True, rename={"lasts": "for"}):
@@ -146,10 +166,17 @@ def _check_trigger(name: str, when: Trigger, cluster: Cluster) -> None:
         known = ", ".join(("any", *cluster.leaders, *cluster.sets, *cluster.nodes))
         raise UsageError(f"{name}: the trigger waits at {when.node!r}, and there is only {known}.")
     verb, _, kind = when.effect.partition(" ")
-    if when.effect not in ("refuse", "replace log") and not (
+    if when.until is not UNSET and (not when.on_disk or when.until <= when.after):
+        raise UsageError(f"{name}: `until` needs a trigger on the disk, and must be later than `after`.")
+    if when.on_disk:
+        from_json(_DiskConditions, when.where, f"{name}: `where`")
+        if kind.startswith("/"):
+            raise UsageError(f"{name}: the pattern {kind!r} must be relative to the node's data folder.")
+    elif when.effect not in ("refuse", "replace log") and not (
         verb in ("send", "answer", "persist") or (verb == "note" and kind)
     ):
         raise UsageError(
             f"{name}: a trigger waits for `send TYPE`, `answer TYPE`, `persist TYPE`, `note KIND`, `refuse` "
-            f"or `replace log`, not for {when.effect!r}."
+            f"or `replace log`, not for {when.effect!r}. On a server's disk it waits for `{ANY_POINT}`, or "
+            f"for a call and a file pattern, such as `fsync *.log`; the calls are {', '.join(CALLS)}."
         )

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import Member
     from splitbrain.systems.promise import NodeNote, Promise
 
-    from ..backends.base import NodeExited
+    from ..backends.base import NodeExited, NodeGaveUp
     from ..faults.occurrence import FaultRecord
     from .resolve import Resolved
 
@@ -55,6 +55,7 @@ class Remains:
     """Whether nothing but faults can have made the nodes slow."""
     settled: int | None = None
     """If something else can: from when on it could not any more, if ever."""
+    excused: Sequence[NodeGaveUp] = ()
 
     @property
     def errors(self) -> Sequence[Reach]:
@@ -82,7 +83,7 @@ def check_run(
         _consistent(name, resolved, remains.history, timeout, max_memory_mb) for name in resolved.of_history
     ]
     results += [_promise(promise, run, certain=remains.certain) for promise in resolved.promises]
-    results.append(_crashes(remains.exits))
+    results.append(_crashes(remains.exits, remains.excused))
     return [*results, *_liveness(resolved, remains)]
 
 
@@ -142,7 +143,7 @@ def _guarded(owner: type, name: str, check: Callable[[], CheckResult]) -> CheckR
         return CheckResult(name, "unknown", "none", str(error))
 
 
-def _crashes(exits: Sequence[NodeExited]) -> CheckResult:
+def _crashes(exits: Sequence[NodeExited], excused: Sequence[NodeGaveUp]) -> CheckResult:
     """A node whose process ended by itself, outside any fault, broke its promise to serve."""
     violations = [
         Violation(
@@ -152,7 +153,8 @@ def _crashes(exits: Sequence[NodeExited]) -> CheckResult:
         )
         for each in exits
     ]
-    reason = violations[0].summary if violations else "No node ended by itself."
+    otherwise = "No node ended by itself, except on a bad disk." if excused else "No node ended by itself."
+    reason = violations[0].summary if violations else otherwise
     return CheckResult("crash", not violations, "exit status", reason, violations)
 
 

@@ -27,6 +27,7 @@ from ..faults.base import not_promised
 from ..maelstrom.results import final_reads, measure_programs, replies
 from ..plugins import registry
 from ..servers.adapter import GAVE_UP, Servers
+from ..support.typed_json import to_json
 from ..verdict import Gate, Requirement, Verdict, conclude
 from .checks import Remains, as_run, check_run
 from .context import context_of
@@ -36,6 +37,7 @@ from .resolve import LINEARIZABLE, resolve
 from .run_code import find_code
 from .sanity_checks import evaluate_gates
 from .spec import is_quick, settled_at
+from .strikes import remarks_on_exits, remarks_on_strikes
 from .timeline import disturbances
 
 if TYPE_CHECKING:
@@ -85,6 +87,7 @@ def judge(
         notes={each.name: notes.get(each.name, []) for each in members},
         records=outcome.faults,
         exits=outcome.exits,
+        excused=outcome.excused,
         ended=outcome.ended,
         reach=disturbances(outcome.faults) if outcome.reach is None else outcome.reach,
         certain=outcome.reach is not None and not outcome.interrupted,
@@ -125,6 +128,8 @@ def judge(
         Gate("ran-to-its-end", held=not outcome.interrupted, observed=ended or "to its end"),
         _complete(directory, record),
     ]
+    points = to_json(outcome.crash_points)
+    violations = [each for result in results for each in result.violations]
     return conclude(
         results,
         gates=[each for each in gates if each.gate not in resolved.system.skipped_gates],
@@ -141,15 +146,17 @@ def judge(
         },
         measurements={**measurements, **_measured(resolved, remains)},
         sensitivity=_sensitivity(history, resolved, results, spec.seed),
-        coverage={"notes": _note_counts(notes)},
+        coverage={"notes": _note_counts(notes)} | ({"crash_points": points} if points else {}),
         remarks=[
             *remarks,
+            *remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
+            *remarks_on_exits(outcome.excused),
             *_hints(history, notes),
             *_stopped_serving(history, gates),
             *_never_ok(history, resolved),
         ],
         context=context_of(
-            [each for result in results for each in result.violations],
+            violations,
             history,
             notes=notes,
             faults=outcome.faults,

@@ -22,11 +22,13 @@ from ..backends.capabilities import NOT_EVERYWHERE, SIM
 from ..backends.external_nodes import prepare_nodes
 from ..errors import UsageError
 from ..faults.base import check_usable
+from ..faults.crash_points import aim_at_crash_points
 from ..faults.lookup import find_fault
 from ..faults.plan import Plan, read_plan, validate_plan
 from ..faults.random_plan import SLACK_GAP, draw_plan
 from ..faults.targets import Cluster
 from ..generators import lift
+from ..maelstrom.system import Executable
 from ..plugins import registry
 from ..plugins.source_files import is_ours, source_of
 from ..servers import Servers
@@ -165,6 +167,15 @@ def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:
         for entry in spec.plan.faults:
             fault = resolved.faults[entry.fault].with_parameters(entry)
             check_usable(entry.fault, fault, spec.on, resolved.system)
+            if (
+                entry.when is not None
+                and entry.when.on_disk
+                and not issubclass(resolved.system, Servers | Executable)
+            ):
+                raise UsageError(
+                    f"{entry.id}: only servers and Maelstrom programs have crash points on their disks; let "
+                    f"the trigger wait for `persist TYPE` instead."
+                )
     parse_requirements(require)
     prepare_nodes(resolved.classes.values())
     return Prepared(spec, resolved, _rehearse(resolved, spec), require, programs)
@@ -339,10 +350,11 @@ def _plan(
     if not faults:
         return Plan(seed=spec.seed, duration=time_limit, recovery=0.0)
     _usable(faults, spec.on, system)
+    cluster = Cluster(spec.members_of(system), tuple(system.leaders))
     with _own(faults):
         plan = draw_plan(
             faults,
-            Cluster(spec.members_of(system), tuple(system.leaders)),
+            cluster,
             duration=time_limit,
             recovery=system.recovery
             if options.fault_interval is None
@@ -357,6 +369,8 @@ def _plan(
         return replace(
             plan, recovery=0.0, faults=(*others, replace(last, lasts=round(time_limit - last.instant, 3)))
         )
+    if issubclass(system, Servers | Executable):
+        plan = aim_at_crash_points(plan, faults, cluster)
     return replace(plan, recovery=system.recovery + SLACK_GAP)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
+from ..faults.kinds.process import PowerCut
 from ..maelstrom.cluster import ProgramCluster, why_not_direct
 from ..maelstrom.system import Executable, ProgramSystem, check_executable
 from ..maelstrom.workloads import Converging, MaelstromWorkload
@@ -59,6 +60,7 @@ def _needs_the_supervisor(spec: RunSpec, resolved: Resolved) -> str:
 def program_cluster(spec: RunSpec, resolved: Resolved, *, needs: frozenset[str], **options: Any) -> Backend:
     """Return the cluster of a run whose programs run directly."""
     system = resolved.system
+    cuts_power = any(isinstance(each, PowerCut) for each in resolved.faults.values())
     return ProgramCluster(
         resolved.classes,
         resolved.members(spec),
@@ -67,6 +69,6 @@ def program_cluster(spec: RunSpec, resolved: Resolved, *, needs: frozenset[str],
         # A system of one's own may use these names for something else.
         settings={**system.settings, **spec.settings} if issubclass(system, ProgramSystem) else {},
         # A program writes ordinary files, so only our file system can lose what it has not synced.
-        needs=needs | {"disks"} if issubclass(system, Executable) and "power-cut" in spec.faults else needs,
+        needs=needs | {"disks"} if issubclass(system, Executable) and cuts_power else needs,
         **options,
     )

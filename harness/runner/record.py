@@ -21,7 +21,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from .. import __version__
-from ..backends.base import HostClock, NodeExited, ServerProgram
+from ..backends.base import DiskPoint, HostClock, NodeExited, NodeGaveUp, ServerProgram
 from ..backends.sim.environment import EPOCH
 from ..backends.sim.overrides import CrashPoint
 from ..compat.runs import is_old_run
@@ -61,6 +61,10 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Which host was lost, if one was; that ended it too."""
     faults: tuple[FaultRecord, ...] = ()
     exits: tuple[NodeExited, ...] = ()
+    excused: tuple[NodeGaveUp, ...] = ()
+    """The exits that are no crashes, because the node stopped deliberately on a bad disk."""
+    crash_points: tuple[DiskPoint, ...] = ()
+    """Those that the faulty disks of real nodes saw."""
     crashes: tuple[tuple[CrashPoint, int], ...] = ()
     """The crash points of a simulation that were hit, each with its time."""
     remarks: tuple[str, ...] = ()

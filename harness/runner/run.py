@@ -27,6 +27,7 @@ from .programs import program_cluster, runs_directly
 from .record import Outcome, RunRecord, finish, write_record
 from .run_code import copy_code
 from .servers import server_cluster
+from .strikes import with_hits
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -117,6 +118,7 @@ def _perform(
             journal=faults.append,
             record=interpreter.record_nemesis,
             clock_bound=resolved.system.clock_bound,
+            served=lambda: interpreter.ok,
         )
         course = drive(
             backend,
@@ -148,6 +150,8 @@ def _perform(
         stopped=found() or _first_crash(course, fail_fast=fail_fast),
         faults=tuple(nemesis.records),
         exits=tuple(course.exits),
+        excused=tuple(getattr(backend, "gave_up", ())),
+        crash_points=with_hits(getattr(backend, "crash_points", ()), nemesis.records),
         remarks=(*course.remarks, *interpreter.remarks),
         clock=backend.origin,
         hosts=tuple(backend.clocks),

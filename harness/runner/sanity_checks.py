@@ -130,6 +130,9 @@ def _took_effect(records: Sequence[FaultRecord]) -> Gate:
         for record in records
         if record.began is not None or record.triggered_by is not None or not record.triggered
     ]
+    # In a series it is enough that some strikes find the server at work.
+    effective = {record.series for record in records if record.series and record.took_effect}
+    expected = [each for each in expected if each.took_effect or each.error or each.series not in effective]
     missing = {record.id: _why_not(record) for record in expected if record.took_effect is not True}
     return Gate("faults-took-effect", not missing, _counted("took effect", len(expected), missing))
 
@@ -171,18 +174,15 @@ def _attempted(records: Sequence[FaultRecord], kinds: Mapping[str, Attempts]) ->
     missing: dict[str, list[str]] = {}
     windows: dict[str, list[tuple[int, int]]] = defaultdict(list)
     asked = 0
-    for record in records:
-        if record.began is None or record.ended is None:
-            continue
-        start, end = record.began, record.ended
-        windows[record.fault].append((start, end))
+    for (name, fault), (start, end) in _windows(records).items():
+        windows[fault].append((start, end))
         asked += 1
         counts = {kind: each.open_during(start, end) for kind, each in kinds.items()}
         absent = unseen(kinds, counts)
         if not any(counts.values()):
-            missing[record.id] = ["any operation"]
+            missing[name] = ["any operation"]
         elif absent and end - start >= LONG_WINDOW:
-            missing[record.id] = absent
+            missing[name] = absent
     for fault, spans in windows.items():
         if sum(end - start for start, end in spans) >= LONG_WINDOW:
             counts = {kind: sum(each.open_during(*span) for span in spans) for kind, each in kinds.items()}
@@ -190,6 +190,18 @@ def _attempted(records: Sequence[FaultRecord], kinds: Mapping[str, Attempts]) ->
             if absent:
                 missing[fault] = absent
     return Gate("attempted-during-faults", not missing, _counted("windows", asked, {}) | _missing(missing))
+
+
+def _windows(records: Sequence[FaultRecord]) -> dict[tuple[str, str], tuple[int, int]]:
+    """Return when each fault was on, by id and kind. A series is one window: its strikes are too short."""
+    windows: dict[tuple[str, str], tuple[int, int]] = {}
+    for record in records:
+        if record.began is None or record.ended is None:
+            continue
+        key = record.series or record.id, record.fault
+        start = windows[key][0] if key in windows else record.began
+        windows[key] = start, (record.cleared if record.series else None) or record.ended
+    return windows
 
 
 def _missing(missing: Mapping[str, Any]) -> dict[str, Any]:

@@ -59,9 +59,10 @@ def check_servers(resolved: Resolved, spec: RunSpec) -> tuple[Path, ...]:
     check_backend(system, spec.on, len(spec.members), len(spec.hosts))
     check_methods(system, workload.name, (*workload.functions, *workload.other_functions))
     for entry in spec.plan.faults:
-        if entry.when is not None:
+        if entry.when is not None and not entry.when.on_disk:
             raise UsageError(
-                f"{entry.id}: a trigger (`when`) can't see what {system.name} sends or writes; use `at`."
+                f"{entry.id}: a trigger (`when`) can't see what {system.name} sends; use `at`, or wait for a "
+                "call on its disk, such as `fsync *.log`."
             )
     nodes = [
         (each.name, each.role, f"10.0.0.{number}", f"/{each.name}")

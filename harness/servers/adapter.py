@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 LEADS = "leads"
 """The kind of the notes that record what `Servers.leads` returned."""
 GAVE_UP = "server-gave-up"
-"""The kind of the note that a server exited because its disk was damaged."""
+"""The kind of the note by which earlier releases recorded that a server exited on a damaged disk."""
 LEFT = "server-left"
 """The kind of the note that a server exited while it was no member of the cluster."""
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.contract import SECOND, Note
 from splitbrain.systems.runtime.notes_file import NotesFile
 
+from ..agent.disk.crash_points import is_disk_effect
 from ..backends.base import (
     CLIENTS,
     ActionDone,
@@ -19,7 +20,6 @@ from ..backends.base import (
     HostLost,
     Maintain,
     NodeExited,
-    NodeGaveUp,
     NodeNoted,
     Probe,
     Request,
@@ -32,7 +32,7 @@ from ..backends.hosts.transport import CommandTransport
 from ..backends.process_cluster import OPEN_SECONDS, with_log
 from ..errors import UndecidedError, UsageError
 from ..plugins.registry import Shipment
-from .adapter import GAVE_UP, LEADS, LEFT
+from .adapter import LEADS, LEFT
 from .clients import Clients
 from .launch import describe
 
@@ -225,11 +225,6 @@ class ServerCluster(HostsCluster):
             if (program := ServerProgram(**message["program"])) not in self.programs:
                 self.programs.append(program)
             return
-        elif "gave_up" in message:
-            node, status = message["gave_up"]["node"], message["gave_up"]["status"]
-            self._notes.append((node, self._clock(), Note(GAVE_UP, {"status": status})))
-            self._events.append(NodeGaveUp(node))
-            return
         elif "exited" in message and (node := message["exited"]["node"]) in self._leaving:
             # A server may stop when it is removed. If it stops while it joins, the fault fails to end.
             self._notes.append((node, self._clock(), Note(LEFT, {"status": message["exited"]["status"]})))
@@ -240,7 +235,9 @@ class ServerCluster(HostsCluster):
         super()._heard(host, message)
 
     def _problem(self, action: Action) -> str | None:
-        if isinstance(action, Arm | Request | Harass):
+        if isinstance(action, Request | Harass) or (
+            isinstance(action, Arm) and not is_disk_effect(action.effect)
+        ):
             return f"{type(action).__name__} works only with nodes that speak splitbrain's own protocol."
         if isinstance(action, SpoilDisk) and action.how == "replace" and action.node not in self._removed:
             return f"The folder of {action.node} was not emptied, because its removal was not confirmed."

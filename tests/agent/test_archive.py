@@ -25,7 +25,7 @@ def test_it_holds_the_agent_the_systems_and_nothing_of_the_controller(tmp_path):
     assert "extensions/json.py" in names
     others = {name for name in names if not name.startswith(("splitbrain/systems/", "splitbrain/agent/"))}
     ours = {"__main__.py", "splitbrain/__init__.py", "extensions/__init__.py", "extensions/json.py"}
-    assert others == {*ours, *(f"splitbrain/compat/{name}" for name in FORWARDING), "mfusepy.py"}
+    assert others == {*ours, *(f"splitbrain/compat/{name}" for name in FORWARDING)}
 
 
 def test_every_module_in_it_imports_without_anything_installed(tmp_path):

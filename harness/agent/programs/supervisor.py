@@ -91,7 +91,7 @@ class ProgramSupervisor(supervisor.Supervisor):
             )
         if sentence:
             self.pipe.write({"aborted": {"sentence": sentence, "log": log}})
-        elif not node.devices.was_full:  # a program may end when it can't write
+        elif not self._excused(node, status, log):
             super()._exited(node, status, log, error)
 
 

@@ -52,7 +52,7 @@ class ServerAgent(host.HostAgent):
         self._devices = HostDevices(
             what["needs"], folder.parent, what["command"], sudo=self.links.need_root(), kind=ServerDevices
         )
-        devices = self._devices.prepare_devices({name: folder})[name]
+        devices = self._devices.prepare_devices({name: folder}, what["seed"])[name]
         assert isinstance(devices, ServerDevices)
         account = Account(server["user"])
         for path in folder.parent.glob("clock*"):
@@ -102,18 +102,14 @@ class ServerAgent(host.HostAgent):
                 command += "The command has to stay in the foreground. "
             told = f"The end of its log:\n{log}" if log.strip() not in ("", status) else "Its log is empty."
             self._refuse(f"{node.name} did not come up: {status}.{command}{told}")
-        elif self._server.devices.damaged or node.devices.was_full:
-            self._exited(node, status, log, error)
-            self._actions.gave_up(node.name, status)
         else:
             super()._lost(node, status, log, error)
 
     def _exited(self, node: NodeProcess, status: str, log: str, error: str) -> None:
-        """Report a crash, unless the server had a reason to stop: a disk that is damaged or full."""
-        if self._server.devices.damaged:
-            self.pipe.write({"gave_up": {"node": node.name, "status": status, "log": log}})
-        elif not node.devices.was_full:
-            super()._exited(node, status, log, error)
+        """Report a crash, unless the server stopped deliberately on a bad disk."""
+        if not self._excused(node, status, log):
+            # A SIGBUS on a damaged disk is the server's own, not a sign that this machine is short of room.
+            super()._exited(node, status, log, "" if node.devices.excuse else error)
 
 
 def _environment(server: Mapping[str, Any], run: Path) -> dict[str, str]:

@@ -6,7 +6,8 @@ import random
 import shutil
 from typing import TYPE_CHECKING, Any
 
-from ..devices import NodeDevices, truncate
+from ..devices import NodeDevices
+from .damage import Damage, files_under
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -14,10 +15,6 @@ if TYPE_CHECKING:
 
     from ..clocks import Clock
     from ..disks import Disk
-
-BLOCK = 4096
-MOST_BYTES = 256 << 20
-"""How much of a file is searched for data to damage."""
 
 
 class ServerDevices(NodeDevices):
@@ -31,11 +28,18 @@ class ServerDevices(NodeDevices):
         """For the server alone: a clock reading by its launcher would be no evidence."""
         self.blank = True
         """Whether the node has yet to be set up."""
-        self.damaged = False
+        self._damaged = False
         """Whether the disk lost or changed data that was synced, so that the server may refuse to run."""
+        self._damage = Damage(self._real_folder)
         self._lying = False
         self._installed = 0
         """When the server first came up, in nanoseconds of the wall clock."""
+
+    def begin_incarnation(self) -> None:
+        """Take note that the server is about to start."""
+        super().begin_incarnation()
+        if self._damaged:
+            self.excuse = "damaged"
 
     def came_up(self, now: int) -> None:
         """Take note that the server opened its port."""
@@ -47,9 +51,7 @@ class ServerDevices(NodeDevices):
         `hits` counts the calls of the server that the disk has delayed or refused so far.
         """
         self._lying = settings["lose_syncs"]
-        outcome = super().set_disk(**settings)
-        assert self.disk is not None
-        return outcome | self.disk.order(hits=True)
+        return self._configure(settings)
 
     def settle(self, power_cut: Mapping[str, Any] | None) -> dict[str, Any]:
         """Discard unsynced writes after a power cut, and say how many bytes there were.
@@ -57,57 +59,29 @@ class ServerDevices(NodeDevices):
         Raises:
             OSError: the cut can't have reached the server's data.
         """
+        if self.disk is not None:
+            self.disk.order("died")
         if power_cut is None:
             return {}
         if self.disk is None:
             raise OSError("it has no faulty disk, so the power cut was only a kill")
-        if not self._files():
+        if not any(files_under(self._real_folder)):
             raise OSError("it keeps no data in node.folder, so the power cut was only a kill")
-        self.damaged |= self._lying
-        return self.disk.order(cut=power_cut["seed"])
+        self._damaged |= self._lying
+        return self._cut_power(power_cut)
 
-    def spoil(self, how: str, seed: int) -> dict[str, Any]:
+    def spoil(self, how: str, seed: int, pattern: str | None = None) -> dict[str, Any]:
         """Flip a bit in a file of a dead server, truncate one, or delete them all. `records` counts files."""
-        files = self._files()
-        self.damaged = how != "replace"
-        if how in ("wipe", "replace"):
-            for entry in self._folder.iterdir():
-                if entry.is_dir() and not entry.is_symlink():
-                    shutil.rmtree(entry)
-                else:
-                    entry.unlink()
-            self.blank = True
-            return {"records": len(files), "spoiled": len(files)}
-        draw = random.Random(seed)
-        draw.shuffle(files)
-        # Most files of a database are never read again, and logs are preallocated with zeros.
-        for path in sorted(files, key=lambda each: each.stat().st_mtime_ns < self._installed):
-            offset = _data_offset(path, draw)
-            if offset is not None:
-                (truncate if how == "truncate" else _flip)(path, offset)
-                where = {"file": str(path.relative_to(self._folder)), "offset": offset}
-                return {"records": len(files), "spoiled": 1, **where}
-        return {"records": len(files), "spoiled": 0}
-
-    def _files(self) -> list[Path]:
-        return [path for path in sorted(self._folder.rglob("*")) if path.is_file() and not path.is_symlink()]
-
-
-def _data_offset(path: Path, draw: random.Random) -> int | None:
-    """Return the position of a random byte that is not zero, or None if the file has none."""
-    with path.open("rb") as file:
-        data = file.read(MOST_BYTES)
-    used = [start for start in range(0, len(data), BLOCK) if any(data[start : start + BLOCK].strip(b"\0"))]
-    if not used:
-        return None
-    start = draw.choice(used)
-    return draw.choice([at for at, byte in enumerate(data[start : start + BLOCK], start) if byte])
-
-
-def _flip(path: Path, offset: int) -> None:
-    with path.open("r+b") as file:
-        file.seek(offset)
-        byte = file.read(1)[0]
-        file.seek(offset)
-        file.write(bytes([byte ^ 1 << offset % 8]))
-    truncate(path, path.stat().st_size)  # which syncs it: the damage must outlast a power cut
+        self.tell_disk("sync")  # or a later power cut would undo writes on top of the damage
+        if how not in ("wipe", "replace"):
+            outcome = self._damage.inflict(how, pattern, self._installed, random.Random(seed))
+            self._damaged |= bool(outcome["spoiled"])
+            return outcome
+        count = sum(1 for _ in files_under(self._real_folder))
+        for entry in self._real_folder.iterdir():
+            if entry.is_dir() and not entry.is_symlink():
+                shutil.rmtree(entry)
+            else:
+                entry.unlink()
+        self.blank, self._damaged = True, how == "wipe"
+        return {"records": count, "spoiled": count}

@@ -92,7 +92,6 @@ class Launcher:
         command, config = self._commands.pop(0), self._config
         is_server = not self._commands
         if is_server and config["set_up"]:
-            _sync(Path(config["folder"]))  # or a power cut would take the installation with it
             self._pipe.write({"set_up": True})
         if is_server and config["identify"]:
             self._pipe.write({"program": identify(config, self._enter)})
@@ -157,15 +156,6 @@ class Launcher:
                 signal.signal(-code, signal.SIG_DFL)
             os.kill(os.getpid(), -code)
         os._exit(code)
-
-
-def _sync(folder: Path) -> None:
-    """Sync the files on a node's faulty disk. On the host's own disk nothing is ever lost."""
-    if folder.is_mount():
-        for path in folder.rglob("*"):
-            if path.is_file():
-                with path.open("rb") as file:
-                    os.fsync(file.fileno())
 
 
 def main() -> None:

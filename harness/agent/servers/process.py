@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shlex
 import signal
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from .. import process_tree
@@ -51,7 +52,9 @@ class ServerProcess(NodeProcess):
         def heard(message: dict[str, Any]) -> None:
             self.running = message.get("running", self.running)
             self.program = message.get("program", self.program)
-            self.devices.blank &= "set_up" not in message
+            if "set_up" in message:
+                self.devices.blank = False
+                self.devices.tell_disk("sync")  # or a power cut would take the installation with it
             self._was_up |= "ready" in message
             on_message(message)
 
@@ -70,13 +73,14 @@ class ServerProcess(NodeProcess):
             return
         launcher = self.incarnation.pid
         if number == signal.SIGSTOP:
-            tree, running = process_tree.stop(launcher)
+            tree, running = process_tree.stop(launcher, partial(self.devices.tell_disk, "resume"))
             self._evidence = {"processes": len(tree)} | ({"stopped": False} if running else {})
         elif number == signal.SIGCONT:
             self._evidence = {"processes": len(process_tree.resume(launcher))}
         elif process_tree.descendants(launcher):
             os.kill(launcher, signal.SIGSTOP)  # or it would report the server's death as a crash
-            self._evidence = {"processes": len(process_tree.kill(launcher))}
+            tree = process_tree.kill(launcher, partial(self.devices.tell_disk, "killed"))
+            self._evidence = {"processes": len(tree)}
         super().signal(number)
 
     def evidence(self) -> dict[str, Any]:

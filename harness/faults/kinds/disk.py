@@ -1,20 +1,18 @@
-"""Disks that lie, dawdle, are full, rot or are replaced by empty ones.
-
-What a power cut takes that was never synced is no fault of a disk: that is `power-cut`, which real
-processes can have too.
-"""
+"""Faults of a node's disk: slow, full, failing, ignoring syncs, corrupted or wiped."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated, ClassVar
+from typing import TYPE_CHECKING, Annotated, ClassVar, Literal
 
 from msgspec import Meta
 
-from ...backends.base import Kill, PowerCut, Restart, SetDisk, SpoilDisk
+from ...backends.base import FailCall, Kill, PowerCut, Restart, SetDisk, SpoilDisk
+from ...errors import UsageError
 from ..base import Draw, Fault, Injection
 from ..evidence import (
     Evidence,
+    call_failed,
     calls_hit,
     every,
     processes_died,
@@ -31,7 +29,7 @@ if TYPE_CHECKING:
 
     from ..base import Room
     from ..plan import PlannedFault
-    from ..targets import ClusterView
+    from ..targets import Cluster, ClusterView
 
 
 @dataclass(frozen=True)
@@ -62,10 +60,7 @@ class SlowDisk(Fault):
 
 
 class FullDisk(ProcessFault):
-    """Let disks have no room for anything more, and start the nodes anew once they have.
-
-    A node that has something to write ends by that. What it had written before has to be enough.
-    """
+    """Fill disks, and restart the nodes once there is room again. A node may exit meanwhile."""
 
     name = "full-disk"
     summary = "fill disks, and restart the nodes when there is room again"
@@ -84,6 +79,39 @@ class FullDisk(ProcessFault):
         )
 
 
+@dataclass(frozen=True)
+class DiskError(ProcessFault):
+    """Fail one write, sync or rename, let the node go on, and restart it on a healthy disk at the end.
+
+    The node may exit, but must lose nothing that it has acknowledged. The seed decides `error` if it is left
+    out. With a trigger on the disk, the call that fails is the one at which the trigger fired.
+    """
+
+    name = "disk-error"
+    summary = "fail one write, sync or rename with an error, EIO or ENOSPC, and later restart the node"
+    asks = ("full-disk",)
+    overlaps = False  # a node that another fault has stopped makes no calls
+    error: Literal["EIO", "ENOSPC"] | None = None
+
+    def check(self, entry: PlannedFault, cluster: Cluster) -> None:
+        """Refuse a trigger that fires when its call is done."""
+        del cluster
+        if entry.when is not None and entry.when.where.get("phase") == "after":
+            raise UsageError(f"{entry.id}: a call can't fail after it was made; leave out `phase`.")
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Fail the next such call of the target, a random node by default."""
+        nodes = resolve(entry, view, random, default=1)
+        return Injection(
+            nodes=nodes,
+            lost=nodes,
+            begin=tuple(FailCall(node, self.error or random.choice(["EIO", "ENOSPC"])) for node in nodes),
+            end=tuple(action for node in nodes for action in (Kill(node), FailCall(node), Restart(node))),
+            took_effect=Evidence(call_failed),
+            has_ended=Evidence(processes_run),
+        )
+
+
 class LostSync(ProcessFault):
     """Let disks report as durable what they have not written, and cut the power at the end.
 
@@ -97,7 +125,7 @@ class LostSync(ProcessFault):
     overlaps = False
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Let the disks of the target lie, that of a random node by default."""
+        """Let the disks of the target ignore syncs, that of a random node by default."""
         nodes = resolve(entry, view, random, default=1)
         ends = [
             (PowerCut(node, random.getrandbits(32)), SetDisk(node, lose_syncs=False), Restart(node))
@@ -118,11 +146,19 @@ class _SpoiledDisk(ProcessFault):
 
     how: ClassVar[str]
     """How, in the words of `SpoilDisk`."""
+    file: str | None = None
+    """A glob pattern for the file to damage, relative to the data folder."""
+
+    def capabilities(self) -> tuple[str, ...]:
+        """Ask for real files if one is named."""
+        return self.asks if self.file is None else ("files",)
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Kill the target, a random node by default, and spoil each disk by a seed of its own."""
         nodes = resolve(entry, view, random, default=1)
-        begins = [(Kill(node), SpoilDisk(node, self.how, random.getrandbits(32))) for node in nodes]
+        begins = [
+            (Kill(node), SpoilDisk(node, self.how, random.getrandbits(32), self.file)) for node in nodes
+        ]
         return Injection(
             nodes=nodes,
             begin=tuple(action for actions in begins for action in actions),
@@ -132,6 +168,7 @@ class _SpoiledDisk(ProcessFault):
         )
 
 
+@dataclass(frozen=True)
 class BitRot(_SpoiledDisk):
     """Make one synced record of each node unreadable while the node is down.
 
@@ -142,8 +179,10 @@ class BitRot(_SpoiledDisk):
     name = "bit-rot"
     summary = "kill nodes, make a record on their disks unreadable, and start them again"
     how = "bit-rot"
+    file: str | None = None
 
 
+@dataclass(frozen=True)
 class TruncatedFile(_SpoiledDisk):
     """Cut the end off one file of each node while the node is down."""
 
@@ -151,6 +190,7 @@ class TruncatedFile(_SpoiledDisk):
     summary = "kill nodes, cut the end off a file on their disks, and start them again"
     asks = ("files",)
     how = "truncate"
+    file: str | None = None
 
 
 class WipedDisk(_SpoiledDisk):

@@ -1,4 +1,4 @@
-"""Faults of a node's process: killed, stopped, or cut off from power."""
+"""Faults of a node's process: kills, pauses and power cuts."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ if TYPE_CHECKING:
 
 
 class ProcessFault(Fault):
-    """What faults of processes have in common: nodes are hit, and come back at the end."""
+    """A fault that takes nodes out of service, and brings them back at its end."""
 
     stops_nodes = True
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw whom to hit: the leader and random nodes in turn; all or a majority if that may be."""
+        """Draw the target: the leader and random nodes in turn, or all or a majority where allowed."""
         size = len(room.nodes)
         if room.wild and size > 1:
             return Draw(room.target(random.choice(["all", "majority"])), {})
@@ -80,21 +80,38 @@ class Pause(ProcessFault):
 
 @dataclass(frozen=True)
 class PowerCut(ProcessFault):
-    """SIGKILL, and of what the node had written but not synced only a seeded prefix survives.
+    """SIGKILL, and a seeded part of what the node had not synced is lost.
 
-    With `"tear": true` that prefix ends inside a record where there is one to tear, with
-    `"tear": false` it doesn't; left out, the seed decides.
+    `tear` says whether a record or a write may survive in part; left out, the seed decides. With `names`,
+    creations, renames and deletions can be lost too, until their folder is synced.
     """
 
     name = "power-cut"
     summary = "kill nodes and lose a suffix of their unsynced writes; tear: end inside a record"
     tear: bool | None = None
+    names: bool = False
+
+    def capabilities(self) -> tuple[str, ...]:
+        """Ask for the faulty disk if names can be lost."""
+        return ("full-disk",) if self.names else self.asks
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Cut the power of the target, a random node by default; each node has a seed of its own."""
         nodes = resolve(entry, view, random, default=1)
-        cuts = tuple(base.PowerCut(node, random.getrandbits(32), self.tear) for node in nodes)
+        cuts = tuple(
+            base.PowerCut(node, random.getrandbits(32), self.tear, self.names or None) for node in nodes
+        )
         return self._injection(nodes, cuts, base.Restart, processes_died)
+
+
+@dataclass(frozen=True)
+class StrictPowerCut(PowerCut):
+    """A power cut that finds missing syncs of folders."""
+
+    name = "strict-power-cut"
+    summary = "a power cut that also loses creations, renames and deletions whose folder was not synced"
+    asks = ("full-disk",)
+    names: bool = True
 
 
 @dataclass(frozen=True)

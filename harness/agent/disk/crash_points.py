@@ -1,0 +1,228 @@
+"""Learns the calls by which a server changes its disk, and picks those at which faults strike.
+
+A *crash point* is a kind of call, a file pattern, and what the call follows: `fsync wal/*.log` after a
+`write`. What it follows tells places in the server's code apart. A server that forgets one sync in fifty has
+the rare point "write after write" beside the common "write after fsync".
+
+A trigger names a point, or leaves the choice to the disk (`ANY_POINT`). The disk then draws one of the points
+that it has seen, favouring those that are rare and were seldom tried, and waits about as long as that point
+takes to recur. Any rare point that was never tried may strike meanwhile.
+"""
+
+from __future__ import annotations
+
+import os
+import posixpath
+import re
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from random import Random
+
+ANY_POINT = "crash-point"
+CALLS = ("write", "truncate", "fsync", "fsyncdir", "create", "mkdir", "rename", "unlink", "rmdir")
+FAILING_CALLS = ("write", "fsync", "fsyncdir", "rename")
+"""The calls that `disk-error` fails."""
+
+MAX_POINTS = 2000
+MAX_WAIT_SECONDS = 3.0
+"""How long a drawn point is waited for, before any call will do."""
+IDLE_SECONDS = 0.3
+"""How long any call is then waited for, before the fault strikes without one."""
+RARE_SHARE = 0.1
+"""A point is rare if it occurs less than this share as often as the commonest one."""
+RANDOM_NAMES = 4
+"""So many different names of one length in one folder are taken to be random."""
+
+_WORD = re.compile(r"[^\W_]+")
+_NUMBERED = re.compile(r"[a-z]*[g-z][a-z]*(?=\d+$)")
+
+
+def is_disk_effect(effect: str) -> bool:
+    """Tell whether a trigger with this effect waits for a call on the disk."""
+    return effect == ANY_POINT or effect.partition(" ")[0] in CALLS
+
+
+class Call(NamedTuple):
+    """A call that changes the disk. `source` is the old path of a rename."""
+
+    kind: str
+    path: str
+    source: str = ""
+
+
+class Point(NamedTuple):
+    """A crash point. `follows` is the previous call on the file, or the folder's oldest unsynced change."""
+
+    kind: str
+    pattern: str
+    follows: str
+
+    @property
+    def effect(self) -> str:
+        """Its name in a trigger."""
+        return f"{self.kind} {self.pattern}"
+
+
+class Patterns:
+    """Turns paths into glob patterns in which numbers and random names are `*`."""
+
+    def __init__(self) -> None:
+        self._names: dict[tuple[str, int], set[str]] = defaultdict(set)
+
+    def of(self, path: str) -> str:
+        """Return the pattern of a path."""
+        pattern = ""
+        for name in path.split("/"):
+            general = _without_numbers(name)
+            alike = self._names[pattern, len(name)]
+            if len(alike) < RANDOM_NAMES:
+                alike.add(general)
+            if len(alike) >= RANDOM_NAMES and general not in alike:
+                general = _common_pattern([general, *alike])
+            pattern = posixpath.join(pattern, general)
+        return pattern
+
+
+def _common_pattern(names: list[str]) -> str:
+    start = os.path.commonprefix(names)  # noqa: RUF071  of characters, not of folders
+    end = os.path.commonprefix([name[len(start) :][::-1] for name in names])[::-1]  # noqa: RUF071  as above
+    return re.sub(r"\*+", "*", f"{start}*{end}")
+
+
+@lru_cache(maxsize=4096)
+def _without_numbers(name: str) -> str:
+    def general(word: re.Match[str]) -> str:
+        if not any(character.isdigit() for character in word[0]):
+            return word[0]
+        stem = _NUMBERED.match(word[0])
+        return f"{stem[0]}*" if stem else "*"
+
+    return re.sub(r"\*([-_.]?\*)+", "*", _WORD.sub(general, name.replace("[", "?")))
+
+
+@dataclass
+class Trigger:
+    """An armed trigger (`Arm` in backends/base.py). The last three fields are set for `ANY_POINT`."""
+
+    trigger: str
+    effect: str
+    where: Mapping[str, Any]
+    skip: int
+    wanted: Point | None = None
+    earliest: float = 0.0
+    latest: float = 0.0
+
+    @property
+    def kinds(self) -> tuple[str, ...]:
+        """The calls at which it may fire."""
+        return FAILING_CALLS if self.where.get("failing") else CALLS
+
+
+class CrashPoints:
+    """The points of one disk. Times are seconds on a steady clock."""
+
+    def __init__(self, random: Random) -> None:
+        self.seen: Counter[Point] = Counter()
+        self._random = random
+        self._patterns = Patterns()
+        self._last_call: dict[str, str] = {}
+        self._unsynced_change: dict[str, str] = {}
+        self._seen_serving: Counter[Point] = Counter()
+        self._with_unsynced_data: set[Point] = set()
+        self._tries: Counter[tuple[Point, tuple[str, ...]]] = Counter()
+        self._serving_since: float | None = None
+        self._seconds_served = 0.0
+
+    def serving(self, now: float) -> None:
+        """Take note that the server is ready. Its calls until then were those of its recovery."""
+        self._serving_since = now
+
+    def died(self, now: float) -> None:
+        """Take note that the server has ended."""
+        self._seconds_served, self._serving_since = self._uptime(now), None
+        self._last_call.clear()
+        self._unsynced_change.clear()
+
+    def _uptime(self, now: float) -> float:
+        return self._seconds_served + (0.0 if self._serving_since is None else now - self._serving_since)
+
+    def observe(self, call: Call, *, unsynced_data: bool) -> Point:
+        """Count a call, and return its point."""
+        pattern = self._patterns.of(call.path)
+        point = Point(call.kind, pattern, self._follows(call, pattern))
+        if point in self.seen or len(self.seen) < MAX_POINTS:
+            self.seen[point] += 1
+            if self._serving_since is not None:
+                self._seen_serving[point] += 1
+            if unsynced_data:
+                self._with_unsynced_data.add(point)
+        return point
+
+    def _follows(self, call: Call, pattern: str) -> str:
+        if call.kind == "fsyncdir":
+            return self._unsynced_change.pop(call.path, "")
+        follows = self._last_call.pop(call.source or call.path, "")
+        if call.kind not in ("unlink", "rmdir"):
+            self._last_call[call.path] = call.kind
+        if call.kind in ("write", "truncate", "fsync"):
+            return follows
+        folder = posixpath.dirname(call.path) or "."
+        if call.kind != "rename":
+            follows = self._unsynced_change.get(folder, "")
+        self._unsynced_change.setdefault(folder, f"{call.kind} {pattern}")
+        return follows
+
+    def aim(self, trigger: Trigger, now: float) -> None:
+        """Draw the point at which an `ANY_POINT` trigger fires, and how long to wait for it."""
+        random, within = self._random, min(MAX_WAIT_SECONDS, trigger.where.get("within", MAX_WAIT_SECONDS))
+        recovery = trigger.where.get("recovery", False)
+        counts = self.seen - self._seen_serving if recovery else self._seen_serving
+        points = [point for point in counts if point.kind in trigger.kinds]
+        if points:
+            trigger.wanted = random.choices(points, [self._weight(point, trigger) for point in points])[0]
+            self._tries[trigger.wanted, trigger.kinds] += 1  # also if it never comes
+        if recovery:
+            trigger.latest = float("inf")
+            return
+        # Now and then the server runs for longer, so that it gets to the points that were not seen yet.
+        wait = random.uniform(1, 2) if random.random() < 0.15 else random.uniform(0, 0.3)
+        trigger.earliest = now + min(wait, within)
+        if trigger.wanted is not None:
+            wait += max(IDLE_SECONDS, 2 * self._uptime(now) / counts[trigger.wanted])
+            if self._is_rare(trigger.wanted):
+                trigger.earliest = now
+        trigger.latest = now + min(wait, within)
+
+    def _weight(self, point: Point, trigger: Trigger) -> float:
+        weight = 1 / (1 + self._tries[point, trigger.kinds])
+        return weight * (3 if self._is_rare(point) else 1) * (3 if point in self._with_unsynced_data else 1)
+
+    def _is_rare(self, point: Point) -> bool:
+        return self._seen_serving[point] < RARE_SHARE * max(self._seen_serving.values(), default=0)
+
+    def fires(self, trigger: Trigger, call: Call, point: Point, now: float) -> bool:
+        """Tell whether a trigger fires at this call."""
+        recovering = self._serving_since is None
+        if call.kind not in trigger.kinds or trigger.where.get("recovery", recovering) != recovering:
+            return False
+        if trigger.effect != ANY_POINT:
+            kind, _, pattern = trigger.effect.partition(" ")
+            follows = trigger.where.get("follows", point.follows)
+            if kind != call.kind or not fnmatchcase(call.path, pattern or "*"):
+                return False
+            trigger.skip -= fnmatchcase(point.follows, follows)
+            return trigger.skip < 0
+        if point == trigger.wanted and now >= trigger.earliest:
+            return True
+        untried = not self._tries[point, trigger.kinds] and (recovering or self._is_rare(point))
+        # By chance, or the first of several rare calls in a row would always hide the others.
+        if now >= trigger.latest or (untried and self._random.random() < 0.25):
+            self._tries[point, trigger.kinds] += 1
+            return True
+        return False

@@ -1,0 +1,242 @@
+"""Carries out the kernel's requests on the real folder, which is the working directory.
+
+Each request has a method, named as in `fuse.py`, that returns the body of the reply or raises OSError.
+The kernel has checked permissions before it asks.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import errno
+import itertools
+import os
+import stat
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ..libc import call
+from . import fuse, volatile_names
+from .inodes import Inodes
+from .volatile_names import VolatileNames
+
+if TYPE_CHECKING:
+    from random import Random
+
+    from .fuse import Request
+    from .inodes import Inode
+
+FALLOC_FL_KEEP_SIZE = 1
+
+
+class FileSystem:
+    """The files of one disk, with what of them is not durable yet."""
+
+    def __init__(self) -> None:
+        self.inodes = Inodes(os.open(".", os.O_PATH))
+        self.dirty: set[Inode] = set()
+        self.full = False
+        self._names = VolatileNames()
+        self._listings: dict[int, list[bytes]] = {}
+        self._handles = itertools.count(1)
+
+    # Durability
+
+    def fsync(self, request: Request) -> bytes:
+        inode = self.inodes[request.node]
+        inode.contents.sync()
+        self._names.sync(inode)
+        if inode.contents.clean:
+            self.dirty.discard(inode)
+        return b""
+
+    fsyncdir = fsync
+
+    def sync_all(self) -> None:
+        """Make everything durable."""
+        for inode in self.dirty:
+            inode.contents.sync()
+        self.dirty = {inode for inode in self.dirty if not inode.contents.clean}
+        self._names.sync_all()
+
+    def cut_power(self, random: Random, *, tear: bool | None, names: bool) -> dict[str, Any]:
+        """Lose part of what is not durable, and return the evidence. With `names` that includes names."""
+        files = sorted(self.dirty | self._names.removed, key=lambda inode: inode.node)
+        cuts = [inode.contents.cut_power(random, tear) for inode in files]
+        lost = {"names_lost": self._names.cut_power(random)} if names else {}
+        self.sync_all()
+        return {"unsynced": sum(cut.unsynced for cut in cuts), "kept": sum(cut.kept for cut in cuts), **lost}
+
+    # Contents
+
+    def open(self, _request: Request) -> bytes:
+        return fuse.opened()
+
+    def release(self, _request: Request) -> bytes:
+        return b""
+
+    def read(self, request: Request, offset: int, size: int) -> bytes:
+        return os.pread(self.inodes[request.node].descriptor, size, offset)
+
+    def write(self, request: Request, offset: int, _flags: int) -> bytes:
+        return fuse.written(self._to_change(request).contents.write(request.data, offset))
+
+    def fallocate(self, request: Request, offset: int, length: int, mode: int) -> bytes:
+        if mode & ~FALLOC_FL_KEEP_SIZE:
+            raise OSError(errno.EOPNOTSUPP, "holes can't be punched")
+        inode = self._to_change(request)
+        call(
+            "fallocate", inode.descriptor, FALLOC_FL_KEEP_SIZE, ctypes.c_int64(offset), ctypes.c_int64(length)
+        )
+        if not mode and offset + length > inode.contents.size:
+            inode.contents.resize(offset + length)
+        return b""
+
+    def lseek(self, request: Request, offset: int, whence: int) -> bytes:
+        return fuse.position(os.lseek(self.inodes[request.node].descriptor, offset, whence))
+
+    def _to_change(self, request: Request) -> Inode:
+        inode = self.inodes[request.node]
+        self.dirty.add(inode)
+        return inode
+
+    # Attributes
+
+    def getattr(self, request: Request) -> bytes:
+        return fuse.attributes(self.inodes[request.node].stat())
+
+    def setattr(self, request: Request, valid: int, size: int, *fields: int) -> bytes:
+        atime, mtime, atime_ns, mtime_ns, mode, user, group = fields
+        inode = self.inodes[request.node]
+        if valid & fuse.SET_SIZE:
+            self._to_change(request).contents.resize(size)
+        if valid & (fuse.SET_UID | fuse.SET_GID):
+            os.chown(inode.link, user if valid & fuse.SET_UID else -1, group if valid & fuse.SET_GID else -1)
+        if valid & fuse.SET_MODE:
+            Path(inode.link).chmod(stat.S_IMODE(mode))
+        if valid & (fuse.SET_ATIME | fuse.SET_MTIME):
+            found, now = inode.stat(), time.time_ns()
+            accessed = now if valid & fuse.SET_ATIME_NOW else atime * 10**9 + atime_ns
+            modified = now if valid & fuse.SET_MTIME_NOW else mtime * 10**9 + mtime_ns
+            accessed = accessed if valid & fuse.SET_ATIME else found.st_atime_ns
+            modified = modified if valid & fuse.SET_MTIME else found.st_mtime_ns
+            os.utime(inode.link, ns=(accessed, modified))
+        return fuse.attributes(inode.stat())
+
+    def readlink(self, request: Request) -> bytes:
+        return os.readlink(b"", dir_fd=self.inodes[request.node].descriptor)
+
+    def statfs(self, _request: Request) -> bytes:
+        return fuse.statistics(os.statvfs("."), full=self.full)
+
+    # Looking names up
+
+    def lookup(self, request: Request, name: str) -> bytes:
+        return self.entry(self.inodes.find(self.inodes[request.node], name))
+
+    def entry(self, inode: Inode) -> bytes:
+        """Return the reply that introduces an inode to the kernel."""
+        self.inodes.remember(inode)
+        return fuse.entry(inode.node, inode.stat())
+
+    def forget(self, request: Request, lookups: int) -> None:
+        self._forget(request.node, lookups)
+
+    def batch_forget(self, request: Request) -> None:
+        for node, lookups in fuse.forgotten(request):
+            self._forget(node, lookups)
+
+    def _forget(self, node: int, lookups: int) -> None:
+        inode = self.inodes[node]
+        self.inodes.forget(inode, lookups)
+        if not inode.lookups and not inode.stat().st_nlink:
+            self.dirty.discard(inode)
+
+    def opendir(self, _request: Request) -> bytes:
+        return fuse.opened(next(self._handles))
+
+    def readdir(self, request: Request, handle: int, offset: int, size: int) -> bytes:
+        if offset == 0 or handle not in self._listings:
+            folder = Path(self._path(request))
+            # Not by way of "..", which can lead into our own mount and so wait for this process.
+            paths = {".": folder, "..": folder.parent} | {each.name: each for each in folder.iterdir()}
+            self._listings[handle] = [
+                fuse.directory_entry(name, path.lstat(), following)
+                for following, (name, path) in enumerate(paths.items(), 1)
+            ]
+        body = bytearray()
+        for entry in itertools.islice(self._listings[handle], offset, None):
+            if len(body) + len(entry) > size:
+                break
+            body += entry
+        return bytes(body)
+
+    def releasedir(self, _request: Request, handle: int) -> bytes:
+        self._listings.pop(handle, None)
+        return b""
+
+    # Changing names
+
+    def create(self, request: Request, mode: int, name: str) -> bytes:
+        return self.mknod(request, mode, 0, name) + fuse.opened()
+
+    def tmpfile(self, request: Request, mode: int) -> bytes:
+        inode = self.inodes.adopt(os.open(self._path(request), os.O_TMPFILE | os.O_RDWR, mode))
+        self._give_to_caller(request, inode)
+        return self.entry(inode) + fuse.opened()
+
+    def mknod(self, request: Request, mode: int, device: int, name: str) -> bytes:
+        os.mknod(self._path(request, name), mode, device)
+        return self._created(request, name)
+
+    def mkdir(self, request: Request, mode: int, name: str) -> bytes:
+        Path(self._path(request, name)).mkdir(mode)
+        return self._created(request, name)
+
+    def symlink(self, request: Request, name: str, target: str) -> bytes:
+        os.symlink(target, name, dir_fd=self.inodes[request.node].descriptor)
+        return self._created(request, name)
+
+    def link(self, request: Request, node: int, name: str) -> bytes:
+        inode, path = self.inodes[node], self._path(request, name)
+        volatile_names.link(inode, path)
+        self._names.created(path, self.inodes[request.node], inode)
+        return self.entry(inode)
+
+    def unlink(self, request: Request, name: str) -> bytes:
+        folder, path = self.inodes[request.node], self._path(request, name)
+        inode = self.inodes.find(folder, name)
+        (os.rmdir if request.operation == "rmdir" else os.unlink)(path)
+        self._names.deleted(path, folder, inode)
+        return b""
+
+    rmdir = unlink
+
+    def rename(self, request: Request, node: int, old: str, new: str) -> bytes:
+        return self.rename2(request, node, 0, old, new)
+
+    def rename2(self, request: Request, node: int, flags: int, old: str, new: str) -> bytes:
+        source, target = self.inodes[request.node], self.inodes[node]
+        paths = self.inodes.path(source, old), self.inodes.path(target, new)
+        replaced = None
+        with suppress(FileNotFoundError):
+            replaced = self.inodes.find(target, new)
+        volatile_names.rename(*paths, flags)
+        self._names.renamed(*paths, (source, target), replaced, flags)
+        return b""
+
+    def _path(self, request: Request, name: str = "") -> str:
+        return self.inodes.path(self.inodes[request.node], name)
+
+    def _created(self, request: Request, name: str) -> bytes:
+        folder = self.inodes[request.node]
+        inode = self.inodes.find(folder, name)
+        self._give_to_caller(request, inode)
+        self._names.created(self._path(request, name), folder, inode)
+        return self.entry(inode)
+
+    def _give_to_caller(self, request: Request, inode: Inode) -> None:
+        if (request.user, request.group) != (os.geteuid(), os.getegid()):
+            inherits_group = self.inodes[request.node].stat().st_mode & stat.S_ISGID
+            os.chown(inode.link, request.user, -1 if inherits_group else request.group)

@@ -1,0 +1,203 @@
+"""What a power cut does to the contents of one file.
+
+Writes go to the real file at once, and what they replaced is logged until the next sync. A power cut walks
+that log backwards and undoes what did not reach the disk:
+
+- Changes of size reach the disk in order, as in a journal, so a prefix of them survives. The data of an
+  append survives with it, and the last append may be torn at a sector.
+- Each overwritten sector keeps one of the contents that it has had, independently of the others.
+
+A failed sync behaves as on Linux: its pages count as clean, so no later sync writes them. They can be read
+until they leave the page cache, which is when the node next dies.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from random import Random
+
+SECTOR_BYTES = 512
+PAGE_BYTES = 4096
+MAX_UNSYNCED_BYTES = 64 << 20
+"""A file with more is written back unasked, as a kernel would. This bounds the memory of the log."""
+
+
+class Write(NamedTuple):
+    """A write of `length` bytes into a file of `old_size`; `replaced` is what stood there."""
+
+    offset: int
+    length: int
+    old_size: int
+    replaced: bytes
+
+
+class Resize(NamedTuple):
+    """A truncation or an allocation; `removed` is what it cut off."""
+
+    size: int
+    old_size: int
+    removed: bytes
+
+
+class Cut(NamedTuple):
+    """How many written bytes were unsynced at a power cut, and how many of them survived."""
+
+    unsynced: int
+    kept: int
+
+
+class VolatileFile:
+    """The unsynced changes of a real file, which `descriptor` has open for reading and writing."""
+
+    def __init__(self, descriptor: int) -> None:
+        self._descriptor = descriptor
+        self._log: list[Write | Resize] = []
+        self._log_bytes = 0
+        self._unwritten: dict[int, bytearray] = {}
+        """The pages of failed syncs by number, each with what the disk holds instead."""
+
+    @property
+    def size(self) -> int:
+        """The size that programs see."""
+        return os.fstat(self._descriptor).st_size
+
+    @property
+    def clean(self) -> bool:
+        """Whether a power cut would change nothing."""
+        return not self._log and not self._unwritten
+
+    def write(self, data: bytes, offset: int) -> int:
+        """Write, and return how many bytes were written."""
+        size = self.size
+        replaced = os.pread(self._descriptor, len(data), offset) if offset < size else b""
+        length = os.pwrite(self._descriptor, data, offset)
+        if self._unwritten:
+            for start, _ in _pieces(offset, length, PAGE_BYTES):
+                self._unwritten.pop(start // PAGE_BYTES, None)  # the whole page is dirty again
+        self._append(Write(offset, length, size, replaced[:length]), max(length, SECTOR_BYTES))
+        return length
+
+    def resize(self, size: int) -> None:
+        """Make the file longer or shorter."""
+        old_size = self.size
+        excess = max(0, old_size - size)
+        removed = os.pread(self._descriptor, min(excess, MAX_UNSYNCED_BYTES), size)
+        os.ftruncate(self._descriptor, size)
+        self._unwritten = {page: old for page, old in self._unwritten.items() if page < size // PAGE_BYTES}
+        if size != old_size:
+            self._append(Resize(size, old_size, removed), max(excess, SECTOR_BYTES))
+
+    def _append(self, change: Write | Resize, size: int) -> None:
+        self._log.append(change)
+        self._log_bytes += size
+        if self._log_bytes > MAX_UNSYNCED_BYTES:
+            self.sync()
+
+    def sync(self) -> None:
+        """Make all changes durable."""
+        self._log.clear()
+        self._log_bytes = 0
+
+    def fail_sync(self) -> None:
+        """Mark the dirty pages as clean without writing them. The size becomes durable."""
+        for change in reversed(self._log):
+            if isinstance(change, Resize):
+                break  # earlier writes count as done: a sync may fail part of the way
+            old = change.replaced.ljust(change.length, b"\0")
+            for start, end in _pieces(change.offset, change.length, PAGE_BYTES):
+                number, within = divmod(start, PAGE_BYTES)
+                if number not in self._unwritten:
+                    self._unwritten[number] = bytearray(
+                        os.pread(self._descriptor, PAGE_BYTES, start - within)
+                    )
+                self._unwritten[number][within : within + end - start] = old[
+                    start - change.offset : end - change.offset
+                ]
+        self.sync()
+
+    def evict(self) -> None:
+        """Drop the pages of failed syncs from the cache, so that reads show what the disk holds."""
+        for number, old in self._unwritten.items():
+            os.pwrite(self._descriptor, old, number * PAGE_BYTES)
+        self._unwritten.clear()
+
+    def cut_power(self, random: Random, tear: bool | None = None) -> Cut:  # noqa: FBT001  the fault's parameter
+        """Lose a drawn part of the unsynced changes. With `tear` false, writes survive whole and in order."""
+        self.evict()
+        unsynced = sum(change.length for change in self._log if isinstance(change, Write))
+        prefix = self._draw_prefix(random)
+        torn = random.random() < 0.5 if tear is None else tear
+        if torn and (prefix or tear):
+            prefix = self._tear_append(prefix, random)
+        kept = self._undo(prefix, random if torn and (prefix or tear) else None)
+        self.sync()
+        return Cut(unsynced, kept)
+
+    def _draw_prefix(self, random: Random) -> int:
+        """Draw how many changes survive in order. None at all, and up to a truncation, do the most harm."""
+        truncations = [number for number, change in enumerate(self._log, 1) if _shrinks(change)]
+        choices = [0, 0, 0, random.randint(0, len(self._log)), random.randint(0, len(self._log))]
+        if truncations:
+            choices += [random.choice(truncations)] * 3
+        return random.choice(choices)
+
+    def _tear_append(self, prefix: int, random: Random) -> int:
+        """Split the append that follows the prefix at a sector, and return the prefix with its first part."""
+        change = self._log[prefix] if prefix < len(self._log) else None
+        if not isinstance(change, Write):
+            return prefix
+        offset, length, old_size, replaced = change
+        ends = [end for _, end in _pieces(offset, length, SECTOR_BYTES) if old_size < end < offset + length]
+        if not ends:
+            return prefix
+        end = random.choice(ends)
+        parts = [Write(offset, end - offset, old_size, replaced), Write(end, offset + length - end, end, b"")]
+        self._log[prefix : prefix + 1] = parts
+        return prefix + 1
+
+    def _undo(self, prefix: int, reorder: Random | None) -> int:
+        """Undo the changes after the prefix, and return how many written bytes are left.
+
+        With `reorder`, chance decides about each overwritten sector instead.
+        """
+        log = self._log
+        # Nothing can survive that was written after a truncation that is undone, and nothing can be lost
+        # that was written before one that survives.
+        last = next((at for at in range(prefix, len(log)) if _shrinks(log[at])), len(log))
+        first = next((at for at in reversed(range(prefix)) if _shrinks(log[at])), 0)
+        size = log[prefix].old_size if prefix < len(log) else self.size
+        settled: set[int] = set()
+        kept = 0
+        for at, change in reversed(list(enumerate(log))):
+            if isinstance(change, Resize):
+                if at >= prefix:
+                    os.ftruncate(self._descriptor, change.old_size)
+                    os.pwrite(self._descriptor, change.removed, change.size)
+                continue
+            for start, end in _pieces(change.offset, change.length, SECTOR_BYTES):
+                survives = at < prefix
+                if reorder is not None and first <= at < last and end <= change.old_size:
+                    survives = reorder.random() < 0.5
+                if survives or start // SECTOR_BYTES in settled:
+                    settled.add(start // SECTOR_BYTES)  # with all that was written to it before
+                    kept += end - start if start < size else 0
+                else:
+                    old = change.replaced[start - change.offset : end - change.offset]
+                    os.pwrite(self._descriptor, old, start)
+            if at >= prefix and change.offset + change.length > change.old_size:
+                os.ftruncate(self._descriptor, change.old_size)
+        return kept
+
+
+def _shrinks(change: Write | Resize) -> bool:
+    return isinstance(change, Resize) and change.size < change.old_size
+
+
+def _pieces(offset: int, length: int, unit: int) -> Iterator[tuple[int, int]]:
+    """Split a range of bytes at the multiples of a unit; yield the start and end of each piece."""
+    for start in range(offset - offset % unit, offset + length, unit):
+        yield max(start, offset), min(start + unit, offset + length)

@@ -1,0 +1,191 @@
+"""Faults that strike again and again at a server's crash points.
+
+An entry of a plan whose trigger has `until` is a *series*. Its strikes are occurrences of their own, named
+`power-cut-1.1`, `power-cut-1.2` and so on. The next strike is armed as soon as clients are served again, so
+their number follows how fast the server restarts. Some strikes hit the recovery from the previous one, and
+some come at a blind time. The disk picks the points (`agent/disk/crash_points.py`).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from splitbrain.systems.contract import SECOND
+
+from ..agent.disk.crash_points import ANY_POINT, IDLE_SECONDS
+from .kinds.disk import DiskError
+from .kinds.process import Blackout, Kill, PowerCut
+from .occurrence import Phase
+from .plan import Trigger
+from .targets import TRIGGERED, read_aim, watched
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
+    from .base import Fault
+    from .occurrence import Occurrence
+    from .plan import Plan, PlannedFault
+    from .targets import Cluster
+
+POLL_INTERVAL = SECOND // 50
+"""How often a series looks whether clients are served again."""
+RECOVERY_SHARE, BLIND_SHARE, AFTER_SHARE = 0.2, 0.1, 0.25
+"""The shares of strikes that hit a recovery, that come at a blind time, and that come after their call."""
+SHORTEST_SHARE = 0.04
+"""A strike lasts between this share of the entry's `for` and all of it."""
+DOWN_SECONDS, FAILING_SECONDS = 0.1, 0.5
+"""The `for` of a generated series: how long a node stays down, or runs on after a disk error."""
+SERIES_GAP_SECONDS = 0.2
+
+
+def aim_at_crash_points(plan: Plan, faults: Mapping[str, Fault], cluster: Cluster) -> Plan:
+    """Turn the kills, power cuts and disk errors of a drawn plan into series of strikes at crash points.
+
+    A plan that needs no faulty disk stays as it is. Where the other nodes can serve meanwhile, every other
+    kill and power cut stays one long outage, which tests availability and catching up.
+    """
+    used = [faults[entry.fault] for entry in plan.faults]
+    if not any(isinstance(each, PowerCut) or {"disks", "full-disk"} & {*each.asks} for each in used):
+        return plan
+    turns: Counter[str] = Counter()
+    aimed = []
+    for entry, fault in zip(plan.faults, used, strict=True):
+        turns[entry.fault] += 1
+        always = len(cluster.members) == 1 or isinstance(fault, Blackout | DiskError)
+        wanted = isinstance(fault, Kill | PowerCut | DiskError) and (always or turns[entry.fault] % 2 == 0)
+        aimed.append(wanted and entry.at is not None and not _overlaps(entry, plan))
+    entries = list(plan.faults)
+    for number, entry in enumerate(plan.faults):
+        if aimed[number]:
+            until = entry.instant + entry.lasts
+            if number + 1 == len(entries):
+                until = plan.duration
+            elif aimed[number + 1]:
+                until = max(until, entries[number + 1].instant - SERIES_GAP_SECONDS)
+            entries[number] = _as_series(entry, used[number], cluster, round(until, 3))
+    return replace(plan, faults=tuple(entries))
+
+
+def _overlaps(entry: PlannedFault, plan: Plan) -> bool:
+    return any(
+        other.instant < entry.instant + entry.lasts and entry.instant < other.instant + other.lasts
+        for other in plan.faults
+        if other is not entry
+    )
+
+
+def _as_series(entry: PlannedFault, fault: Fault, cluster: Cluster, until: float) -> PlannedFault:
+    drawn = entry.target if isinstance(entry.target, str) else ""
+    quantity, _, role = drawn.partition(" of ")
+    failing = isinstance(fault, DiskError)
+    node = drawn if quantity in cluster.leaders else role or "any"
+    when = Trigger(ANY_POINT, {"failing": True} if failing else {}, node, after=entry.instant, until=until)
+    target = drawn if quantity == "all" and not failing else TRIGGERED
+    lasts = FAILING_SECONDS if failing else DOWN_SECONDS
+    return replace(entry, at=None, when=when, target=target, lasts=lasts)
+
+
+class Series:
+    """Decides when the strikes of one entry are due, and what they are. Times are nanoseconds.
+
+    `last` is the occurrence of the latest strike, which the nemesis sets.
+    """
+
+    def __init__(self, entry: PlannedFault, cluster: Cluster, seed: int) -> None:
+        assert entry.when is not None
+        assert entry.when.until is not UNSET
+        self.entry = entry
+        self.last: Occurrence | None = None
+        self._when = replace(entry.when, until=UNSET)
+        self._until = round(entry.when.until * SECOND)
+        self._cluster = cluster
+        self._random = Random(f"{seed}/{entry.id}")
+        self._strikes = 0
+        self._wake: int | None = round(entry.when.after * SECOND)
+        self._hit_recovery = False
+        self._served_goal: int | None = None
+
+    def next_wake(self) -> int | None:
+        """Return when `next_strike` has to be asked again; None once the series is over."""
+        return 0 if self._wake is not None and self._recovery_is_due() else self._wake
+
+    def close(self) -> None:
+        """Strike no more."""
+        self._wake = None
+
+    @property
+    def withdrawn(self) -> bool:
+        """Whether `last` is armed but no longer wanted. A first strike that never fires stays on record."""
+        return self._wake is None and self._strikes > 1 and self.last is not None and self._is_armed()
+
+    def next_strike(self, now: int, served: int, down: Collection[str]) -> PlannedFault | None:
+        """Return the strike that is due, if any. `served` counts the operations that have succeeded.
+
+        If `last` is still armed, the new strike takes its place.
+        """
+        last = self.last
+        self._wake = now + POLL_INTERVAL
+        if last is None:
+            return self._strike(now, down)
+        if now >= self._until:
+            self.close()
+        elif self._recovery_is_due():
+            return self._strike(now, down, recovering=last.nodes[0])
+        elif last.phase is Phase.OVER or self._awaits_recovery_in_vain(down):
+            if self._served_goal is None:
+                self._served_goal = served + self._random.randint(2, 8)
+            if served >= self._served_goal:
+                return self._strike(now, down)
+        return None
+
+    def _is_armed(self) -> bool:
+        return self.last is not None and self.last.phase is Phase.ARMED
+
+    def _recovery_is_due(self) -> bool:
+        last = self.last
+        return self._hit_recovery and last is not None and last.phase is Phase.ON and bool(last.nodes)
+
+    def _awaits_recovery_in_vain(self, down: Collection[str]) -> bool:
+        when = self.last.entry.when if self.last is not None else None
+        return self._is_armed() and when is not None and "recovery" in when.where and when.node not in down
+
+    def _strike(self, now: int, down: Collection[str], recovering: str | None = None) -> PlannedFault:
+        random, when = self._random, self._when
+        self._strikes += not self._is_armed()
+        self._served_goal = None
+        failing, chosen = when.where.get("failing"), when.effect != ANY_POINT
+        self._hit_recovery = not failing and random.random() < RECOVERY_SHARE and not chosen
+        lasts = round(self.entry.lasts * SHORTEST_SHARE ** random.random(), 3)
+        entry = replace(self.entry, id=f"{self.entry.id}.{self._strikes}", lasts=lasts)
+        node = recovering or self._node(down)
+        where: dict[str, Any] = {}
+        if chosen:
+            # A point of the recovery is reached only by a restart, so every other strike is a blind one.
+            self._hit_recovery = bool(when.where.get("recovery")) and not recovering
+            blind = self._hit_recovery
+        else:
+            where = {"recovery": True} if recovering else {"within": self._seconds_left(now)}
+            where |= {"phase": "after"} if not failing and random.random() < AFTER_SHARE else {}
+            blind = not failing and not recovering and random.random() < BLIND_SHARE
+        if blind and node in self._cluster.nodes:
+            target = (node,) if entry.target == TRIGGERED else entry.target
+            return replace(entry, when=None, at=now / SECOND, target=target)
+        return replace(
+            entry, when=replace(when, node=node, where={**where, **when.where}, after=now / SECOND)
+        )
+
+    def _seconds_left(self, now: int) -> float:
+        return round(max(0.0, (self._until - now) / SECOND - 2 * IDLE_SECONDS), 3)
+
+    def _node(self, down: Collection[str]) -> str:
+        """Pick one node: if all were armed, the one that waits for the commonest point would always win."""
+        aim = read_aim(self._when.node, self._cluster)
+        if aim is not None and aim.kind:
+            return self._when.node
+        nodes = watched(self._when, self._cluster)
+        return self._random.choice([node for node in nodes if node not in down] or nodes)

@@ -1,0 +1,52 @@
+"""A faulty disk, mounted for real in a mount namespace of its own."""
+
+import os
+import selectors
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from splitbrain.agent.disks import Disk, device_problem
+
+MAIN = "from splitbrain.agent.disk.faulty_disk import main; main()"
+
+
+class Mounted(Disk):
+    """`path` reaches the mount from outside its namespace."""
+
+    def __init__(self, folder):
+        super().__init__(folder, ["unshare", "--mount", sys.executable, "-c", MAIN, "disk"])
+        self.wait()
+        self.path = Path(f"/proc/{self.pid}/root{folder}")
+        self._selector, self._heard = selectors.DefaultSelector(), []
+        self.listen(self._selector, self._heard.append)
+
+    def triggered(self):
+        """Wait until a trigger has fired, and return the event."""
+        while not (fired := [each for each in self._heard if "triggered" in each]):
+            ((key, mask),) = self._selector.select(30)
+            key.data(mask)
+        self._heard.remove(fired[0])
+        return fired[0]["triggered"]
+
+    def remove(self):
+        for key in list(self._selector.get_map().values()):
+            key.data.__self__.close()
+        self._selector.close()
+        super().remove()
+
+
+@pytest.fixture(scope="session")
+def mounts():
+    unshare = subprocess.run(["unshare", "--mount", "true"], check=False, capture_output=True)
+    if os.geteuid() != 0 or unshare.returncode or device_problem():
+        pytest.skip("needs root, mount namespaces and /dev/fuse")
+
+
+@pytest.fixture
+def disk(mounts, tmp_path):
+    mounted = Mounted(tmp_path / "disk")
+    yield mounted
+    mounted.remove()

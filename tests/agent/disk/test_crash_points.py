@@ -1,0 +1,78 @@
+"""How a disk learns crash points and picks them, on a simulated clock."""
+
+from collections import Counter
+from random import Random
+
+import pytest
+
+from splitbrain.agent.disk.crash_points import ANY_POINT, Call, CrashPoints, Patterns, Point, Trigger
+
+
+@pytest.mark.parametrize(
+    ("path", "pattern"),
+    [
+        ("member/wal/0000000000000000-000000000000001f.wal", "member/wal/*.wal"),
+        ("appendonlydir/appendonly.aof.12.incr.aof", "appendonlydir/appendonly.aof.*.incr.aof"),
+        ("base/16384/2619_fsm", "base/*/*_fsm"),
+        ("ib_logfile0", "ib_logfile*"),
+        ("db-journal", "db-journal"),
+    ],
+)
+def test_numbers_in_a_path_become_stars(path, pattern):
+    assert Patterns().of(path) == pattern
+
+
+def test_random_names_without_digits_are_merged_once_there_are_several():
+    patterns = Patterns()
+    found = [patterns.of(f"tmp{name}.new/data") for name in ("aqx", "bwy", "cez", "dru", "fti", "gko")]
+    assert found[-2:] == ["tmp*.new/data"] * 2
+
+
+def test_syncs_of_one_folder_are_told_apart_by_what_they_make_durable():
+    points = CrashPoints(Random(0))
+    for first in (Call("create", "d/1.log"), Call("rename", "d/2.base", "tmp")):
+        for call in (first, Call("rename", "d/manifest", "d/next"), Call("fsyncdir", "d")):
+            points.observe(call, unsynced_data=False)
+    assert [each.follows for each in points.seen if each.kind == "fsyncdir"] == [
+        "create d/*.log",
+        "rename d/*.base",
+    ]
+
+
+def strike(points, now, where):
+    """Run a log that skips every 50th sync, at 50 writes a second, until a trigger fires."""
+    trigger = Trigger("t", ANY_POINT, where, 0)
+    points.serving(now)
+    points.aim(trigger, now)
+    for number in range(1, 1000):
+        now += 0.02
+        for call in [Call("write", "log"), Call("fsync", "log")][: 1 if number % 50 == 0 else 2]:
+            point = points.observe(call, unsynced_data=True)
+            if points.fires(trigger, call, point, now):
+                points.died(now)
+                return point, now
+    raise AssertionError("it never fired")
+
+
+def test_a_point_with_one_call_in_a_hundred_gets_a_large_share_of_the_strikes():
+    points, now, hits = CrashPoints(Random(1)), 0.0, Counter()
+    for _ in range(100):
+        point, now = strike(points, now, {})
+        hits[point] += 1
+    assert hits[Point("write", "log", "write")] >= 20
+    assert hits[Point("fsync", "log", "write")] >= 10
+    assert now < 100
+
+
+def test_a_named_point_counts_only_the_calls_that_match_all_its_conditions():
+    points = CrashPoints(Random(0))
+    trigger = Trigger("t", "write *.log", {"follows": "write", "recovery": False}, 1)
+
+    def fires(kind, path):
+        call = Call(kind, path)
+        return points.fires(trigger, call, points.observe(call, unsynced_data=False), 0.0)
+
+    assert not any(fires("write", "a.log") for _ in range(5)), "the server is not ready yet"
+    points.serving(0.0)
+    calls = [("fsync", "a.log"), ("write", "a.log"), ("write", "b"), ("write", "a.log"), ("write", "a.log")]
+    assert [fires(*each) for each in calls] == [False, False, False, False, True]
