@@ -72,7 +72,12 @@ def test_a_fault_that_the_system_knows_nothing_of_is_refused_before_time_is_foun
 
 def test_faults_say_what_they_ask_of_a_backend():
     able = {name: backends_with(find("faults", name).value.asks) for name in names("faults")}
-    assert {name for name in able if "sim" not in able[name]} == {"full-disk", "truncated-file"}
+    assert {name for name in able if "sim" not in able[name]} == {
+        "disk-error",
+        "full-disk",
+        "strict-power-cut",
+        "truncated-file",
+    }
     assert {name for name in able if "local" not in able[name]} == {"reorder"}
     assert {name for name in able if "ssh" not in able[name]} == {"reorder"}
 

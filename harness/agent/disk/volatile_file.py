@@ -129,18 +129,17 @@ class VolatileFile:
         """Lose a drawn part of the unsynced changes. With `tear` false, writes survive whole and in order."""
         self.evict()
         unsynced = sum(change.length for change in self._log if isinstance(change, Write))
-        prefix = self._draw_prefix(random)
-        torn = random.random() < 0.5 if tear is None else tear
-        if torn and (prefix or tear):
-            prefix = self._tear_append(prefix, random)
-        kept = self._undo(prefix, random if torn and (prefix or tear) else None)
+        drawn = self._draw_prefix(random)
+        torn = drawn is not None and random.random() < 0.5 if tear is None else tear
+        prefix = self._tear_append(drawn or 0, random) if torn else drawn or 0
+        kept = self._undo(prefix, random if torn else None)
         self.sync()
         return Cut(unsynced, kept)
 
-    def _draw_prefix(self, random: Random) -> int:
-        """Draw how many changes survive in order. None at all, and up to a truncation, do the most harm."""
+    def _draw_prefix(self, random: Random) -> int | None:
+        """Draw how many changes survive in order; None loses all. That, or a truncation, does most harm."""
         truncations = [number for number, change in enumerate(self._log, 1) if _shrinks(change)]
-        choices = [0, 0, 0, random.randint(0, len(self._log)), random.randint(0, len(self._log))]
+        choices = [None, None, None, random.randint(0, len(self._log)), random.randint(0, len(self._log))]
         if truncations:
             choices += [random.choice(truncations)] * 3
         return random.choice(choices)

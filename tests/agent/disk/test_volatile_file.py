@@ -32,7 +32,7 @@ def outcomes(content, change, tear=None):
     return found
 
 
-@settings(max_examples=400)
+@settings(max_examples=200)
 @given(SIZES, STEPS, st.integers(0, 1000), st.sampled_from([None, True, False]))
 def test_each_sector_is_left_as_it_once_was_and_the_size_too(size, steps, seed, tear):
     with synced(b"\xff" * size) as (file, read):

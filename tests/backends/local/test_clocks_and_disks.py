@@ -3,7 +3,6 @@
 import os
 import signal
 import time
-from ctypes.util import find_library
 from pathlib import Path
 
 import pytest
@@ -28,7 +27,6 @@ from splitbrain.systems.contract import Member
 pytestmark = pytest.mark.cluster
 
 RELAY = Shipment("extensions.relay_system:RelayNode", Path(__file__).parents[1] / "local/relay_system.py")
-LIBFUSE = find_library("fuse") or find_library("fuse3")
 SECOND = 1_000_000_000
 
 
@@ -55,8 +53,8 @@ class Deployed:
 @pytest.fixture(scope="module")
 def deployed(tmp_path_factory):
     """One node whose clock and disk can be set, for all tests of this module."""
-    if os.geteuid() != 0 or device_problem() or not LIBFUSE:
-        pytest.skip("needs root, /dev/fuse and libfuse")
+    if os.geteuid() != 0 or device_problem():
+        pytest.skip("needs root and /dev/fuse")
     members, directory = [Member("n1", "server", "", {})], tmp_path_factory.mktemp("run") / "nodes"
     options = {"bugs": [], "seed": 7, "watch": [], "needs": ("clocks", "disks", "full-disk")}
     with LocalCluster(RELAY, members, directory=directory, **options) as cluster:
