@@ -143,7 +143,7 @@ class FaultyDisk:
 
     def cut_power(self, seed: int, *, tear: bool | None = None, names: bool = False) -> dict[str, Any]:
         """Lose part of what is not durable. No process may have a file open."""
-        return self._files.cut_power(Random(seed), tear=tear, names=names)
+        return self._files.cut_power(seed, tear=tear, names=names)
 
     def obey(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
         """Carry out an order, after the requests that were made before it."""

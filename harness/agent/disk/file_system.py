@@ -14,6 +14,7 @@ import stat
 import time
 from contextlib import suppress
 from pathlib import Path
+from random import Random
 from typing import TYPE_CHECKING, Any
 
 from ..libc import call
@@ -22,8 +23,6 @@ from .inodes import Inodes
 from .volatile_names import VolatileNames
 
 if TYPE_CHECKING:
-    from random import Random
-
     from .fuse import Request
     from .inodes import Inode
 
@@ -60,11 +59,12 @@ class FileSystem:
         self.dirty = {inode for inode in self.dirty if not inode.contents.clean}
         self._names.sync_all()
 
-    def cut_power(self, random: Random, *, tear: bool | None, names: bool) -> dict[str, Any]:
+    def cut_power(self, seed: int, *, tear: bool | None, names: bool) -> dict[str, Any]:
         """Lose part of what is not durable, and return the evidence. With `names` that includes names."""
+        random = Random(seed)
         files = sorted(self.dirty | self._names.removed, key=lambda inode: inode.node)
         cuts = [inode.contents.cut_power(random, tear) for inode in files]
-        lost = {"names_lost": self._names.cut_power(random)} if names else {}
+        lost = {"names_lost": self._names.cut_power(Random(f"{seed}/names"))} if names else {}
         self.sync_all()
         return {"unsynced": sum(cut.unsynced for cut in cuts), "kept": sum(cut.kept for cut in cuts), **lost}
 

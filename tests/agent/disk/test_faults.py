@@ -14,6 +14,8 @@ from splitbrain.agent.libc import call
 
 LOSES_ALL = 1
 """A seed with which a power cut spares nothing of a single unsynced file."""
+LOSES_NAMES = 1
+"""One with which a strict power cut undoes every unsynced change of a name."""
 
 
 def append(path, text, *, sync=True):
@@ -164,7 +166,7 @@ def test_only_a_strict_power_cut_undoes_a_rename_whose_folder_was_not_synced(dis
     (disk.path / "next").rename(disk.path / "set")
     if synced:
         sync_folder(disk.path)
-    disk.order("cut_power", seed=4, names=names)
+    disk.order("cut_power", seed=LOSES_NAMES, names=names)
     assert (disk.path / "set").read_text() == left
 
 
@@ -179,7 +181,7 @@ def test_a_strict_power_cut_can_undo_every_kind_of_change_to_names(disk):
     before = tree()
     with running(disk, "mv d f; rm -r f s p c; mv b e/b; mkdir g; ln e/b g/h; ln -s x y"):
         pass
-    assert len(disk.order("cut_power", seed=1, names=True)["names_lost"]) == 10
+    assert len(disk.order("cut_power", seed=LOSES_NAMES, names=True)["names_lost"]) == 10
     assert tree() == before
 
 
