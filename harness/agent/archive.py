@@ -140,5 +140,6 @@ def _imports(extra: Path) -> bytes:
 def _compiled(path: Path) -> bytes:
     """Return a module as a .pyc that is not compared with its source (PEP 552)."""
     code = SourceFileLoader(path.stem, str(path)).get_code(path.stem)
-    # What later versions of the format write depends on who else refers to an object.
-    return MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8) + marshal.dumps(code, 2)
+    # What marshal writes depends on who else refers to an object, so it gets a private copy.
+    copy = marshal.loads(marshal.dumps(code))  # noqa: S302  what was just written
+    return MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8) + marshal.dumps(copy)

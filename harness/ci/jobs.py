@@ -141,7 +141,7 @@ def github(job: Job, _file: str) -> str:
         machine = ["container:", f"  image: {IMAGE}", *(["  options: --privileged"] * job.needs.privileged)]
         steps = []
     else:
-        machine, steps = [], ["- uses: actions/setup-python@v5", "  with:", '    python-version: "3.12"']
+        machine, steps = [], ["- uses: actions/setup-python@v7", "  with:", '    python-version: "3.12"']
     steps.append("- name: Install")
     if job.from_index:
         steps += ["  env:", f"    {INDEX}: ${{{{ secrets.{INDEX} }}}}"]
@@ -156,9 +156,9 @@ def github(job: Job, _file: str) -> str:
         *("permissions:", "  contents: read"),
         *("jobs:", "  splitbrain:"),
         *_indent(4, "runs-on: ubuntu-latest", f"timeout-minutes: {job.minutes}", *machine, "steps:"),
-        *_indent(6, "- uses: actions/checkout@v4", *steps, "- name: Report", f"  {ALWAYS}"),
+        *_indent(6, "- uses: actions/checkout@v7", *steps, "- name: Report", f"  {ALWAYS}"),
         *_indent(6, *_script(*job.reports("github"))),
-        *_indent(6, "- uses: actions/upload-artifact@v4", f"  {ALWAYS}", "  with:"),
+        *_indent(6, "- uses: actions/upload-artifact@v7", f"  {ALWAYS}", "  with:"),
         *_indent(10, "name: splitbrain", "path: |", f"  {STORE}", f"  {PAGES}", f"  {JUNIT}"),
     )
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import inspect
 import json
 import re
@@ -15,6 +14,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.systems.program import Program
 
 from ..errors import UsageError
+from ..plugins.allowed_code import code_files
+from ..plugins.siblings import imports_of
+from ..plugins.source_files import FILE_MODULE_PREFIX, roots_of
 from ..runner.prepare import RunOptions, prepare
 from ..servers import Servers
 
@@ -25,8 +27,8 @@ if TYPE_CHECKING:
 
     from ..plugins.registry import Plugin
 
-FOR_REAL_FAULTS = ("fuse3", "iproute2", "nftables")
-"""Debian packages for network namespaces, partitions and faulty disks."""
+FOR_REAL_FAULTS = ("fuse3", "iproute2", "iptables", "nftables")
+"""Debian packages for network namespaces, partitions, delays and faulty disks."""
 
 INTERPRETERS = {"node": "nodejs", "nodejs": "nodejs", "ruby": "ruby", "php": "php-cli", "lua": "lua5.4"}
 """The Debian package for the program in a script's first line."""
@@ -117,16 +119,14 @@ def _libraries(classes: list[type]) -> tuple[str, ...]:
 
 
 def _imports(value: type) -> Iterator[str]:
-    """Yield the top-level modules that the file of a class imports."""
+    """Yield the top-level modules that the file of a class imports, with its package and siblings."""
     try:
-        tree = ast.parse(Path(inspect.getfile(value)).read_bytes())
-    except (OSError, SyntaxError, TypeError, ValueError):  # built in, or made at run time
+        file = Path(inspect.getfile(value))
+    except (OSError, TypeError):  # built in, or made at run time
         return
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Import):
-            yield from (alias.name.partition(".")[0] for alias in node.names)
-        elif isinstance(node, ast.ImportFrom) and node.module and not node.level:
-            yield node.module.partition(".")[0]
+    roots = roots_of(file) if value.__module__.startswith(FILE_MODULE_PREFIX) else [file]
+    for each in (each for root in roots for each in code_files(root)):
+        yield from (name.partition(".")[0] for name in imports_of(each))
 
 
 def installed_from() -> str:

@@ -28,7 +28,7 @@ CLEAN_SECONDS = 20.0
 json_option = click.option("--json", "json_output", is_flag=True, help="Print one JSON object on one line.")
 
 
-@click.group()
+@click.group(no_args_is_help=False)
 def hosts() -> None:
     """Check the hosts that nodes are to run on, or clean up what runs left there."""
 

@@ -17,7 +17,7 @@ SETTINGS = ("latency", "latency_dist", "topology", "key_count", "max_txn_length"
 """Flags that become settings of the same name."""
 
 
-@click.group()
+@click.group(no_args_is_help=False)
 def maelstrom() -> None:
     """Take Maelstrom's command line."""
 

@@ -11,6 +11,9 @@ from typing import Any
 
 from .siblings import make_importable, siblings_of
 
+FILE_MODULE_PREFIX = "splitbrain_file_"
+"""Begins the module name of a file that was loaded by its path."""
+
 
 def is_ours(value: type) -> bool:
     """Tell whether a class is part of this package."""
@@ -73,7 +76,7 @@ def load_file(path: Path) -> Any:
     # `mine.py` another.
     import hashlib  # noqa: PLC0415  as above
 
-    alias = f"splitbrain_file_{root.stem}_{hashlib.sha256(str(root).encode()).hexdigest()[:12]}"
+    alias = f"{FILE_MODULE_PREFIX}{root.stem}_{hashlib.sha256(str(root).encode()).hexdigest()[:12]}"
     if make_importable(siblings_of(path, root)):
         _SOURCES.pop(alias, None)
     module = _loaded(alias, root)

@@ -125,7 +125,7 @@ def test_only_a_system_that_can_be_simulated_is_explored(written, service, syste
 def test_a_server_gets_its_packages_its_libraries_and_privileges(written, service):
     text, warnings = written(service, "./db.py:Db")
     apt, pip, *_ = commands_of(service, text)
-    assert apt.endswith(" db-server fuse3 iproute2 nftables")
+    assert apt.endswith(" db-server fuse3 iproute2 iptables nftables")
     assert pip.endswith(f"{URL} click=={metadata.version('click')}")
     assert "privileged" in text
     assert "The job needs other from conda-forge; install or build it with --setup COMMAND.\n" in warnings
