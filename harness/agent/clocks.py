@@ -1,36 +1,64 @@
-"""Clocks of single processes: each node that is to have one starts with a small library before all others.
+"""Clocks of single processes, which faults can set.
 
-The library (`clock_shim.c`) is compiled on the host, by whatever C compiler that has. It reads a file of the
-node's, which is written here, so that clocks change while the process runs, and stay as they are when it is
-started again.
-
-Programs that ask the kernel themselves for the time don't notice any of this: Go's do, and what is linked
-statically. So it is tried, with the very program that is to have such clocks, before a run relies on it.
+A node starts with a preloaded library (`clock_shim.c`, `clock_waits.c`) that the host's C compiler builds. It
+maps a file that is written here, so clocks change while the process runs and survive its restart. Go reads
+the time from the vDSO instead of the C library, and gets a substitute for that (`clock_vdso.c`).
 """
 
 from __future__ import annotations
 
+import ctypes
 import os
 import pkgutil
+import platform
 import shutil
 import struct
 import subprocess
 import time
+from contextlib import suppress
 from mmap import mmap
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
 COMPILERS = ("cc", "gcc", "clang")
-FLAGS = ("-O2", "-shared", "-fPIC", "-x", "c", "-", "-ldl", "-lpthread")
+FLAGS = ("-O1", "-shared", "-fPIC", "-nostdlib", "-fno-stack-protector", "-U_FORTIFY_SOURCE")
+"""Nothing is linked, so that the library also loads in an image with an older glibc, or with musl."""
+SHIM = ("clock_setting.c", "clock_shim.c", "clock_waits.c")
+
+VDSO = ("clock_setting.c", "clock_vdso.c")
+VDSO_FLAGS = ("-s", "-fno-asynchronous-unwind-tables", "-Wl,--hash-style=both,--build-id=none")
+VDSO_LAYOUT = """
+SECTIONS {
+  start = .;
+  . = SIZEOF_HEADERS;
+  .hash : { *(.hash) } :text
+  .gnu.hash : { *(.gnu.hash) }
+  .dynsym : { *(.dynsym) }
+  .dynstr : { *(.dynstr) }
+  .gnu.version : { *(.gnu.version) }
+  .gnu.version_d : { *(.gnu.version_d) }
+  .dynamic : { *(.dynamic) } :text :dynamic
+  .text : { *(.rodata*) *(.text*) } :text
+  ASSERT(. <= 4096, "the vDSO is larger than a page")
+  clocks = start + 4096;
+  read_under = start + 2 * 4096;
+  kernel_vdso = start + 3 * 4096;
+  /DISCARD/ : { *(.note*) *(.eh_frame*) *(.comment) }
+}
+PHDRS { text PT_LOAD FLAGS(5) FILEHDR PHDRS; dynamic PT_DYNAMIC FLAGS(4); }
+VERSION { LINUX_2.6 { global: __vdso_*; local: *; }; }
+"""
+"""The linker script for the pages that `clock_vdso.c` describes."""
+AT_SYSINFO_EHDR = 33
 
 WHICH = struct.Struct("=Q")
 SETTING = struct.Struct("=qqqd")
-"""since, ahead, offset, rate: see `clock_shim.c`."""
+"""since, ahead, offset, rate: see `clock_setting.c`."""
 
 FAR = 1e9
 """An offset, in seconds, that no clock has by accident."""
@@ -86,7 +114,8 @@ class Clocks:
         """
         self._files = [folder / "clocks.so"]
         self._library = self._files[0]
-        _compile(self._library)
+        _compile(self._library, SHIM)
+        self._vdso = self._build_vdso()
         trial = self.clock("trial")
         trial.set(1.0, FAR, time.monotonic_ns())
         told = subprocess.run(  # noqa: S603  the nodes' own Python
@@ -104,9 +133,21 @@ class Clocks:
         self._files.append(self._library.with_name(f"clock-{node}"))
         return Clock(self._files[-1])
 
+    def _build_vdso(self) -> Mapping[str, str]:
+        """Build the substitute vDSO; return what a process needs in its environment. Only x86-64 has one."""
+        vdso, layout = self._library.with_name("clock-vdso.so"), self._library.with_name("clock-vdso.lds")
+        self._files += [vdso, layout]
+        with suppress(OSError):  # a Go server is then refused, because it is not seen to read its clock
+            if platform.machine() == "x86_64":
+                layout.write_text(VDSO_LAYOUT, encoding="ascii")
+                kernel = f"-DKERNEL_CLOCK_GETTIME={_kernel_clock_gettime()}"
+                _compile(vdso, VDSO, (*VDSO_FLAGS, kernel, "-T", str(layout)))
+                return {"SPLITBRAIN_CLOCK_VDSO": str(vdso)}
+        return {}
+
     def environment(self, clock: Clock) -> Mapping[str, str]:
         """Return what a process needs in its environment to have these clocks."""
-        return {"LD_PRELOAD": str(self._library), "SPLITBRAIN_CLOCK": str(clock.path)}
+        return {"LD_PRELOAD": str(self._library), "SPLITBRAIN_CLOCK": str(clock.path), **self._vdso}
 
     def remove(self) -> None:
         """Delete all files."""
@@ -114,13 +155,21 @@ class Clocks:
             path.unlink(missing_ok=True)
 
 
-def _compile(library: Path) -> None:
+def _kernel_clock_gettime() -> int:
+    """Return the offset of `clock_gettime` in the kernel's vDSO. Raises OSError if there is none."""
+    function = ctypes.CDLL("linux-vdso.so.1", os.RTLD_NOLOAD)["__vdso_clock_gettime"]
+    getauxval = ctypes.CDLL(None).getauxval
+    getauxval.restype = ctypes.c_ulong
+    return int((ctypes.cast(function, ctypes.c_void_p).value or 0) - getauxval(AT_SYSINFO_EHDR))
+
+
+def _compile(library: Path, sources: Sequence[str], flags: Sequence[str] = ()) -> None:
     compiler = next(filter(None, map(shutil.which, COMPILERS)), None)
     if compiler is None:
         raise OSError("Clocks can't be set here: that needs a C compiler (cc), and this host has none.")
     done = subprocess.run(  # noqa: S603  a compiler, and our own source
-        [compiler, *FLAGS, "-o", str(library)],
-        input=pkgutil.get_data(__package__, "clock_shim.c"),
+        [compiler, *FLAGS, "-o", str(library), "-x", "c", "-", *flags],
+        input=b"".join(pkgutil.get_data(__package__, each) or b"" for each in sources),
         capture_output=True,
         check=False,
     )

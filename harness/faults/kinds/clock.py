@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from random import Random
 
     from ..base import Room
+    from ..occurrence import FaultRecord
     from ..plan import PlannedFault, Target
     from ..targets import ClusterView
 
@@ -33,8 +34,12 @@ Drift = Annotated[float, Meta(ge=SLOWEST, le=9)]
 Offset = Annotated[float, Meta(ge=-1e9, le=1e9)]
 """How far off a wall clock is, in seconds: some thirty years at most."""
 
-OFFSETS = (-3, 1)
-"""Drawn offsets lie between ten to the power of these, in seconds, one magnitude as likely as another."""
+JUMP_MAGNITUDES = ((1, 4.3), (-3, 1))
+SKEW_MAGNITUDES = ((0, 1), (-3, 1))
+"""Ranges of drawn offsets, as powers of ten of seconds, by turn. So each run has a large one."""
+
+MIN_STEP_SECONDS = 0.125
+"""NTP never steps a clock by less (RFC 5905, STEPT). A real server that survives less has shown nothing."""
 
 
 class _ClockFault(Fault):
@@ -96,7 +101,7 @@ class ClockSkew(_ClockFault):
     def draw(self, random: Random, room: Room) -> Draw:
         """Draw a drift within the system's bound, none where it tolerates none, and an offset."""
         target = self._target(random, room)
-        parameters = {"offset": _drawn_offset(random)}
+        parameters = {"offset": _drawn_offset(random, room, SKEW_MAGNITUDES)}
         if room.clock_bound > 0:
             drift = min(room.clock_bound, round(room.clock_bound * random.uniform(0.5, 1.0), 6))
             parameters["drift"] = random.choice([-1, 1]) * drift
@@ -126,9 +131,9 @@ class ClockJump(_ClockFault):
     by: Offset = 60.0
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw how far, forwards or backwards."""
+        """Draw how far, forwards or backwards: from a millisecond to five hours."""
         target = self._target(random, room)
-        return Draw(target, {"by": _drawn_offset(random)})
+        return Draw(target, {"by": _drawn_offset(random, room, JUMP_MAGNITUDES)})
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
         """Check that it does anything."""
@@ -142,11 +147,22 @@ class ClockJump(_ClockFault):
         return self._injection(nodes, dict.fromkeys(nodes, (1.0, self.by)), ())
 
 
+def too_small(records: Sequence[FaultRecord]) -> dict[str, str]:
+    """Say of each clock fault, by id, that it is no evidence, if none of its kind moved a clock by much."""
+    found = {}
+    for kind in (ClockJump.name, ClockSkew.name):
+        own = [each for each in records if each.fault == kind and each.took_effect]
+        settings = [line for each in own for line in each.evidence if "offset" in line]
+        if all(line["rate"] == 1 and abs(line["offset"]) < MIN_STEP_SECONDS for line in settings):
+            found |= {each.id: f"no {kind} moved a clock by {MIN_STEP_SECONDS:g} s or more" for each in own}
+    return found
+
+
 def _fallible(cluster: Cluster) -> Cluster:
     """Return a cluster without those whose clocks are true."""
     members = tuple(each for each in cluster.members if not each.settings.get("true_clock"))
     return Cluster(members, cluster.leaders)
 
 
-def _drawn_offset(random: Random) -> float:
-    return random.choice([-1, 1]) * round(10 ** random.uniform(*OFFSETS), 3)
+def _drawn_offset(random: Random, room: Room, magnitudes: Sequence[tuple[float, float]]) -> float:
+    return random.choice([-1, 1]) * round(10 ** random.uniform(*magnitudes[room.turn % len(magnitudes)]), 3)

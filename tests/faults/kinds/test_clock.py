@@ -74,6 +74,20 @@ def test_a_jump_moves_the_wall_clocks_all_the_same_way_and_leaves_their_rates(fa
     )
 
 
+def test_drawn_jumps_range_from_milliseconds_to_hours_and_the_first_is_large(faults):
+    dice = random.Random(7)
+    first, second = (
+        [
+            faults["clock-jump"].draw(dice, Room(CLUSTER, "", NODES, 2, turn)).parameters["by"]
+            for _ in range(300)
+        ]
+        for turn in (0, 1)
+    )
+    assert min(map(abs, first)) >= 10
+    assert min(first) < -7200 < 7200 < max(first)
+    assert 0.001 <= min(map(abs, second)) < 0.005
+
+
 @pytest.mark.parametrize("bound", [0.0, 0.001, 0.2])
 def test_drawn_drifts_keep_to_the_bound_and_are_none_where_the_system_tolerates_none(faults, bound):
     dice = random.Random(7)

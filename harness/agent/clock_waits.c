@@ -1,0 +1,275 @@
+/* Waits by the clocks of `clock_shim.c`. The kernel knows only true time, so every timeout is converted.
+
+   A process whose clocks run at twice the speed wakes after half the time. A wait for a deadline never ends before the
+   process's own clock shows the deadline, even if that clock is set meanwhile. It can end late: a wait that has begun is
+   not cut short by a jump forwards. */
+
+#include <errno.h>
+#include <limits.h>
+#include <mqueue.h>
+#include <poll.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <sys/epoll.h>
+#include <sys/select.h>
+#include <sys/syscall.h>
+#include <sys/timerfd.h>
+#include <threads.h>
+
+/* 146 years. A longer timeout means "for ever", and isn't converted. */
+#define LONGEST (1LL << 62)
+/* How often a wait looks whether a wall clock that was set back has been set right. */
+#define RECHECK (SECOND / 10)
+
+/* From linux/futex.h, which not every host has. */
+enum { WAIT = 0, LOCK_PI = 6, WAIT_BITSET = 9, WAIT_REQUEUE_PI = 11, LOCK_PI2 = 13, COMMAND = 127, BY_WALL = 256 };
+
+/* The C library rejects an invalid timeout itself. */
+static int is_convertible(const struct timespec *time) {
+    return time && time->tv_sec >= 0 && time->tv_sec < LONGEST / SECOND && time->tv_nsec >= 0 && time->tv_nsec < SECOND;
+}
+
+static int64_t scaled(int64_t duration, double factor) {
+    return factor == 1.0 ? duration : duration * factor < LONGEST ? (int64_t)(duration * factor) + (duration > 0) : LONGEST;
+}
+
+/* Durations. */
+
+static const struct timespec *true_duration(const struct timespec *wanted, struct timespec *buffer) {
+    if (!is_convertible(wanted))
+        return wanted;
+    *buffer = timespec_of(scaled(nanoseconds(wanted), 1 / setting()->rate));
+    return buffer;
+}
+
+#define TRUE_DURATION(wanted) true_duration(wanted, &(struct timespec){0})
+
+static void to_own_duration(struct timespec *left) {
+    if (is_convertible(left))
+        *left = timespec_of(scaled(nanoseconds(left), setting()->rate));
+}
+
+static int true_milliseconds(int timeout) {
+    int64_t converted = timeout <= 0 ? timeout : scaled(timeout, 1 / setting()->rate);
+    return converted < INT_MAX ? converted : INT_MAX;
+}
+
+int epoll_wait(int file, struct epoll_event *events, int most, int timeout) {
+    NEXT(epoll_wait);
+    return next(file, events, most, true_milliseconds(timeout));
+}
+
+int epoll_pwait(int file, struct epoll_event *events, int most, int timeout, const sigset_t *mask) {
+    NEXT(epoll_pwait);
+    return next(file, events, most, true_milliseconds(timeout), mask);
+}
+
+int poll(struct pollfd *files, nfds_t count, int timeout) {
+    NEXT(poll);
+    return next(files, count, true_milliseconds(timeout));
+}
+
+int ppoll(struct pollfd *files, nfds_t count, const struct timespec *timeout, const sigset_t *mask) {
+    NEXT(ppoll);
+    return next(files, count, TRUE_DURATION(timeout), mask);
+}
+
+int pselect(int count, fd_set *in, fd_set *out, fd_set *other, const struct timespec *timeout, const sigset_t *mask) {
+    NEXT(pselect);
+    return next(count, in, out, other, TRUE_DURATION(timeout), mask);
+}
+
+int select(int count, fd_set *in, fd_set *out, fd_set *other, struct timeval *timeout) {
+    NEXT(select);
+    double rate = setting()->rate;
+    if (!timeout || rate == 1.0 || (uint64_t)timeout->tv_sec >= LONGEST / SECOND || timeout->tv_usec < 0)
+        return next(count, in, out, other, timeout);
+    int64_t microseconds = scaled(timeout->tv_sec * 1000000LL + timeout->tv_usec, 1 / rate);
+    struct timeval wait = {microseconds / 1000000, microseconds % 1000000};
+    int result = next(count, in, out, other, &wait);
+    microseconds = scaled(wait.tv_sec * 1000000LL + wait.tv_usec, rate); /* Linux reports the time that is left */
+    *timeout = (struct timeval){microseconds / 1000000, microseconds % 1000000};
+    return result;
+}
+
+int sigtimedwait(const sigset_t *signals, siginfo_t *info, const struct timespec *timeout) {
+    NEXT(sigtimedwait);
+    return next(signals, info, TRUE_DURATION(timeout));
+}
+
+int nanosleep(const struct timespec *wanted, struct timespec *left) {
+    NEXT(nanosleep);
+    int result = next(TRUE_DURATION(wanted), left);
+    if (result && errno == EINTR)
+        to_own_duration(left);
+    return result;
+}
+
+int usleep(useconds_t microseconds) {
+    struct timespec wanted = timespec_of(microseconds * 1000LL);
+    return nanosleep(&wanted, NULL);
+}
+
+unsigned sleep(unsigned seconds) {
+    struct timespec left = {seconds, 0};
+    return nanosleep(&left, &left) ? left.tv_sec : 0;
+}
+
+/* Deadlines. */
+
+static int is_shifted(clockid_t clock, const struct timespec *deadline) {
+    return clocks && (is_wall(clock) || is_steady(clock)) && is_convertible(deadline);
+}
+
+static int64_t time_until(clockid_t clock, const struct timespec *deadline) {
+    return nanoseconds(deadline) - true_now(clock) - ahead(setting(), clock);
+}
+
+static int is_early(clockid_t clock, const struct timespec *deadline) {
+    return is_shifted(clock, deadline) && time_until(clock, deadline) > 0;
+}
+
+static struct timespec true_instant(clockid_t clock, const struct timespec *deadline) {
+    if (setting()->rate == 1.0)
+        return timespec_of(nanoseconds(deadline) - ahead(setting(), clock));
+    int64_t left = time_until(clock, deadline);
+    return timespec_of(true_now(clock) + (left > 0 ? scaled(left, 1 / setting()->rate) : 0));
+}
+
+static const struct timespec *true_deadline(clockid_t clock, const struct timespec *deadline, struct timespec *buffer) {
+    if (!is_shifted(clock, deadline))
+        return deadline;
+    /* A deadline from before a jump back is about as far away as the jump was long, but only until the fault ends. */
+    int64_t behind = is_wall(clock) ? -setting()->offset : 0;
+    int is_postponed = behind > SECOND && time_until(clock, deadline) > behind / 2;
+    *buffer = is_postponed ? timespec_of(true_now(clock) + RECHECK) : true_instant(clock, deadline);
+    return buffer;
+}
+
+#define TRUE_DEADLINE(clock) true_deadline(clock, deadline, &(struct timespec){0})
+
+/* Some objects are told their clock when they are made. An uptime is not a date, so it is the nearer one. */
+static clockid_t clock_of(const struct timespec *deadline) {
+    if (!is_convertible(deadline))
+        return CLOCK_REALTIME;
+    int is_date = llabs(time_until(CLOCK_REALTIME, deadline)) < llabs(time_until(CLOCK_MONOTONIC, deadline));
+    return is_date ? CLOCK_REALTIME : CLOCK_MONOTONIC;
+}
+
+/* Defines a function that waits again if it timed out early. Its last parameter is the deadline. */
+#define RETRIED(type, name, clock_id, timed_out, parameters, ...)                                                      \
+    type name parameters {                                                                                             \
+        NEXT(name);                                                                                                    \
+        type result;                                                                                                   \
+        do                                                                                                             \
+            result = next(__VA_ARGS__, TRUE_DEADLINE(clock_id));                                                       \
+        while ((timed_out) && is_early(clock_id, deadline));                                                           \
+        return result;                                                                                                 \
+    }
+#define DEADLINE const struct timespec *deadline
+#define BY_RESULT result == ETIMEDOUT
+#define BY_ERRNO result < 0 && errno == ETIMEDOUT
+
+RETRIED(int, sem_timedwait, CLOCK_REALTIME, BY_ERRNO, (sem_t * it, DEADLINE), it)
+RETRIED(int, sem_clockwait, clock, BY_ERRNO, (sem_t * it, clockid_t clock, DEADLINE), it, clock)
+RETRIED(int, mtx_timedlock, CLOCK_REALTIME, result == thrd_timedout, (mtx_t * it, DEADLINE), it)
+RETRIED(int, pthread_mutex_timedlock, CLOCK_REALTIME, BY_RESULT, (pthread_mutex_t * it, DEADLINE), it)
+RETRIED(int, pthread_mutex_clocklock, clock, BY_RESULT, (pthread_mutex_t * it, clockid_t clock, DEADLINE), it, clock)
+RETRIED(int, pthread_rwlock_timedrdlock, CLOCK_REALTIME, BY_RESULT, (pthread_rwlock_t * it, DEADLINE), it)
+RETRIED(int, pthread_rwlock_timedwrlock, CLOCK_REALTIME, BY_RESULT, (pthread_rwlock_t * it, DEADLINE), it)
+RETRIED(int, pthread_rwlock_clockrdlock, clock, BY_RESULT, (pthread_rwlock_t * it, clockid_t clock, DEADLINE), it, clock)
+RETRIED(int, pthread_rwlock_clockwrlock, clock, BY_RESULT, (pthread_rwlock_t * it, clockid_t clock, DEADLINE), it, clock)
+RETRIED(int, pthread_timedjoin_np, CLOCK_REALTIME, BY_RESULT, (pthread_t it, void **value, DEADLINE), it, value)
+RETRIED(int, pthread_clockjoin_np, clock, BY_RESULT, (pthread_t it, void **value, clockid_t clock, DEADLINE), it, value,
+        clock)
+RETRIED(int, mq_timedsend, CLOCK_REALTIME, BY_ERRNO, (mqd_t it, const char *text, size_t size, unsigned rank, DEADLINE),
+        it, text, size, rank)
+RETRIED(ssize_t, mq_timedreceive, CLOCK_REALTIME, BY_ERRNO, (mqd_t it, char *text, size_t size, unsigned *rank, DEADLINE),
+        it, text, size, rank)
+
+int clock_nanosleep(clockid_t clock, int flags, const struct timespec *deadline, struct timespec *left) {
+    NEXT(clock_nanosleep);
+    int result;
+    if (!is_shifted(clock, deadline))
+        return next(clock, flags, deadline, left);
+    if (!(flags & TIMER_ABSTIME)) {
+        if ((result = next(clock, flags, TRUE_DURATION(deadline), left)) == EINTR)
+            to_own_duration(left);
+        return result;
+    }
+    do
+        result = next(clock, flags, TRUE_DEADLINE(clock), left);
+    while (result == 0 && is_early(clock, deadline));
+    return result;
+}
+
+/* Waiting for a condition again could miss a signal. So an early timeout is reported as a spurious wake-up. */
+
+int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, DEADLINE) {
+    NEXT(pthread_cond_timedwait);
+    clockid_t clock = clock_of(deadline);
+    int result = next(condition, mutex, TRUE_DEADLINE(clock));
+    return BY_RESULT && is_early(clock, deadline) ? 0 : result;
+}
+
+int pthread_cond_clockwait(pthread_cond_t *condition, pthread_mutex_t *mutex, clockid_t clock, DEADLINE) {
+    NEXT(pthread_cond_clockwait);
+    int result = next(condition, mutex, clock, TRUE_DEADLINE(clock));
+    return BY_RESULT && is_early(clock, deadline) ? 0 : result;
+}
+
+int cnd_timedwait(cnd_t *condition, mtx_t *mutex, DEADLINE) {
+    NEXT(cnd_timedwait);
+    int result = next(condition, mutex, TRUE_DEADLINE(CLOCK_REALTIME));
+    return result == thrd_timedout && is_early(CLOCK_REALTIME, deadline) ? thrd_success : result;
+}
+
+/* Rust's standard library, C++ futures and Abseil wait on futexes, and some programs ask the kernel for the time. */
+long syscall(long number, ...) {
+    NEXT(syscall);
+    long a[6];
+    va_list arguments;
+    va_start(arguments, number);
+    for (int i = 0; i < 6; i++)
+        a[i] = va_arg(arguments, long);
+    va_end(arguments);
+    if (number == SYS_clock_gettime && a[1] && (is_wall(a[0]) || is_steady(a[0])))
+        return own_clock(a[0], (struct timespec *)a[1]);
+    int command = number == SYS_futex ? a[1] & COMMAND : -1;
+    const struct timespec *deadline = (const struct timespec *)a[3];
+    if (command == WAIT)
+        return next(number, a[0], a[1], a[2], TRUE_DURATION(deadline), a[4], a[5]);
+    if (command != WAIT_BITSET && command != WAIT_REQUEUE_PI && command != LOCK_PI && command != LOCK_PI2)
+        return next(number, a[0], a[1], a[2], a[3], a[4], a[5]);
+    clockid_t clock = a[1] & BY_WALL || command == LOCK_PI ? CLOCK_REALTIME : CLOCK_MONOTONIC;
+    long result;
+    do
+        result = next(number, a[0], a[1], a[2], TRUE_DEADLINE(clock), a[4], a[5]);
+    while (BY_ERRNO && is_early(clock, deadline));
+    return result;
+}
+
+/* Timers. The interval stays true, or a periodic timer that is set during a fault would keep its rate after it. */
+
+static const struct itimerspec *true_timer(int is_absolute, const struct itimerspec *wanted, struct itimerspec *buffer) {
+    if (!wanted || !is_convertible(&wanted->it_value) || !nanoseconds(&wanted->it_value))
+        return wanted;
+    const struct timespec *first = &wanted->it_value;
+    *buffer = *wanted;
+    buffer->it_value = is_absolute ? true_instant(clock_of(first), first) : *TRUE_DURATION(first);
+    if (!nanoseconds(&buffer->it_value))
+        buffer->it_value.tv_nsec = 1; /* zero would disarm it */
+    return buffer;
+}
+
+int timerfd_settime(int file, int flags, const struct itimerspec *wanted, struct itimerspec *former) {
+    NEXT(timerfd_settime);
+    return next(file, flags, true_timer(flags & TFD_TIMER_ABSTIME, wanted, &(struct itimerspec){0}), former);
+}
+
+int timer_settime(timer_t timer, int flags, const struct itimerspec *wanted, struct itimerspec *former) {
+    NEXT(timer_settime);
+    return next(timer, flags, true_timer(flags & TIMER_ABSTIME, wanted, &(struct itimerspec){0}), former);
+}
