@@ -76,6 +76,17 @@ class Restart:
 
 
 @dataclass(frozen=True)
+class ChangeBuild:
+    """Ask a server to stop (SIGTERM), and have it restart on the upgraded build, or else on the first.
+
+    A `Kill` has to follow. Outcome: {"build": what it will run, "stopped": how it ended, if it did}.
+    """
+
+    node: str
+    upgraded: bool = True
+
+
+@dataclass(frozen=True)
 class Pause:
     """SIGSTOP, and wait until the process is seen stopped. Outcome: {"pid": pid, "stopped": true}."""
 
@@ -265,6 +276,7 @@ Action: TypeAlias = (
     | Harass
     | Maintain
     | ChangeMembers
+    | ChangeBuild
 )
 
 
@@ -417,6 +429,8 @@ class ServerProgram:
     node: str
     path: str
     version: str = ""
+    image: str = ""
+    """The image that the path is in, with its digest."""
 
 
 class Backend(Protocol):

@@ -29,6 +29,6 @@ def needs_of_plan(path: Path) -> tuple[Needs, float]:
     """
     systems_come_from_a_file()
     plan, tests = read_plan(path)
-    tested = {(test.system, test.on) for test in tests}
-    needs = needs_of_all([needs_of(registry.find("systems", system), on) for system, on in tested])
+    tested = {(test.system, test.on, test.settings) for test in tests}
+    needs = needs_of_all([needs_of(registry.find("systems", name), on, words) for name, on, words in tested])
     return needs, 3600 * (plan.hours or 0)

@@ -19,6 +19,8 @@ from ..plugins.siblings import imports_of
 from ..plugins.source_files import FILE_MODULE_PREFIX, roots_of
 from ..runner.prepare import RunOptions, prepare
 from ..servers import Servers
+from ..servers.builds import IMAGE, PROGRAM, asked_builds
+from ..servers.images import TOOLS, Image
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -47,14 +49,22 @@ class Needs(NamedTuple):
     others: tuple[str, ...]
 
 
-def needs_of(found: Plugin, on: str | None) -> Needs:
-    """Return what a job needs to run a system on a backend; None is the system's own choice."""
+def needs_of(found: Plugin, on: str | None, settings: Sequence[str] = ()) -> Needs:
+    """Return what a job needs to run a system on a backend; None is the system's own choice.
+
+    `settings` are as `--setting` takes them.
+    """
     system: type[System] = found.value
     nodes = [role.node for role in system.roles.values()]
     programs = [node.command[0] for node in nodes if issubclass(node, Program) and node.command]
     is_server = issubclass(system, Servers)
     privileged = is_server or (on or system.defaults.get("on")) == "netns"
     wanted = [*getattr(system, "packages", {}).values(), *filter(None, map(_package_for, programs))]
+    if issubclass(system, Servers):
+        builds = asked_builds(system, dict(each.partition("=")[::2] for each in settings))
+        wanted = [] if IMAGE in builds or PROGRAM in builds else wanted
+        for build in builds.values():
+            wanted += TOOLS.values() if isinstance(build, Image) else [f"the program {build}"]
     if is_server and not wanted:
         wanted.append(f"the programs of {system.name}, which names no `packages`")
     # As in `Servers.packages`, a text with a blank is no Debian package.
@@ -79,10 +89,10 @@ def needs_of_all(several: Sequence[Needs]) -> Needs:
     )
 
 
-def refusal(asked: Mapping[str, Any], seconds: float) -> str | None:
+def refusal(asked: Mapping[str, Any], seconds: float, needs: Needs) -> str | None:
     """Return why `run` would refuse these parameters of its command line, such as too short a time."""
     given = {field.name: asked[field.name] for field in fields(RunOptions) if field.name in asked}
-    if asked["named"] or asked["listed"]:  # only the job may know those hosts
+    if asked["named"] or asked["listed"] or "skopeo" in needs.packages:  # only the job may reach those
         return None
     if given["plan"] is None and given["time_limit"] is None:
         given["time_limit"] = seconds

@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 
 from ..errors import UsageError
+from .builds import as_settings
 from .campaign import campaign
 from .options import SECONDS, emit
 from .run import run
@@ -67,10 +68,11 @@ def ci(
     # A mistake shows here, and not in the first job.
     command, kind = (campaign, CampaignJob) if is_plan(system) else (run, Job)
     asked = command.make_context(f"splitbrain {command.name}", [system, *options]).params
+    asked = as_settings(asked)
     if command is campaign:
         needs, seconds = needs_of_plan(Path(system))
     else:
-        needs = needs_of(registry.find("systems", system), asked["on"])
+        needs = needs_of(registry.find("systems", system), asked["on"], asked["settings"])
     job = kind(from_here(system), needs, from_here(install or installed_from()), seconds, setup, options)
     write, usual = SERVICES[provider]
     target = Path(usual.format(job.name)) if output is None or str(output) == "-" else output
@@ -80,7 +82,7 @@ def ci(
     emit(text.rstrip("\n") if str(output) == "-" else str(target))
     for warning in job.warnings(provider):
         click.echo(warning, err=True)
-    if command is run and provider != "container" and (why := refusal(asked, seconds)):
+    if command is run and provider != "container" and (why := refusal(asked, seconds, needs)):
         click.echo(f"The job's run will be refused: {why}", err=True)
 
 

@@ -8,6 +8,7 @@ from ..errors import UsageError
 from ..plugins import registry
 from ..servers.adapter import Servers
 from .kinds.administration import ServerMembership, maintenance_fault
+from .kinds.upgrade import Upgrade
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -39,6 +40,8 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
         UsageError: there is no such fault.
     """
     own = own_faults(system)
+    if issubclass(system, Servers):
+        own = {Upgrade.name: Upgrade, **own}
     if name in own:
         return registry.Plugin(name, name, None, own[name])
     return registry.find("faults", name, beside=beside, others=own)

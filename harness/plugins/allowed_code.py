@@ -9,6 +9,9 @@ Those can come from anybody, and what they name runs with the user's rights. So 
 - its content was loaded or allowed before. That is remembered by digest, in the user's state folder, so a run
   can be checked later without a question, and a file that was changed since is asked about again.
 
+An image or a path that a run names as its server (`servers/builds.py`) is treated alike. An image is fetched
+only if it is named, however often it was allowed before.
+
 What is part of this package or of a registered plug-in is always loaded. A program that uses this package
 as a library names its code itself, and is not guarded.
 """
@@ -38,6 +41,8 @@ OPTION = "--allow"
 NAME_SYSTEMS = ("run", "ci", "maelstrom")
 """The subcommands that take their system from the command line, but see `systems_come_from_a_file`."""
 
+IMAGE = re.compile(r"(?!.*\.(py|toml):)[^:]+:.+")
+"""How `--allow` tells the name of an image from a misspelt path."""
 
 CACHED = re.compile(r".+\.[a-z]+-\d+(\.opt-\d)?\.pyc")
 """What Python keeps beside a source; it is not read where the source is somebody else's."""
@@ -49,9 +54,13 @@ class Guard:
     Args:
         references: those on the command line, "./mine.py:Class" or "package.module:Class".
         names_system: whether the system can only come from the command line, and so an executable does.
+        words: the values on the command line, among which images and paths of servers may be.
     """
 
-    def __init__(self, references: Iterable[str], *, names_system: bool = False) -> None:
+    def __init__(
+        self, references: Iterable[str], *, names_system: bool = False, words: Iterable[str] = ()
+    ) -> None:
+        self._builds = set(words)
         self.names_system = names_system
         self._named: set[Path] = set()
         self._modules: set[str] = set()
@@ -127,8 +136,37 @@ class Guard:
         self._remembered |= new.keys()
         _remember(new)
 
+    def admit_build(self, build: str, named_by: Path | None, *, needs_fetching: bool) -> None:
+        """Refuse a server's image or path that was not allowed.
+
+        Raises:
+            UsageError: it was not.
+        """
+        name = build.partition("@sha256:")[0]
+        named = not self._builds.isdisjoint({build, name}) or (
+            named_by and self._is_named(named_by.resolve())
+        )
+        known = _build_key(build) in self._remembered and not needs_fetching
+        if not (named or known or self.names_system):
+            verb = "fetched and run" if needs_fetching else "run"
+            raise UsageError(
+                f"{build} would be {verb} as the server, and you did not name it on the command line; if "
+                f"you trust it add {OPTION} {shlex.quote(name)}"
+            )
+
+    def remember_build(self, build: str) -> None:
+        """Remember the exact name of a build that was admitted."""
+        self._builds.add(build)
+        if (key := _build_key(build)) not in self._remembered:
+            self._remembered.add(key)
+            _remember({key: Path(build)})
+
     def _is_named(self, path: Path) -> bool:
         return _holds(self._named, path)
+
+
+def _build_key(build: str) -> str:
+    return _sha256(repr(("server", build)).encode())
 
 
 def _holds(places: Iterable[Path], path: Path) -> bool:
@@ -147,7 +185,11 @@ _GUARD: ContextVar[Guard | None] = ContextVar("_GUARD", default=None)
 @contextlib.contextmanager
 def guard(arguments: Sequence[str]) -> Iterator[None]:
     """Load only what may be loaded until the block ends; `arguments` are those of the command line."""
-    found = Guard(_references(arguments), names_system=bool(arguments) and arguments[0] in NAME_SYSTEMS)
+    found = Guard(
+        _references(arguments),
+        names_system=bool(arguments) and arguments[0] in NAME_SYSTEMS,
+        words=(each.rpartition("=")[2] for each in arguments),
+    )
     token, compiled = _GUARD.set(found), sys.pycache_prefix
     try:
         yield
@@ -163,6 +205,8 @@ def allow(path: Path) -> None:
         UsageError: there is no such file.
     """
     if not path.exists():
+        if IMAGE.fullmatch(str(path)):  # the guard has it from the command line
+            return
         raise UsageError(f"{OPTION}: {path} does not exist.")
     found = _GUARD.get()
     if found is not None:
@@ -213,6 +257,29 @@ def admit_beside(adapter: Path, files: Iterable[Path]) -> None:
     found = _GUARD.get()
     if found is not None:
         found.admit_beside(adapter, files)
+
+
+def admit_build(build: str, *, named_by: Path | None, needs_fetching: bool) -> None:
+    """Refuse a server's image or path that was not allowed, while a command is guarded.
+
+    Args:
+        build: as the run's settings have it.
+        named_by: the file of the adapter, if that names it instead.
+        needs_fetching: whether it is an image that is not in the cache.
+
+    Raises:
+        UsageError: it was not allowed; the sentence says how to.
+    """
+    found = _GUARD.get()
+    if found is not None:
+        found.admit_build(build, named_by, needs_fetching=needs_fetching)
+
+
+def remember_build(build: str) -> None:
+    """Let stored runs use a build that was admitted, by its digest or absolute path."""
+    found = _GUARD.get()
+    if found is not None:
+        found.remember_build(build)
 
 
 def code_files(root: Path) -> list[Path]:

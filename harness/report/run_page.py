@@ -202,8 +202,8 @@ def _facts(record: RunRecord) -> Iterator[tuple[str, str]]:
         yield "settings", as_typed(spec.settings)
     yield "where", f"{plural(len(spec.members), 'node')} on {spec.on}"
     programs = record.outcome.programs if record.outcome else ()
-    for path, version in dict.fromkeys((each.path, each.version) for each in programs):
-        yield "server", f"{path} ({version})" if version else path
+    for path, version, image in dict.fromkeys((each.path, each.version, each.image) for each in programs):
+        yield "server", path + (f" ({version})" if version else "") + (f" in {image}" if image else "")
     yield "workload", f"{spec.workload}, {plural(spec.concurrency, 'client')}"
     yield "faults", ", ".join(sorted(spec.faults)) or "none"
     yield "seed", str(spec.seed)

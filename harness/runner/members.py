@@ -10,6 +10,8 @@ from splitbrain.systems.topology import Up
 
 from ..errors import UsageError, check_limit, meant
 from ..limits import NODES
+from ..servers import Servers
+from ..servers.builds import BUILD_SETTINGS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -79,6 +81,11 @@ def read_settings(system: type[System], words: Iterable[str], sizes: str) -> dic
         name, equals, text = word.partition("=")
         if not equals:
             raise UsageError(f"--setting takes NAME=VALUE, not {word!r}.")
+        if name in BUILD_SETTINGS:
+            if not issubclass(system, Servers):
+                raise UsageError(f"{system.name} is not a real server, so it has no image or other build.")
+            settings[name] = text
+            continue
         if name not in defaults:
             known = ", ".join(sorted(defaults)) or "none"
             raise UsageError(f"{system.name} has no setting {name!r}{meant(name, defaults)}; it has {known}.")

@@ -50,6 +50,8 @@ class ServerNode:
     """False when it is restarted."""
     cluster: Sequence[ServerNode] = field(default=(), repr=False, compare=False)
     """All nodes, this one included."""
+    upgraded: bool = field(default=False, compare=False)
+    """True when it is started on the build that the fault `upgrade` moves it to."""
 
 
 class MaintenanceTask(NamedTuple):
@@ -123,6 +125,10 @@ class Servers(System):
     """Programs and files that a host needs, each with the Debian package that has it."""
     path: ClassVar[tuple[str, ...]] = ()
     """Patterns of folders to search for programs, in order. The PATH comes last, or where "$PATH" stands."""
+    image: ClassVar[str | None] = None
+    """An OCI image to run the commands in, unless `--image` or `--program` says otherwise."""
+    upgrade_to: ClassVar[str | None] = None
+    """The default of `--upgrade-to`: an image, or the path of a program or of its folder."""
     user: ClassVar[str | None] = None
     """The user to run as instead of root."""
     startup: ClassVar[float] = 30.0

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
 from ..plugins.source_files import line_of, source_of
 from .adapter import ServerNode, Servers
+from .builds import BUILD_SETTINGS, describe_builds
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -35,7 +36,8 @@ class Deployment:
         """Return an instance that knows the run's workload and settings."""
         with blaming(system, "__init__"):
             adapter = system()
-        vars(adapter).update(settings=dict(self.settings), workload=self.workload, timeout=self.timeout)
+        settings = {name: value for name, value in self.settings.items() if name not in BUILD_SETTINGS}
+        vars(adapter).update(settings=settings, workload=self.workload, timeout=self.timeout)
         return adapter
 
     def cluster(self, system: type[Servers], *, first_incarnation: bool = True) -> list[ServerNode]:
@@ -55,6 +57,8 @@ class Deployment:
 def describe(system: type[Servers], deployment: Deployment) -> dict[str, dict[str, Any]]:
     """Return what the agent of each node has to know (`agent/servers/`).
 
+    `upgraded` in a node's description is a second one, for the build that the fault `upgrade` moves it to.
+
     Raises:
         UsageError: a method of the adapter raised, or returned something else than it should.
     """
@@ -62,7 +66,14 @@ def describe(system: type[Servers], deployment: Deployment) -> dict[str, dict[st
     incarnations = zip(
         deployment.cluster(system), deployment.cluster(system, first_incarnation=False), strict=True
     )
-    return {node.name: _describe(adapter, node, restarted) for node, restarted in incarnations}
+    first, *upgrades = describe_builds(system, deployment.settings)
+    described = {}
+    for node, restarted in incarnations:
+        described[node.name] = _describe(adapter, node, restarted) | {"build": first}
+        for build in upgrades:
+            upgraded = _describe(adapter, replace(node, upgraded=True), replace(restarted, upgraded=True))
+            described[node.name]["upgraded"] = upgraded | {"build": build}
+    return described
 
 
 def _describe(adapter: Servers, node: ServerNode, restarted: ServerNode) -> dict[str, Any]:

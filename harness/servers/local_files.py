@@ -38,6 +38,8 @@ def texts_of(node: Mapping[str, Any]) -> Iterator[str]:
         yield from map(str, words)
     yield from node["files"].values()
     yield from node["environment"].values()
+    if "upgraded" in node:
+        yield from texts_of(node["upgraded"])
 
 
 def files_beside(adapters: Iterable[Path], texts: Iterable[str]) -> tuple[Path, ...]:

@@ -73,11 +73,11 @@ def fuse(namespaces):
 
 @pytest.fixture(scope="session")
 def toys(tmp_path_factory):
-    """Return a context manager that opens a cluster of a class in `toy.py`."""
+    """Return a context manager that opens a cluster of a class in `toy.py`, or of a reference."""
 
     @contextmanager
     def opened(name, needs=(), **options):
-        prepared = prepare(RunOptions(f"{TOY}:{name}", faults=(), **options))
+        prepared = prepare(RunOptions(name if ":" in name else f"{TOY}:{name}", faults=(), **options))
         directory = tmp_path_factory.mktemp("nodes")
         given = {"bugs": (), "directory": directory, "seed": 1, "watch": (), "needs": needs}
         with server_cluster(prepared.resolved, prepared.spec, given) as cluster:

@@ -15,18 +15,20 @@ class Account:
     """A user by name, or None for the agent's own.
 
     Only real root can become another user. Root of a user namespace has one uid, which it maps to a non-zero
-    one in a nested namespace. An ordinary user stays who they are.
+    one in a nested namespace. So does real root with `keeps_owner`, so that a server from an image can
+    read the files too. An ordinary user stays who they are.
 
     Raises:
         OSError: root is asked for a user that this host doesn't have; the text is a sentence.
     """
 
-    def __init__(self, name: str | None) -> None:
+    def __init__(self, name: str | None, *, keeps_owner: bool = False) -> None:
         self._ids: tuple[int, int] | None = None
         self._mapped = False
         if name is None or os.geteuid() != 0:
             return
-        self._mapped = Path("/proc/self/uid_map").read_text(encoding="ascii").split()[2:] == ["1"]
+        has_one_uid = Path("/proc/self/uid_map").read_text(encoding="ascii").split()[2:] == ["1"]
+        self._mapped = keeps_owner or has_one_uid
         try:
             entry = pwd.getpwnam(name)
         except KeyError:

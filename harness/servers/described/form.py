@@ -87,6 +87,8 @@ class Server(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     defaults: dict[str, Any] | None = None
     packages: dict[str, str] | None = None
     path: tuple[str, ...] | None = None
+    image: str | None = None
+    upgrade_to: str | None = None
     user: str | None = None
     workloads: tuple[str, ...] | None = None
     promises: tuple[str, ...] | None = None

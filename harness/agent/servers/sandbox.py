@@ -1,0 +1,123 @@
+"""Runs a server from the files of an unpacked image (`servers/images.py`), with bubblewrap.
+
+The server stays in the launcher's process tree and network, so faults reach it like any other. Only its
+view of the files and its user change. This is no security boundary.
+
+In its user namespace the image's user stands for ours, so it owns every file of the image. The node's own
+folder is mounted at the path that it has on the host.
+"""
+
+from __future__ import annotations
+
+import glob
+import subprocess
+from pathlib import Path, PurePosixPath
+from typing import TYPE_CHECKING, Any
+
+from .account import NOBODY
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+MAX_LINKS = 40
+
+
+class Sandbox:
+    """An image: `root` is the folder with its files, `config` its configuration in the OCI format."""
+
+    def __init__(self, root: str, config: Mapping[str, Any]) -> None:
+        self._root = Path(root)
+        self._config = config
+        pairs = (each.partition("=") for each in config.get("Env") or ())
+        self.environment = {"PATH": DEFAULT_PATH} | {name: value for name, _, value in pairs}
+
+    def path(self) -> str:
+        """Return its PATH, and then the folder of its own command: an image may have nothing but that."""
+        first = [*(self._config.get("Entrypoint") or ()), *(self._config.get("Cmd") or ()), "."][0]
+        folder = PurePosixPath("/", self._config.get("WorkingDir") or "", first).parent
+        return f"{self.environment['PATH']}:{folder}" if "/" in first else self.environment["PATH"]
+
+    def glob(self, pattern: str) -> list[str]:
+        """Return the paths in the image that match an absolute pattern."""
+        return [f"/{each}" for each in glob.glob(pattern.lstrip("/"), root_dir=self._root)]  # noqa: PTH207  has root_dir
+
+    def which(self, program: str, path: str) -> str | None:
+        """Return where a program is in the image, or None."""
+        candidates = [str(PurePosixPath(each, program)) for each in path.split(":")]
+        return next((each for each in candidates if self._on_host(each).is_file()), None)
+
+    def _on_host(self, path: str) -> Path:
+        """Return the file of a path in the image, whose links are relative to the image's root."""
+        parts, found, links = path.split("/"), self._root, 0
+        while parts and links < MAX_LINKS:
+            part = parts.pop(0)
+            if part == "..":
+                found = found if found == self._root else found.parent
+            elif (found / part).is_symlink():
+                target, links = str((found / part).readlink()), links + 1
+                found = self._root if target.startswith("/") else found
+                parts[:0] = target.split("/")
+            else:
+                found /= part
+        return found
+
+    def ids(self, instead_of_root: str | None) -> tuple[int, int]:
+        """Return the user and group to run as: the image's, unless that is root and another is named.
+
+        Raises:
+            OSError: the image names a user or group that it doesn't have.
+        """
+        user, _, group = (self._config.get("User") or "0").partition(":")
+        if instead_of_root and user in ("0", "root"):
+            entry = self._entry("passwd", instead_of_root)
+            return (int(entry[2]), int(entry[3])) if entry else (NOBODY, NOBODY)
+        entry = self._entry("passwd", user)
+        return self._number("passwd", user), self._number("group", group or (entry[3] if entry else "0"))
+
+    def _number(self, table: str, name: str) -> int:
+        if name.isdecimal() or name == "root":
+            return 0 if name == "root" else int(name)
+        if entry := self._entry(table, name):
+            return int(entry[2])
+        raise OSError(f"The image runs as {self._config['User']}, but has no {name} in /etc/{table}.")
+
+    def _entry(self, table: str, name: str) -> list[str] | None:
+        file = self._on_host(f"/etc/{table}")
+        lines = file.read_text(encoding="utf-8", errors="replace").splitlines() if file.is_file() else ()
+        entries = (line.split(":") for line in lines if line.count(":") >= 3)
+        return next((each for each in entries if name in (each[0], each[2]) and each[2].isdecimal()), None)
+
+    def prefix(self, place: Path, user: str | None) -> list[str]:
+        """Return bubblewrap's command for a node whose files are in `place`.
+
+        Raises:
+            OSError: bubblewrap doesn't work here.
+        """
+        uid, gid = self.ids(user)
+        command = ["bwrap", "--die-with-parent", "--unshare-user", "--uid", str(uid), "--gid", str(gid)]
+        trial = [*command, "--ro-bind", "/", "/"]
+        if problem := _problem([*trial, "true"]):
+            raise OSError(f"Images can't be run here, which needs user namespaces: {problem}.")
+        overlay = ["--overlay-src", str(self._root), "--tmp-overlay"]
+        if _problem([*trial, *overlay, "/sys", "true"]):  # it needs bubblewrap 0.11 and Linux 5.11
+            volumes = [each for each in self._config.get("Volumes") or () if self._on_host(each).is_dir()]
+            command += ["--ro-bind", str(self._root), "/"]
+            command += [word for each in ("/tmp", "/var/tmp", *volumes) for word in ("--tmpfs", each)]  # noqa: S108  private
+        else:
+            command += [*overlay, "/", "--ro-bind-try", "/etc/hosts", "/etc/hosts"]
+        mounts = ["--dev", "/dev", "--proc", "/proc", "--ro-bind", "/sys", "/sys"]
+        return [*command, *mounts, "--bind", str(place), str(place)]
+
+
+def _problem(command: Sequence[str]) -> str:
+    done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603  made here
+    return (done.stderr.strip().rstrip(".") or "bwrap failed") if done.returncode else ""
+
+
+def in_sandbox(
+    prefix: Sequence[str], command: Sequence[str], environment: Mapping[str, str], cwd: str
+) -> list[str]:
+    """Return the command that runs another in a sandbox, whose variables bubblewrap itself must not get."""
+    variables = [word for name, value in environment.items() for word in ("--setenv", name, value)]
+    return [*prefix, "--chdir", cwd, *variables, "--", *command]

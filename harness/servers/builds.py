@@ -1,0 +1,92 @@
+"""Which build of a server a run starts with, and which one the fault `upgrade` moves nodes to.
+
+A build is a path on the hosts or an image. By default it is whatever the adapter's command finds on the PATH.
+The choice is kept among the settings of a run, so a campaign can vary it and a replay repeats it. The
+adapter doesn't see those settings.
+"""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ..errors import UsageError
+from ..plugins.allowed_code import admit_build, remember_build
+from ..plugins.source_files import source_of
+from .images import Image, check_tools
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from .adapter import Servers
+
+IMAGE, PROGRAM, UPGRADE_TO = BUILD_SETTINGS = "server.image", "server.program", "server.upgrade_to"
+
+
+def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str, Path | Image]:
+    """Return the builds that a run's settings name, or else the adapter's attributes, by setting.
+
+    Raises:
+        UsageError: one is malformed, or there are two to start with.
+    """
+    if IMAGE in settings and PROGRAM in settings:
+        raise UsageError("Servers start from --image or from --program; leave one out.")
+    own = {UPGRADE_TO: system.upgrade_to} | ({} if PROGRAM in settings else {IMAGE: system.image})
+    beside = Path(source_of(system)).parent
+    builds = {
+        name: _parse(name, text, beside)
+        for name, text in own.items()
+        if isinstance(text, str) and name not in settings
+    }
+    return builds | {
+        name: _parse(name, settings[name], Path()) for name in BUILD_SETTINGS if name in settings
+    }
+
+
+def _parse(setting: str, text: object, beside: Path) -> Path | Image:
+    if not isinstance(text, str) or not text or "\0" in text:
+        raise UsageError(f"The setting {setting} is a path or the name of an image, not {text!r}.")
+    if setting == PROGRAM or (setting == UPGRADE_TO and text.startswith(("/", ".", "~"))):
+        return Path(os.path.abspath(beside / os.path.expanduser(text)))  # noqa: PTH100, PTH111  a link keeps its name
+    return Image.parse(text, beside)
+
+
+def fetch_builds(system: type[Servers], settings: Mapping[str, Any], *, over_ssh: bool) -> dict[str, str]:
+    """Fetch a run's images. Return the settings that name its builds exactly: by digest, or absolute path.
+
+    Raises:
+        UsageError: a build was not allowed, or can't be had.
+    """
+    exact = {}
+    for name, build in asked_builds(system, settings).items():
+        if isinstance(build, Image) and over_ssh:
+            raise UsageError("Images run on this machine only; use --on netns, or install the server there.")
+        admit_build(
+            settings.get(name, str(build)),
+            named_by=None if name in settings else Path(source_of(system)),
+            needs_fetching=isinstance(build, Image) and not build.is_cached,
+        )
+        exact[name] = str(_fetched(build) if isinstance(build, Image) else build)
+        remember_build(exact[name])
+    return exact
+
+
+def _fetched(image: Image) -> Image:
+    check_tools()
+    pinned = image.pinned()
+    pinned.unpack()
+    return pinned
+
+
+def describe_builds(system: type[Servers], settings: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Return what an agent has to know of the first build, and of that after an upgrade if there is one."""
+    builds = asked_builds(system, settings)
+    first = builds.get(IMAGE) or builds.get(PROGRAM)
+    return [_describe(each) for each in ([first, builds[UPGRADE_TO]] if UPGRADE_TO in builds else [first])]
+
+
+def _describe(build: Path | Image | None) -> dict[str, Any]:
+    if isinstance(build, Image):
+        return {"image": str(build), "root": str(build.folder / "rootfs"), "config": build.config()}
+    return {} if build is None else {"program": str(build)}

@@ -1,0 +1,188 @@
+"""Fetches OCI images with skopeo, and unpacks each once with umoci, into a cache by digest.
+
+No container engine is involved: `agent/servers/sandbox.py` runs a server from the unpacked files. They are
+always unpacked as the files of the current user, so a run is the same with and without root.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import hashlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from ..errors import UsageError
+
+TOOLS = {"skopeo": "skopeo", "umoci": "umoci", "bwrap": "bubblewrap"}
+"""The programs that images need, each with its Debian package."""
+
+REGISTRY = "docker://"
+FILE_TRANSPORTS = ("docker-archive", "oci-archive", "oci", "dir", "sif")
+OTHER_TRANSPORTS = ("docker-daemon", "containers-storage")
+DIGEST = re.compile(r"@(sha256:[0-9a-f]{64})$")
+NAME = re.compile(r"[A-Za-z0-9\[][\w.:/\[\]-]*", re.ASCII)
+LOOKUP_TIMEOUT_SECONDS = 120
+
+PINS = "SPLITBRAIN_IMAGE_DIGESTS"
+"""A variable with the digests of the tags that were looked up. All runs of a command then use one image, and
+a command that restarts itself in a network namespace needs no registry there."""
+
+MOUNT_POINTS = ("dev", "proc", "sys", "tmp", "var", "var/tmp")
+
+
+@dataclass(frozen=True)
+class Image:
+    """An image in skopeo's notation, and its digest if that is known."""
+
+    source: str
+    digest: str = ""
+
+    @classmethod
+    def parse(cls, reference: str, beside: Path | None = None) -> Image:
+        """Read a reference, which may end in `@DIGEST`. A relative path in it is relative to `beside`.
+
+        Raises:
+            UsageError: it is none.
+        """
+        source, digest = (*DIGEST.split(reference), "")[:2]
+        transport, _, rest = source.partition(":")
+        if transport in FILE_TRANSPORTS and rest:
+            path, colon, tag = rest.partition(":")
+            return cls(
+                f"{transport}:{((beside or Path()) / Path(path).expanduser()).absolute()}{colon}{tag}", digest
+            )
+        if transport in OTHER_TRANSPORTS and rest:
+            return cls(source, digest)
+        if not NAME.fullmatch(name := source.removeprefix(REGISTRY)):
+            raise UsageError(
+                f"{reference!r} is not the name of an image; write NAME:TAG, docker-archive:FILE or "
+                "oci:FOLDER:TAG."
+            )
+        has_tag = ":" in name.rpartition("/")[2]
+        return cls(f"{REGISTRY}{name}{'' if has_tag else ':latest'}", digest)
+
+    def __str__(self) -> str:
+        name = self.source.removeprefix(REGISTRY)
+        is_ambiguous = name.partition(":")[0] in (*FILE_TRANSPORTS, *OTHER_TRANSPORTS)
+        return (self.source if is_ambiguous else name) + (f"@{self.digest}" if self.digest else "")
+
+    @property
+    def is_remote(self) -> bool:
+        """Whether it is in a registry."""
+        return self.source.startswith(REGISTRY)
+
+    @property
+    def folder(self) -> Path:
+        """Where it is unpacked. Only for an image with a digest."""
+        return cache_folder() / self.digest.replace(":", "-")
+
+    @property
+    def is_cached(self) -> bool:
+        """Whether it can be run without fetching anything."""
+        return bool(self.digest) and self.folder.is_dir()
+
+    def pinned(self) -> Image:
+        """Return it with the digest that its source has now, unless it has one.
+
+        Raises:
+            UsageError: skopeo can't read it.
+        """
+        if self.digest:
+            return self
+        pins = json.loads(os.environ.get(PINS, "{}"))
+        digest = pins.get(self.source) or _digest(self.source)
+        if self.is_remote:
+            os.environ[PINS] = json.dumps({**pins, self.source: digest})
+        return Image(self.source, digest)
+
+    def unpack(self) -> None:
+        """Fetch an image with a digest and unpack it, unless it is cached. Other runs may do so meanwhile.
+
+        Raises:
+            UsageError: that failed.
+        """
+        work = self.folder.with_suffix(".partial")
+        try:
+            if not self.is_cached:
+                cache_folder().mkdir(0o700, parents=True, exist_ok=True)  # images have setuid programs
+                with self.folder.with_suffix(".lock").open("w") as lock:
+                    fcntl.flock(lock, fcntl.LOCK_EX)
+                    if not self.is_cached:
+                        _remove(work)  # of a command that was killed
+                        work.mkdir()
+                        try:
+                            self._unpack(work)
+                        finally:
+                            _remove(work)
+        except OSError as error:
+            raise UsageError(f"The image {self} can't be unpacked: {error}.") from error
+
+    def _unpack(self, work: Path) -> None:
+        sys.stderr.write(f"{'Pulling' if self.is_remote else 'Unpacking'} {self} into {cache_folder()}\n")
+        source = self.source
+        if self.is_remote:  # skopeo takes a tag or a digest, not both
+            source = f"{re.sub(r':[^:/]+$', '', source)}@{self.digest}"
+        elif (now := _digest(source)) != self.digest:
+            raise UsageError(f"{source} has changed: its digest is {now}, and the run needs {self.digest}.")
+        _run("skopeo", "copy", "--quiet", source, "oci:layout:image", about=self, folder=work)
+        _run("umoci", "unpack", "--rootless", "--image", "layout:image", "bundle", about=self, folder=work)
+        done = work / "done"
+        done.mkdir()
+        (work / "bundle" / "rootfs").chmod(0o755)
+        root = (work / "bundle" / "rootfs").rename(done / "rootfs")
+        config = _run("skopeo", "inspect", "--config", "oci:layout:image", about=self, folder=work)
+        (done / "config.json").write_bytes(config)
+        for path in (root / each for each in MOUNT_POINTS):
+            if not path.parent.is_symlink() and not os.path.lexists(path):  # a link may lead out of the image
+                path.mkdir()
+        done.rename(self.folder)
+
+    def config(self) -> dict[str, Any]:
+        """Return the `config` of a cached image: `Env`, `User`, `Entrypoint` and so on."""
+        return json.loads((self.folder / "config.json").read_bytes()).get("config") or {}
+
+
+def cache_folder() -> Path:
+    """Return the folder of unpacked images."""
+    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "splitbrain" / "images"
+
+
+def check_tools() -> None:
+    """Raise `UsageError` if a program that images need is missing."""
+    if missing := [package for program, package in TOOLS.items() if not shutil.which(program)]:
+        raise UsageError(f"To run a server from an image, install these: apt install {' '.join(missing)}")
+
+
+def _digest(source: str) -> str:
+    manifest = _run("skopeo", "inspect", "--raw", source, about=Image(source), timeout=LOOKUP_TIMEOUT_SECONDS)
+    return f"sha256:{hashlib.sha256(manifest).hexdigest()}"
+
+
+def _run(*command: str, about: Image, folder: Path | None = None, timeout: float | None = None) -> bytes:
+    try:
+        done = subprocess.run(  # noqa: S603  a reference begins with its transport, so it is no option
+            command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, timeout=timeout, check=False
+        )
+    except subprocess.TimeoutExpired:
+        raise UsageError(f"The image {about} can't be read: no answer within {timeout} s.") from None
+    if done.returncode:
+        said = done.stderr.decode(errors="replace").strip().rpartition("\n")[2]
+        said = re.sub(r'^time=.*? msg="(.*)"$', r"\1", said).replace('\\"', '"').strip(" .")
+        raise UsageError(f"The image {about} can't be read. {command[0]} says: {said}.")
+    return done.stdout
+
+
+def _remove(folder: Path) -> None:
+    """Delete a tree in which folders may be read-only."""
+    for parent, names, _ in os.walk(folder):
+        for path in (Path(parent, name) for name in names):
+            if not path.is_symlink():
+                path.chmod(0o700)
+    shutil.rmtree(folder, ignore_errors=True)
