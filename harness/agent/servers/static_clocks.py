@@ -84,7 +84,8 @@ def _trace(requests: int, answers: int, files: Mapping[str, str]) -> NoReturn:
         signal.set_wakeup_fd(-1)
         for number in (signal.SIGTERM, signal.SIGCHLD):
             signal.signal(number, signal.SIG_DFL)
-        _ptrace(SEIZE, *WORD.unpack(os.read(requests, WORD.size)), 0, TRACE_FORK_VFORK_EXEC)
+        (pid,) = WORD.unpack(os.read(requests, WORD.size))
+        _ptrace(SEIZE, pid, 0, TRACE_FORK_VFORK_EXEC)
         os.close(answers)
         while True:
             # To exit between taking an event and handling it would lose a signal of the server.

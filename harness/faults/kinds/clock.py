@@ -149,7 +149,7 @@ class ClockJump(_ClockFault):
 
 def too_small(records: Sequence[FaultRecord]) -> dict[str, str]:
     """Say of each clock fault, by id, that it is no evidence, if none of its kind moved a clock by much."""
-    found = {}
+    found: dict[str, str] = {}
     for kind in (ClockJump.name, ClockSkew.name):
         own = [each for each in records if each.fault == kind and each.took_effect]
         settings = [line for each in own for line in each.evidence if "offset" in line]
