@@ -69,7 +69,8 @@ def render_campaign(
             commands = [f"next:   add --seed {verdict['first_seed'] + verdict['runs']} to search further"]
         return joined([[*head, *indented(limits)], coverage, commands])
     worst, *others = verdict["violations"]
-    found = wrap(f"Found with {_seeds(worst['seeds'], worst['runs'])}.", width)
+    guided = " of a guided search; only the replay file repeats it alone" if verdict.get("guided") else ""
+    found = wrap(f"Found with {_seeds(worst['seeds'], worst['runs'])}{guided}.", width)
     for each in others:
         told = f"Also {each['kind']}, with {_seeds(each['seeds'], each['runs'])}: {each['summary']}"
         found += wrap(told, width, rest=GAP)

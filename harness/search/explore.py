@@ -7,6 +7,7 @@ and not on how many processes share the work.
 from __future__ import annotations
 
 from contextlib import nullcontext
+from dataclasses import replace
 from itertools import count
 from time import monotonic
 from typing import TYPE_CHECKING
@@ -95,7 +96,7 @@ def explore(
     if isinstance(seeds, int):
         seeds = range(first, first + seeds)
     runs = (guided_runs if guided else in_order)(task, count(first) if seeds is None else seeds, jobs)
-    return _count(runs, Tally(task, first), seconds, progress, keep_going=keep_going)
+    return replace(_count(runs, Tally(task, first), seconds, progress, keep_going=keep_going), guided=guided)
 
 
 def _count(

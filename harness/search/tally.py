@@ -65,6 +65,8 @@ class SearchResult:
     extent: Extent = field(default_factory=Extent, compare=False)
     outcomes: Mapping[str, int] = field(default_factory=dict)
     """The number of operations that ended as ok, fail and info."""
+    guided: bool = False
+    """Whether it had feedback. Then every other run is known by its number, which is no seed to run alone."""
     cases: Mapping[int, RunSpec] = field(default_factory=dict)
     """The cases of a guided search that did not pass and don't follow from their seeds alone."""
 

@@ -37,6 +37,7 @@ def verdict_of(campaign: SearchResult, files: Mapping[int, str]) -> dict[str, An
         "system": campaign.task.system,
         "bugs": list(campaign.task.bugs),
         "first_seed": campaign.first,
+        "guided": campaign.guided,
         "runs": campaign.runs,
         "virtual_hours": round(campaign.virtual / HOUR, 4),
         "node_steps": campaign.steps,

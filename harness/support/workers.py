@@ -33,6 +33,11 @@ if TYPE_CHECKING:
 HANDFUL = 8
 """Numbers that a worker gets at a time."""
 
+QUEUED = 3
+"""Tasks that `in_order` keeps at each worker, so that none waits for the parent to be scheduled."""
+
+COLLECTION_INTERVAL_SECONDS = 0.5
+
 LONGEST_TASK = 300.0
 """Seconds after which a task that has not ended is taken for one that never will."""
 
@@ -79,8 +84,8 @@ def in_order(job: Job, tasks: Iterable[Any], jobs: int, ahead: int = 4096) -> Ge
     rest, waiting, done = iter(tasks), deque[Any](), dict[Any, Any]()
     with Pool(job, jobs) as pool:
         while True:
-            for task in islice(rest, min(jobs - len(waiting) + len(done), ahead - len(waiting))):
-                pool.offer(task)
+            for task in islice(rest, min(QUEUED * jobs - len(waiting) + len(done), ahead - len(waiting))):
+                pool.queue(task)
                 waiting.append(task)
             if not waiting:
                 return
@@ -160,6 +165,10 @@ class Pool:
             idle.give([task])
         return idle is not None
 
+    def queue(self, task: Any) -> None:
+        """Give one task to the worker that has the fewest."""
+        min(self._workers, key=lambda worker: len(worker.open)).give([task])
+
     def collect(self, timeout: float | None) -> Iterator[tuple[Any, Any]]:
         """Yield (task, result) from each worker that has one, after waiting for the first.
 
@@ -222,8 +231,9 @@ class _Worker:
 
     def give(self, handful: list[Any]) -> None:
         """Hand out these tasks."""
+        if not self.open:
+            self.since = monotonic()
         self.open.extend(handful)
-        self.since = monotonic()
         if handful:
             with contextlib.suppress(BrokenPipeError):  # it died, which shows when it is read from
                 self.pipe.send(handful)
@@ -272,10 +282,13 @@ def _work(pipe: Connection, job: Job, inherited: list[Connection]) -> None:
     task: Callable[[Any], Any] | None = None
     # A run makes objects by the hundred thousand and hardly a cycle: collecting meanwhile finds nothing.
     gc.disable()
+    collected = monotonic()
     with contextlib.suppress(EOFError, BrokenPipeError, ConnectionResetError):
         while True:
             numbers = pipe.recv()
-            gc.collect()
+            if monotonic() - collected > COLLECTION_INTERVAL_SECONDS:
+                gc.collect()
+                collected = monotonic()
             for number in numbers:
                 try:
                     if task is None:
