@@ -90,7 +90,8 @@ def check_history(  # noqa: C901 - one branch for each way to decide
         from .isolation.set_reads import check_set  # noqa: PLC0415  hardly ever asked for
 
         return check_set(history, model, level, budget)
-    if level in OF_REGISTERS and not model.dependencies and usual:
+    is_causal_bank = level == CAUSAL and model.name in BANKS
+    if level in OF_REGISTERS and not model.dependencies and usual and not is_causal_bank:
         from .isolation.single_operations import check_operations  # noqa: PLC0415  as above
 
         start = model.initial if initial is UNSET else initial

@@ -1,1 +1,1 @@
-"""Decides which isolation a history of transactions shows: Adya's anomalies, over a graph of dependencies."""
+"""Checkers of transaction isolation levels, based on Adya's anomalies in a dependency graph."""

@@ -1,9 +1,9 @@
-"""Decides isolation levels of a bank by what its balances add up to.
+"""Isolation levels of a bank, decided by the sum of its balances.
 
-Transfers move money and make none, so every snapshot of all accounts has the same total. A read with another
-one saw half of a transfer, or an update was lost: parallel snapshot isolation and all stronger levels forbid
-both. A right total proves less, as balances don't tell which transfers a read saw. Then a linearization has
-to, and where there is none either, the level stays open.
+Transfers preserve the total, so every snapshot of all accounts has the same one. A read with another total
+saw half of a transfer, or an update was lost. Parallel snapshot isolation and all stronger levels forbid
+both. Correct totals prove no level, because balances don't show which transfers a read saw. So a history is
+valid only if it is linearizable, and otherwise unknown.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def check_bank(history: History, model: Model, level: str, initial: Any, budget:
 
 
 def _wrong_total(history: History, initial: Any) -> tuple[str, Operation] | None:
-    """Return the first read whose balances add up to something else than before."""
+    """Return a summary and the first read whose total differs from the initial or first one."""
     totals: dict[int, float | None] = {}
     for index, operation in enumerate(history):
         if operation.f != "read" or operation.status != "ok":

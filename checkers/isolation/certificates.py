@@ -1,4 +1,4 @@
-"""Makes the certificates of verdicts on isolation; docs/certificates.md describes them."""
+"""Builds the certificates of isolation verdicts. docs/certificates.md describes the formats."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ LISTS = "list-append"
 
 
 def of_serial_order(inference: Inference, model: str, serial: Column) -> dict[str, Any]:
-    """Return a strictly serial order as the linearization of each group of objects.
+    """Return a strictly serial order as one linearization for each key of the history.
 
-    Strict serializability is linearizability of transactions, which is local: what is left of a linearization
-    on some objects is one of theirs.
+    Strict serializability is linearizability of transactions. A linearization restricted to one independent
+    key is a linearization of that key.
     """
     history = inference.transactions.history
     groups = picked(history.key, serial)
@@ -36,7 +36,7 @@ def of_serial_order(inference: Inference, model: str, serial: Column) -> dict[st
 
 
 def of_commit_order(inference: Inference, model: str, consistency: str, found: CommitOrder) -> dict[str, Any]:
-    """Return an order of commits with the snapshots that were read."""
+    """Return a commit order with each transaction's snapshot."""
     invoke = inference.transactions.history.invoke
     return {
         "kind": "commit-order",
@@ -48,11 +48,10 @@ def of_commit_order(inference: Inference, model: str, consistency: str, found: C
 
 
 def of_anomaly(inference: Inference, model: str, consistency: str, violation: Violation) -> dict[str, Any]:
-    """Return the transactions of an anomaly, and why some precede others if they run in a circle.
+    """Return the proof of a violation: an `anomaly` with its edges, or a `no-order`.
 
-    Registers don't tell in which order their values came, nor do lists that nobody read, and some edges hold
-    only as a transaction had to see another one. There the transactions alone are the proof, as no order
-    explains them.
+    The verifier can derive an edge from reads only on lists, and only if no version order was inferred or
+    assumed. In all other cases it gets the transactions alone, and tries every order of them.
     """
     about = [operation["position"] for operation in violation.evidence["operations"]]
     if model != LISTS or "every_order" in violation.evidence:
@@ -74,7 +73,7 @@ def of_anomaly(inference: Inference, model: str, consistency: str, violation: Vi
 
 
 def _assumed(inference: Inference, model: str) -> dict[str, Any]:
-    """Return how the history was read."""
+    """Return the fields that state how the history was interpreted."""
     return {
         "model": model,
         "initial": dict(inference.initial),

@@ -1,8 +1,9 @@
-"""Decides whether a history of transactions has an isolation level, and proves it.
+"""Entry point of the isolation checker: decides one level of a history of transactions, with a certificate.
 
-Dependencies between transactions are inferred, as the model's data type allows it (`inference`). If they and
-real time leave an order, the history is strictly serializable, and so has every other level. Otherwise its
-anomalies are named by their shortest cycles (`cycles`), and say which levels are ruled out (`levels`).
+The model infers the dependencies between transactions (`inference`). If these and real time admit a serial
+order, the history is strictly serializable and has every other level too. Otherwise the checker looks for
+anomalies that the level forbids (`levels`), and reports each by its shortest cycle (`cycles`). Where the
+version order is a guess, a cycle only leads to another guess, until all orders are excluded.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from .certificates import of_anomaly, of_commit_order, of_serial_order
 from .choices import NoOrderError, SolverMissingError
 from .commit_order import serial_order, snapshot_order
 from .cycles import find_cycles
-from .dependency_graph import ALL, DEPENDENCIES
+from .dependency_graph import ALL_EDGES, DEPENDENCIES
 from .evidence import violation_of_cycle, violation_of_flaw
 from .inference import graph_of
 from .sources import session_edges, sessions
@@ -43,9 +44,9 @@ if TYPE_CHECKING:
 
 
 STRICT, WEAKER = "LIN", "ISO"
-"""The kinds of violations. Strict serializability is linearizability of transactions, so that has one name.
+"""The violation kinds. Strict serializability is linearizability of transactions, and shares its kind.
 
-The anomaly is no kind: a smaller run of the same bug may show another one.
+The anomaly is not used as the kind, because a shrunk run of the same bug may show another anomaly.
 """
 METHOD = "dependencies"
 DIRTY_READ_LEVELS = levels.implied("strong-read-uncommitted")
@@ -68,10 +69,10 @@ def check_isolation(
     budget: Budget | None = None,
     clock: Callable[[], float] = time.monotonic,
 ) -> CheckResult:
-    """Decide whether a history has an isolation level; `model` says what its transactions act on.
+    """Decide whether a history has an isolation level. `model` says whether it acts on lists or registers.
 
-    `initial` is what registers held at first, by name; all others held null. `assume` is one of
-    `levels.ASSUMPTIONS`.
+    `initial` maps registers to their initial values; all others begin as null. `assume` holds names from
+    `levels.ASSUMPTIONS`, separated by commas.
 
     Raises:
         ModelMismatch: an operation is no transaction of this model.
@@ -181,7 +182,7 @@ def _reorderings(inference: Inference, level: str) -> Iterator[Inference]:
 
 
 def _rule_out(inference: Inference, consistency: str, violations: Sequence[Violation], model: str) -> str:
-    """Say which level is ruled out, and which weaker one holds, the strongest that does."""
+    """Return a sentence that names the failed level and the strongest weaker one that holds."""
     found = {violation.kind for violation in violations}
     for level in reversed(levels.LEVELS):
         if (
@@ -199,9 +200,9 @@ def _rule_out(inference: Inference, consistency: str, violations: Sequence[Viola
 
 
 def _explain(inference: Inference, consistency: str, model: str) -> CheckResult | None:
-    """Return the verdict of valid with an order that proves it, or None if these dependencies have none.
+    """Return a valid verdict with a commit order that proves it, or None if the dependencies admit none.
 
-    An order for a stronger level will do, which is most easily found.
+    A strictly serial order is tried first, because it is the cheapest to find and proves every level.
     """
     graph, committed = graph_of(inference, inference.edges), inference.committed
     found = serial_order(graph, DEPENDENCIES, committed)
@@ -209,7 +210,7 @@ def _explain(inference: Inference, consistency: str, model: str) -> CheckResult 
         total = len(found.transactions)
         many = "1 transaction has" if total == 1 else f"{total:,} transactions have"
         reason = f"{many} a serial order that respects real time."
-        if inference.transactions.history.versions:  # a linearization says nothing of them
+        if inference.transactions.history.versions:  # a linearization would not prove their order
             proof = of_commit_order(inference, model, levels.DEFAULT, found)
         else:
             proof = of_serial_order(inference, model, found.transactions)
@@ -220,7 +221,7 @@ def _explain(inference: Inference, consistency: str, model: str) -> CheckResult 
     if wanted & {"causal", "strong-session-read-uncommitted"}:
         graph = _in_sessions(inference, inference.edges)
     if wanted & {"repeatable-read", "serializable"}:
-        found = serial_order(graph, ALL, committed, in_time=False)
+        found = serial_order(graph, ALL_EDGES, committed, in_time=False)
         how = "a serial order"
     else:
         found = snapshot_order(graph, committed, in_time=levels.is_strong(consistency))
@@ -233,7 +234,7 @@ def _explain(inference: Inference, consistency: str, model: str) -> CheckResult 
 
 
 def _in_sessions(inference: Inference, edges: Edges) -> Graph:
-    """Return the graph of some edges and the order of each session."""
+    """Return the graph of these edges and the session order."""
     history = inference.transactions
     clients = sessions(history.process, history.returned, history.status)
     return graph_of(inference, edges, session_edges(clients))

@@ -1,9 +1,8 @@
-"""Learns in which order things came from the cycles that other orders would make.
+"""Constraints on the version order, learned from forbidden cycles.
 
-Each cycle that may not be excludes one combination of orders. If that is a single order, its opposite is
-certain, and so on. What combinations are left after that is for a SAT solver (python-sat, the extra
-`solver`): it names orders that nothing excludes so far, or says that there are none, and which cycles it
-needed to know that.
+Each forbidden cycle excludes one combination of ordered pairs of writes: a clause. Unit propagation settles
+most pairs. A SAT solver (python-sat, the extra `solver`) handles the remaining clauses. It returns an
+assignment, or an unsatisfiable core that becomes the proof.
 """
 
 from __future__ import annotations
@@ -14,18 +13,18 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
 Pair = tuple[int, int]
-"""Two things of which the first one came before the second."""
+"""Two writes, of which the first is the older."""
 Reason = TypeVar("Reason")
 MAX_PRUNED_COMBINATIONS = 30
-"""Of more combinations, none is left out for the sake of a shorter proof."""
+"""A core of more clauses is not minimized."""
 
 
 class SolverMissingError(Exception):
-    """Combinations of orders are left, and python-sat is not installed."""
+    """Unit propagation left clauses open, and python-sat is not installed."""
 
 
 class NoOrderError(Exception, Generic[Reason]):
-    """Every order is excluded, for these reasons."""
+    """Every version order is excluded, for these reasons."""
 
     def __init__(self, reasons: Collection[Reason]) -> None:
         super().__init__()
@@ -33,37 +32,36 @@ class NoOrderError(Exception, Generic[Reason]):
 
 
 class Choices(Generic[Reason]):
-    """The combinations that are excluded, each with its reason."""
+    """The excluded combinations of pairs, each with its reason."""
 
     def __init__(self, *, concise: bool = True) -> None:
         self._concise = concise
         self._excluded: list[tuple[frozenset[Pair], Reason]] = []
         self._certain: dict[Pair, frozenset[int]] = {}
-        """Orders whose opposite is impossible, and the combinations from which that follows."""
+        """The pairs that propagation has forced, each with the clauses that force it."""
 
     def copy(self) -> Choices[Reason]:
-        """Return choices that can learn more while these stay as they are."""
         copied = Choices[Reason](concise=self._concise)
         copied._excluded, copied._certain = list(self._excluded), dict(self._certain)
         return copied
 
     def exclude(self, pairs: Collection[Pair], reason: Reason) -> None:
-        """Learn that these orders can't all hold."""
+        """Record that these pairs can't all hold."""
         self._excluded.append((frozenset(pairs), reason))
 
     def decide(self) -> Collection[Pair]:
-        """Return orders that nothing excludes so far.
+        """Return pairs that satisfy all clauses.
 
         Raises:
-            NoOrderError: there are none.
-            SolverMissingError: to know them takes a solver.
+            NoOrderError: the clauses are unsatisfiable.
+            SolverMissingError: propagation does not decide them, and there is no solver.
         """
         while any(self._conclude(number) for number in range(len(self._excluded))):
             pass
         return self._solve() if any(self._left()) else self._certain
 
     def _conclude(self, number: int) -> bool:
-        """Make certain what a combination leaves no choice about; tell whether that is new."""
+        """Propagate one clause, and tell whether it forced a new pair."""
         pairs, _ = self._excluded[number]
         unknown = [pair for pair in pairs if pair not in self._certain]
         if len(unknown) > 1 or any(_opposite(pair) in self._certain for pair in unknown):
@@ -75,7 +73,7 @@ class Choices(Generic[Reason]):
         return True
 
     def _fewest(self, numbers: list[int]) -> list[Reason]:
-        """Leave combinations out while the others exclude every order as well; return their reasons."""
+        """Minimize an unsatisfiable set of clauses, and return their reasons."""
         for number in numbers if self._concise and len(numbers) <= MAX_PRUNED_COMBINATIONS else ():
             without = Choices[Reason](concise=False)
             without._excluded = [self._excluded[each] for each in numbers if each != number]
@@ -86,7 +84,7 @@ class Choices(Generic[Reason]):
         return [self._excluded[number][1] for number in numbers]
 
     def _left(self) -> Iterator[Collection[Pair]]:
-        """Yield the combinations that are possible as far as is certain."""
+        """Yield the clauses that the forced pairs do not satisfy yet."""
         for pairs, _ in self._excluded:
             if not any(_opposite(pair) in self._certain for pair in pairs):
                 yield pairs

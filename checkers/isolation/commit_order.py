@@ -1,13 +1,13 @@
-"""Finds the order in which transactions can have committed, and the snapshot that each of them read.
+"""Finds a commit order of the transactions, and the snapshot that each one read.
 
-*One after the other.* Without cycles, and with real time where it counts, any order of the dependencies will
-do: each transaction saw all that committed before.
+*Serial orders.* Any topological order of an acyclic dependency graph will do, with real time where the level
+needs it. Each transaction then saw all that committed before it.
 
-*On snapshots* (Cerone & Gotsman 2016). Split each transaction into a start and a commit. Who wrote what it
-read or wrote over committed before its start (ww, wr); whoever wrote over what it read committed after it
-(rw). Two nodes for each transaction, by the state in which the automaton `NOT_ADJACENT` reaches it, say just
-that: the first one is its start, and it commits when both have come. So the history has snapshot isolation if
-these nodes have an order.
+*Snapshots* (Cerone & Gotsman 2016). Split each transaction into a start and a commit. The source of a ww or
+wr edge commits before the target starts. The source of an rw edge starts before the target commits. Unfolding
+the graph by the automaton `NOT_ADJACENT` gives two nodes for each transaction with exactly these constraints:
+the first node is the start, and the transaction commits at the later of the two. The history has snapshot
+isolation if the unfolded graph is acyclic.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ ON_SNAPSHOTS = tuple({**steps, PROCESS: 0} for steps in NOT_ADJACENT)
 
 
 class CommitOrder(NamedTuple):
-    """Transactions in the order of their commits; each saw what the first so many had left."""
+    """Transactions in commit order, and the length of the prefix that each one saw."""
 
     transactions: Column
     snapshots: Column | None
-    """None: everything before."""
+    """None if each transaction saw all before it."""
 
 
 def serial_order(graph: Graph, mask: int, committed: Column, *, in_time: bool = True) -> CommitOrder | None:
@@ -59,9 +59,9 @@ def snapshot_order(graph: Graph, committed: Column, *, in_time: bool) -> CommitO
 
 
 def likely_order(graph: Graph) -> Column:
-    """Return the nodes in an order that respects all dependencies but those in circles, and time if it can.
+    """Return the nodes in an order that respects all dependencies outside cycles, and real time if possible.
 
-    Where a history is nearly serial, that is nearly how it went.
+    For a nearly serial history this is close to the true commit order.
     """
     found = order(graph, DEPENDENCIES)
     places = places_in_order(found.component)[::-1]  # components are numbered from the last one
@@ -71,9 +71,9 @@ def likely_order(graph: Graph) -> Column:
 
 @kernel
 def _commit(places: Column, committed: Column, states: int, done: Column) -> int:
-    """Leave the committed transactions in the last `places`, and return where they begin.
+    """Move the committed transactions to the end of `places`, and return the index of the first.
 
-    Each has so many nodes, and commits at the last one. Junctions are behind all transactions.
+    Each transaction has `states` nodes, and commits at the last of them. Junctions are dropped.
     """
     begin = len(places)
     for at in range(len(places) - 1, -1, -1):
@@ -89,13 +89,13 @@ def _commit(places: Column, committed: Column, states: int, done: Column) -> int
 def _take_late_snapshots(
     first: Column, target: Column, label: Column, transactions: Column, place: Column, snapshots: Column
 ) -> None:
-    """Let each transaction see all that committed before it, up to whoever wrote over what it read.
+    """Give each transaction the latest possible snapshot: up to the first overwriter of what it read.
 
-    So it misses as little as possible of what nobody knows to be in conflict with it.
+    An earlier snapshot could miss a conflicting writer to which the graph has no edge.
     """
     for number in range(len(transactions)):
         place[transactions[number]] = number
-    for node in range(len(snapshots), len(place)):  # a junction has the first place of those behind it
+    for node in range(len(snapshots), len(place)):  # a junction takes the earliest place of its targets
         for edge in range(first[node], first[node + 1]):
             place[node] = min(place[node], place[target[edge]])
     for node in range(len(snapshots)):
@@ -106,7 +106,7 @@ def _take_late_snapshots(
 
 
 def _places(graph: Graph, found: Order, *, in_time: bool) -> Column | None:
-    """Return the nodes of a graph in order, or None if there is none."""
+    """Return the nodes in topological order, or None if no order exists."""
     if not found.acyclic:
         return None
     nodes = len(graph.invoke)
@@ -128,9 +128,9 @@ def _sort(
     ends: Column,
     serial: Column,
 ) -> bool:
-    """Order the nodes topologically in `places`, and in `serial` by their points first.
+    """Sort the nodes topologically into `places`, and by their points (see `dependency_graph`) into `serial`.
 
-    Returns whether each point lies before the node's return, so that `serial` respects real time.
+    Returns whether every point precedes its node's return, so that `serial` respects real time.
     """
     nodes, possible = len(component), True
     for node in range(nodes):

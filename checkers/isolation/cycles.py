@@ -1,14 +1,13 @@
-"""Finds the shortest cycle of each class of anomalies.
+"""Finds the shortest cycle of each anomaly class in a dependency graph.
 
-A class is a regular language of edges: a cycle begins with an edge of one kind, and an automaton reads the
-others. So the graph is unfolded by that automaton, and one search serves all: breadth first from the head of
-each such edge back to its tail. It looks for short cycles first and goes no deeper than the best one so far
-allows, and it stays among nodes that lie on cycles at all.
+A class is a regular language of edge kinds: a cycle begins with an edge of one kind, and an automaton accepts
+the rest. The graph is unfolded by that automaton, so one search serves all classes: breadth first, from the
+head of each beginning edge back to its tail. The search deepens iteratively, is bounded by the best cycle so
+far, and stays within strongly connected components.
 
-With *real time* a shortest cycle has just one such edge. For if A returned before B was invoked, and C before
-D, then A returned before D was invoked, or C before B: one of the two edges leaves out a part of the cycle,
-and the other edge with it. So a path from a transaction to one that had returned by then is all that is
-looked for.
+A shortest cycle has at most one *real-time* edge. If A returned before B was invoked, and C before D, then A
+returned before D was invoked or C before B. That edge is a shortcut past one of the two. So it is enough to
+find a path from a transaction to one that had returned when it was invoked.
 """
 
 from __future__ import annotations
@@ -20,10 +19,10 @@ from splitbrain.kernels.runtime import kernel
 
 from . import levels
 from .dependency_graph import (
+    BEFORE_ALL,
     CONTINUED,
     DEPENDENCIES,
-    EVER,
-    KINDS,
+    KIND_COUNT,
     PROCESS,
     RW,
     UPDATE,
@@ -44,13 +43,13 @@ if TYPE_CHECKING:
     from .graph_parts import Part
 
 REALTIME = 5
-"""The kind of an edge in a cycle: its source had returned when its target was invoked."""
+"""An edge kind that occurs only in cycles: the source had returned when the target was invoked."""
 IN_TIME = -1
-"""As the goal of a search: any transaction that had returned when the first one was invoked."""
+"""As a search goal: any transaction that had returned when the start was invoked."""
 
 
 class Edge(NamedTuple):
-    """An edge of a cycle, and the action that shows it (-1 for an order in time)."""
+    """An edge of a cycle, and the action that causes it (-1 for session and real-time edges)."""
 
     source: int
     target: int
@@ -64,11 +63,11 @@ class Cycle(NamedTuple):
     anomaly: str
     edges: tuple[Edge, ...]
     beside: tuple[Edge, ...] = ()
-    """Edges beside the cycle, without which some of its own would not hold."""
+    """Edges outside the cycle that justify some of its edges."""
 
 
 class Shape(NamedTuple):
-    """What the cycles of a class look like: the kind of one edge, and what follows it from state 0 on."""
+    """The cycles of a class: the kind of the first edge, and an automaton for the rest, from state 0."""
 
     begins: int
     steps: tuple[Mapping[int, int], ...]
@@ -76,13 +75,13 @@ class Shape(NamedTuple):
 
 
 def _shapes(*ordered: int) -> dict[str, Shape]:
-    """Return the classes, the worst first; edges of the kinds `ordered` count as if information flowed."""
+    """Return the classes, most severe first. Edges of the kinds `ordered` count like ww edges."""
     flows = (WW, WR, *ordered)
     snapshots = (*flows, UPDATE)
     apart = (
-        dict.fromkeys(snapshots, 1),  # behind the first rw edge
+        dict.fromkeys(snapshots, 1),  # after the first rw edge
         {**dict.fromkeys(snapshots, 1), RW: 2},
-        dict.fromkeys(snapshots, 3),  # behind another one
+        dict.fromkeys(snapshots, 3),  # after a second one
         {**dict.fromkeys(snapshots, 3), RW: 2},
     )
     return {
@@ -96,18 +95,18 @@ def _shapes(*ordered: int) -> dict[str, Shape]:
 
 CLASSES = ((_shapes(), "", DEPENDENCIES), (_shapes(PROCESS), levels.PROCESS, DEPENDENCIES | only(PROCESS)))
 NOT_ADJACENT = ({WW: 0, WR: 0, UPDATE: 0, RW: 1}, {WW: 0, WR: 0, UPDATE: 0})
-"""The automaton of paths without two rw edges in a row: those that snapshot isolation must not close."""
+"""Accepts paths without two consecutive rw edges. Snapshot isolation forbids cycles of this form."""
 _ONE_STATE = ({WW: 0, WR: 0, RW: 0},)
 
 
 def find_cycles(
     graph: Graph, in_sessions: Callable[[], Graph], forbidden: Collection[str]
 ) -> Iterator[Cycle]:
-    """Yield the shortest cycle of each class that is forbidden, the worst classes first.
+    """Yield the shortest cycle of each forbidden class, most severe first.
 
-    A class with sessions or real time is looked for only where the history doesn't show it without them, and
-    not at all where nobody was invoked too late: the order of a session is one in time. `in_sessions` returns
-    the graph with that order.
+    The session and real-time forms of a class are searched only if the plain form was not found, and only if
+    some dependency contradicts real time, of which session order is a part. `in_sessions` returns the graph
+    with session edges.
     """
     found: set[str] = set()
     ordered = order(graph, DEPENDENCIES)
@@ -135,7 +134,7 @@ def find_cycles(
 
 
 def classify(edges: Sequence[Edge]) -> str:
-    """Name the class of a cycle, whatever orders its transactions in time."""
+    """Name the class of a cycle, without the suffix for session or real-time edges."""
     kinds = [edge.kind for edge in edges]
     antidependencies = kinds.count(RW) or int(UPDATE in kinds)
     if antidependencies == 0:
@@ -162,13 +161,13 @@ def shortest_cycle(part: Part, shape: Shape) -> tuple[Edge, ...]:
 
 
 def _shortest_in_time(part: Part, steps: Sequence[Mapping[int, int]]) -> tuple[Edge, ...]:
-    """Return the shortest cycle of an edge in real time and a path that an automaton accepts, or nothing."""
+    """Return the shortest cycle of one real-time edge and a path that the automaton accepts, or nothing."""
     states = len(steps)
     unfolded = unfold(part.graph, steps)
     if late_part(unfolded, ~0, order(unfolded, ~0)) is None:
         return ()
     invoked = enumerate(plain(part.graph.invoke))
-    starts = column([node * states for node, position in invoked if position != EVER])
+    starts = column([node * states for node, position in invoked if position != BEFORE_ALL])
     path = _search(unfolded, states, starts, filled(len(starts), IN_TIME))
     assert path is not None
     edges = _joined(path[1], part.nodes)
@@ -176,10 +175,10 @@ def _shortest_in_time(part: Part, steps: Sequence[Mapping[int, int]]) -> tuple[E
 
 
 def _joined(path: Sequence[tuple[int, int, int]], nodes: Sequence[int]) -> tuple[Edge, ...]:
-    """Return a path of sources, targets and labels as edges between transactions, without junctions."""
+    """Convert a path of (source, target, label) to edges between transactions, merging those at junctions."""
     edges: list[Edge] = []
     for source, target, label in path:
-        kind, action = int(label % KINDS), int(label // KINDS)
+        kind, action = int(label % KIND_COUNT), int(label // KIND_COUNT)
         if kind == CONTINUED:
             edges[-1] = edges[-1]._replace(target=int(nodes[target]))
         else:
@@ -199,7 +198,7 @@ def _edges_of_kind(
     starts: Column,
     goals: Column,
 ) -> int:
-    """Collect the edges of a kind, and between which nodes of the unfolded graph a path would close each."""
+    """Collect the edges of a kind, each with the start and goal of the unfolded path that would close it."""
     count = 0
     for node in range(len(first) - 1):
         for edge in range(first[node], first[node + 1]):
@@ -213,10 +212,10 @@ def _edges_of_kind(
 def _search(
     graph: Graph, states: int, starts: Column, goals: Column
 ) -> tuple[int, list[tuple[int, int, int]]] | None:
-    """Return the shortest path from a start to its goal, in the folded graph, and the place of that start."""
+    """Return the index of the start with the shortest path to its goal, and that path in the folded graph."""
     nodes = len(graph.invoke)
     shortest, limit = 0, 1
-    while shortest < nodes:  # short paths first: a search that goes far from each start would take for ever
+    while shortest < nodes:  # iterative deepening: an unbounded search from each start is quadratic
         scratch = [zeros(nodes) for _ in range(6)]
         number, length, more = _shortest_path(*graph, states, starts, goals, shortest, limit, *scratch)
         if length:
@@ -252,16 +251,16 @@ def _shortest_path(
     edges: Column,
     sources: Column,
 ) -> tuple[int, int, bool]:
-    """Find the shortest path of at most `limit` edges, where it is known that none has `shorter` or fewer.
+    """Find the shortest path of at most `limit` edges, given that none has `shorter` or fewer.
 
-    Returns the place of its start, its length, and whether there are longer paths; `edges` and `sources` hold
-    it from its end to its beginning. Who was invoked later than the start is on no shortest way back in time.
-    Edges that continue others count nothing: they are followed before anything else of their level.
+    Returns the index of its start, its length, and whether longer paths may exist. `edges` and `sources` hold
+    the path in reverse. A search for a real-time cycle skips nodes invoked after the start, which lie on no
+    shortest one. Edges out of junctions have length 0, so they are followed first within each level.
     """
     found, length, more = -1, 0, False
     for number in range(len(starts)):
         start, goal = starts[number], goals[number]
-        closed = start - start % states  # a cycle comes to its first transaction only once, in whatever state
+        closed = start - start % states  # a cycle does not revisit its first transaction in any state
         for state in range(states):
             seen[closed + state] = number + 1
         queue[0], came[start] = start, -1
@@ -287,7 +286,7 @@ def _shortest_path(
             for place in range(begin, end):
                 node = queue[place]
                 if goal >= 0 and node // states == goal // states:
-                    continue  # it came to the last transaction in a state that closes no cycle
+                    continue  # it reached the last transaction in a state that is not accepting
                 for edge in range(first[node], first[node + 1]):
                     after = target[edge]
                     if goal < 0 and invoke[after - after % states] > invoke[start]:

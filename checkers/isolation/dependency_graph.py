@@ -1,22 +1,22 @@
-"""The graph of dependencies between transactions (Adya 1999, section 3.1), and how it is ordered.
+"""The dependency graph of transactions (Adya 1999, section 3.1), its components and its topological order.
 
-    ww       the target wrote the next version of what the source wrote wr       the target read what the
-    source wrote rw       the target wrote the next version of what the source read (an antidependency)
-    process  the same client ran the source before the target update   the target wrote, like the source, what
-    the source had read: so it came later, or missed the source's
-             write. Beside it there is an rw edge; under snapshot isolation this one says more
+    ww        the target wrote the version after the source's
+    wr        the target read the source's version
+    rw        the target wrote the version after the one that the source read (an antidependency)
+    process   the same client ran the source before the target
+    update    both wrote a key that the source had read, and the source did not see the target's write. An rw
+              edge runs beside it. Under snapshot isolation the source must also have committed first
 
-Edges lie in compressed rows: those of node v are `first[v]` to `first[v + 1]`. Each has a label, which holds
-its kind and the action that shows it; from that its reason can be told later. Nodes behind the transactions
-are *junctions*: where each of many must come before each of many others, a node between them saves the
-product of the two. The edges that leave a junction continue those that enter it, so they count as nothing of
-their own.
+Edges are stored as compressed sparse rows: those of node v are `first[v]` to `first[v + 1]`. An edge's label
+holds its kind and the action that causes it, from which an explanation is built later. Nodes numbered after
+the transactions are *junctions*. Where m transactions precede n others, a junction needs m + n edges instead
+of m * n. An edge out of a junction continues the edge that entered it, and has no kind of its own.
 
-*Real time has no edges*, as there would be a quadratic number. Let the point of a transaction be the latest
-invocation among it and all that must come before it. If it lies behind the transaction's own return,
-something that had to come before was invoked after that return, and no order respects both. If no point does,
-then to order by points, and topologically among equals, respects both: a transaction that had returned when
-another was invoked has a point before its return, and the other one has a point at its invocation or later.
+*Real time has no edges*, because their number would be quadratic. Define the *point* of a transaction as the
+latest invocation among it and its ancestors. If a point lies after its transaction's return, some ancestor
+was invoked after that return, and no order respects both dependencies and real time. Otherwise sorting by
+points, and topologically among equal points, respects both: if A returned before B was invoked, A's point
+lies before that return, and B's at or after that invocation.
 """
 
 from __future__ import annotations
@@ -34,24 +34,24 @@ if TYPE_CHECKING:
 WW, WR, RW, PROCESS, CONTINUED = range(5)
 """The kinds of edges."""
 SEEN, UPDATE = 6, 7
-"""Two more: see `visibility`, and `list_dependencies`."""
-KINDS = 8
-"""A label is the action that shows an edge times `KINDS`, and the edge's kind."""
-EVER, FOREVER = -1, 1 << 62
-"""As the invocation of what was always there, and the return of what never returned."""
+"""Two more edge kinds, from `visibility` and `list_dependencies`."""
+KIND_COUNT = 8
+"""An edge's label is `action * KIND_COUNT + kind`."""
+BEFORE_ALL, FOREVER = -1, 1 << 62
+"""The invocation of a junction, and the return of a junction or an unfinished transaction."""
 
 
 def only(*kinds: int) -> int:
-    """Return the mask that selects edges of these kinds, and what continues them."""
+    """Return the mask that selects edges of these kinds, and their continuations out of junctions."""
     return sum(1 << kind for kind in {*kinds, CONTINUED})
 
 
 DEPENDENCIES = only(WW, WR, RW, UPDATE)
-ALL = DEPENDENCIES | only(PROCESS)
+ALL_EDGES = DEPENDENCIES | only(PROCESS)
 
 
 class Edges(NamedTuple):
-    """Edges as they are found: the first `total` entries of columns that may be longer."""
+    """An unsorted edge list: the first `total` entries of columns that may be longer."""
 
     source: Column
     target: Column
@@ -60,7 +60,7 @@ class Edges(NamedTuple):
 
 
 class Graph(NamedTuple):
-    """Edges in compressed rows, and the positions between which each node took effect (junctions: ever)."""
+    """Edges in compressed sparse rows, and the positions of each node's invocation and return."""
 
     first: Column
     target: Column
@@ -70,10 +70,10 @@ class Graph(NamedTuple):
 
 
 class Order(NamedTuple):
-    """The strongly connected components of a graph, and in which order they can follow each other.
+    """The strongly connected components of a graph, numbered in reverse topological order.
 
-    `component` numbers them from the last to the first, `size` counts their nodes, and `latest` is the node
-    that was invoked last among theirs and all that come before.
+    `component` is by node. By component, `size` counts its nodes, and `latest` is the last-invoked node among
+    its own and its ancestors.
     """
 
     component: Column
@@ -88,7 +88,7 @@ class Order(NamedTuple):
 
 
 def together(*some: Edges) -> Edges:
-    """Return several sets of edges as one."""
+    """Concatenate edge lists."""
     if len(some) == 1:
         return some[0]
     return Edges(
@@ -100,7 +100,7 @@ def together(*some: Edges) -> Edges:
 
 
 def build(edges: Edges, invoke: Column, returned: Column) -> Graph:
-    """Sort edges into rows, each in the order in which they were found."""
+    """Sort edges into rows by source, keeping their order within a row."""
     first = zeros(len(invoke) + 1)
     target, label = zeros(edges.total), zeros(edges.total)
     _sort_into_rows(edges.source, edges.target, edges.label, edges.total, first, target, label)
@@ -125,7 +125,7 @@ def _sort_into_rows(
 
 
 def order(graph: Graph, mask: int) -> Order:
-    """Order a graph by the edges whose kinds are in a mask."""
+    """Compute the components of the subgraph whose edge kinds are in a mask."""
     nodes = len(graph.invoke)
     component, size, reached, stack, path, edge_of = (zeros(nodes) for _ in range(6))
     latest = filled(nodes, -1)
@@ -163,8 +163,8 @@ def _components(
 ) -> int:
     """Number the strongly connected components by Tarjan's algorithm (1972), without recursion.
 
-    `reached` is 0 before a node is visited, then the least number of a visit that it is known to lead back
-    to, and -1 once its component is known. Until then `component` holds the number of the node's own visit.
+    `reached` is 0 for an unvisited node, then its lowlink, and -1 once its component is known. Until then
+    `component` holds the node's visit number.
     """
     found = 0
     for root in range(len(component)):
@@ -192,7 +192,7 @@ def _components(
                 continue
             depth -= 1
             visit = component[node]
-            if reached[node] < visit:  # it leads back, so its component began further up the path
+            if reached[node] < visit:  # its component has a root further up the path
                 reached[path[depth - 1]] = min(reached[path[depth - 1]], reached[node])
                 stack[waiting] = node
                 waiting += 1
@@ -224,12 +224,12 @@ def _points(
     latest: Column,
     count: int,
 ) -> None:
-    """Find the latest invocation before each component, from the first one on."""
+    """Compute `latest` for each component, in topological order."""
     total = 0
     for number in range(count):
         total += size[number]
         ends[number] = total
-    for node in range(len(component)):  # sorts the nodes by component; `ends` come to be where each begins
+    for node in range(len(component)):  # sorts the nodes by component; `ends` then holds their starts
         ends[component[node]] -= 1
         nodes[ends[component[node]]] = node
     for number in range(count - 1, -1, -1):
@@ -248,21 +248,20 @@ def _points(
 
 
 def unfold(graph: Graph, steps: Sequence[Mapping[int, int]]) -> Graph:
-    """Return the graph whose paths are those that an automaton accepts.
+    """Return the product of a graph and an automaton over edge kinds.
 
-    `steps` says for each state to which one an edge of a kind leads; kinds that it leaves out can't be taken.
-    Node v in state s is `v * len(steps) + s`. Real time leads to state 0, so the other states begin with no
-    invocation.
+    `steps[s]` maps each edge kind that state s allows to the next state. Node v in state s has the number `v
+    * len(steps) + s`. Real time leads to state 0, so nodes in other states have no invocation.
     """
     states = len(steps)
-    table = filled(states * KINDS, -1)
+    table = filled(states * KIND_COUNT, -1)
     for state, after in enumerate(steps):
-        table[state * KINDS + CONTINUED] = state
+        table[state * KIND_COUNT + CONTINUED] = state
         for kind, to in after.items():
-            table[state * KINDS + kind] = to
+            table[state * KIND_COUNT + kind] = to
     nodes = len(graph.invoke) * states
     first, returned = zeros(nodes + 1), zeros(nodes)
-    invoke = filled(nodes, EVER)
+    invoke = filled(nodes, BEFORE_ALL)
     _unfold_nodes(
         graph.first, graph.label, graph.invoke, graph.returned, table, states, first, invoke, returned
     )

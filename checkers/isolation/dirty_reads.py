@@ -30,7 +30,7 @@ class CommittedReads(NamedTuple):
 
 
 def without_dirty_reads(transactions: Transactions) -> CommittedReads:
-    """Return the transactions with only those elements in their reads that no unfinished one appended."""
+    """Return the transactions without the elements in their reads that a failed or timed-out one appended."""
     kind, key, owner, status, start, length, elements = (
         plain(getattr(transactions, name))
         for name in ("kind", "key", "owner", "status", "start", "length", "elements")

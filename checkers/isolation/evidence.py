@@ -1,4 +1,4 @@
-"""Makes violations of anomalies: the transactions, which must come before which, and why."""
+"""Turns anomalies into violations: the transactions involved, their edges, and a sentence for each edge."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ WHY = {WW: "ww", WR: "wr", RW: "rw", UPDATE: "update", PROCESS: "process", REALT
 
 
 def violation_of_cycle(cycle: Cycle, inference: Inference) -> Violation:
-    """Return a cycle with the reason of each edge.
+    """Return the violation that a cycle shows, with the reason of each edge.
 
-    Where some edge follows from whom a transaction had to see, the proof is that no order explains them all,
-    and the evidence says so (`every_order`).
+    The verifier can't derive a `SEEN` edge from a single read. If the cycle has one, the evidence is marked
+    `every_order`, and the certificate is a `no-order`.
     """
     edges = [_edge(edge, inference) for edge in cycle.edges]
     path = " ".join(f"{edge['from']} -{edge['why']}->" for edge in edges)
@@ -40,7 +40,7 @@ def violation_of_cycle(cycle: Cycle, inference: Inference) -> Violation:
 
 
 def either(possibilities: Sequence[tuple[str, Violation]]) -> Violation:
-    """Return several violations as one, where whatever is possible makes one of them, if so-and-so."""
+    """Merge violations, each under a condition on the version order, of which one condition must hold."""
     violations = [violation for _, violation in possibilities]
     main = min(violations, key=lambda each: len(levels.ruled_out([each.kind])))
     operations = {each["position"]: each for one in violations for each in one.evidence["operations"]}
@@ -59,7 +59,7 @@ def either(possibilities: Sequence[tuple[str, Violation]]) -> Violation:
 
 
 def violation_of_flaw(flaw: Flaw, inference: Inference) -> Violation:
-    """Return an anomaly that needs no cycle."""
+    """Return the violation of an anomaly that needs no cycle."""
     more = f" (the first of {flaw.times:,})" if flaw.times > 1 else ""
     return _violation(flaw.anomaly, flaw.text + more, flaw.transactions, [], inference)
 
@@ -72,7 +72,7 @@ def _violation(
     inference: Inference,
     beside: Sequence[dict[str, Any]] = (),
 ) -> Violation:
-    """Return evidence as all violations of histories have it."""
+    """Return a violation with the evidence fields that the reports expect."""
     evidence = {
         "operations": [described(inference.transactions.history[each]) for each in sorted(members)],
         "edges": edges,
@@ -97,7 +97,7 @@ def _edge(edge: Edge, inference: Inference) -> dict[str, Any]:
 
 
 def _seen(edge: Edge, inference: Inference) -> dict[str, str]:
-    """Say which version is the newer one, as whoever read it saw the writer of the other one."""
+    """Explain a `SEEN` edge: a transaction read one version of a key, and saw the writer of another."""
     transactions = inference.transactions
     reader, invoke = transactions.owner[edge.action], transactions.invoke
     initial = edge.source == reader
@@ -109,7 +109,7 @@ def _seen(edge: Edge, inference: Inference) -> dict[str, str]:
 
 
 def described(operation: Operation) -> dict[str, Any]:
-    """Return an operation as evidence holds it."""
+    """Return an operation in the JSON form that evidence uses."""
     return {
         "position": operation.invoke,
         "process": operation.process,

@@ -16,7 +16,7 @@ from splitbrain.histories.columns import plain
 from splitbrain.kernels.runtime import pause
 
 from .cycles import Cycle, Edge, classify
-from .dependency_graph import KINDS, RW, WW
+from .dependency_graph import KIND_COUNT, RW, WW
 from .transactions import WRITE
 
 if TYPE_CHECKING:
@@ -78,7 +78,9 @@ class _Graph:
                 self._reads.setdefault((self._key[action], source), []).append(action)
         self._edges: list[dict[int, tuple[Edge, int]]] = [{} for _ in committed]
         for source, target, label in zip(*(plain(each[: known.total]) for each in known[:3]), strict=True):
-            self._edges[source].setdefault(target, (Edge(source, target, label % KINDS, label // KINDS), -1))
+            self._edges[source].setdefault(
+                target, (Edge(source, target, label % KIND_COUNT, label // KIND_COUNT), -1)
+            )
         self._forced: dict[Edge, Pair] = {}
         self._closing: dict[Pair, tuple[Edge, int]] = {}
         self._reaches: list[int] = []

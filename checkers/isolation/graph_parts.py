@@ -1,9 +1,10 @@
-"""Cuts out the part of a dependency graph in which cycles are looked for.
+"""Extracts the subgraph of a dependency graph in which cycles are searched.
 
-A search that goes through a million transactions for each of many beginnings would never end. But cycles lie
-in strongly connected components, and those with an order in time among few transactions: if T was invoked
-after R had returned, and a shortest path leads from T to R, then everybody between them was running when R
-returned. For who had returned by then, or was invoked later, makes a shorter cycle with T or with R.
+A search through a million transactions from each of many starts would take too long. Ordinary cycles lie
+within strongly connected components. A cycle with a real-time edge lies among few transactions too: let T be
+invoked after R returned, with a shortest path from T to R. Then every transaction inside the path was running
+when R returned. One that had already returned, or was invoked later, would form a shorter cycle with T or
+with R.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from splitbrain.histories.columns import filled, largest, zeros
 from splitbrain.kernels.runtime import kernel
 
-from .dependency_graph import EVER, Graph, order
+from .dependency_graph import BEFORE_ALL, Graph, order
 
 if TYPE_CHECKING:
     from splitbrain.histories.columns import Column
@@ -22,16 +23,16 @@ if TYPE_CHECKING:
 
 
 class Part(NamedTuple):
-    """Some nodes of a graph with the edges between them; `nodes` are their numbers there."""
+    """An induced subgraph. `nodes` holds each node's number in the whole graph."""
 
     graph: Graph
     nodes: Column
 
 
 def cyclic_part(graph: Graph, mask: int, ordered: Order | None = None) -> Part | None:
-    """Return the nodes that lie on cycles, with the edges of a mask that do, or None if there are none.
+    """Return the subgraph of the nodes and masked edges that lie on cycles, or None if there are none.
 
-    `ordered` is the graph's order by these edges, where somebody knows it already.
+    `ordered` is the result of `order(graph, mask)`, if the caller has it.
     """
     found = ordered or order(graph, mask)
     if found.acyclic:
@@ -42,7 +43,7 @@ def cyclic_part(graph: Graph, mask: int, ordered: Order | None = None) -> Part |
 
 
 def part_of(graph: Graph, mask: int, chosen: Column, group: Column) -> Part:
-    """Return some nodes with the edges of a mask that join two of one group."""
+    """Return the chosen nodes, with the masked edges that join two nodes of one group."""
     number = filled(len(graph.invoke), -1)
     nodes, edges = _number_chosen(graph.first, graph.target, graph.label, mask, chosen, group, number)
     first, invoke, returned = (zeros(size) for size in (nodes + 1, nodes, nodes))
@@ -106,11 +107,7 @@ def _copy_chosen(
 
 
 def late_part(graph: Graph, mask: int, ordered: Order) -> Part | None:
-    """Return who lies on cycles with one order in time, or None if there are none.
-
-    They have an edge that is in the mask from each transaction but the last one, which had returned when the
-    first one was invoked.
-    """
+    """Return the subgraph that holds all shortest cycles with a real-time edge, or None if there are none."""
     returns = zeros(largest(graph.invoke, 0) + 3)
     if not _mark_returns(ordered.component, ordered.latest, graph.invoke, graph.returned, returns):
         return None
@@ -125,7 +122,7 @@ def late_part(graph: Graph, mask: int, ordered: Order) -> Part | None:
 def _mark_returns(
     component: Column, latest: Column, invoke: Column, returned: Column, returns: Column
 ) -> bool:
-    """Mark the returns of those behind whom stands somebody who was invoked later."""
+    """Mark the return of each node that has an ancestor invoked after it."""
     found = False
     for node in range(len(component)):
         if invoke[latest[component[node]]] > returned[node]:
@@ -145,16 +142,16 @@ def _choose_running(
     returns: Column,
     chosen: Column,
 ) -> None:
-    """Choose who was running at one of these returns, and from whom an edge leads there.
+    """Choose the transactions that were running at a marked return, and those with an edge to one of them.
 
-    That may pass a junction, all of which are behind the transactions.
+    That edge may pass a junction. Junctions have the highest numbers, so they are visited first.
     """
     for position in range(1, len(returns)):
         returns[position] += returns[position - 1]
     for node in range(len(chosen)):
         until = min(returned[node] + 1, len(returns) - 1)
-        chosen[node] = invoke[node] != EVER and returns[until] > returns[invoke[node]]
+        chosen[node] = invoke[node] != BEFORE_ALL and returns[until] > returns[invoke[node]]
     for node in range(len(chosen) - 1, -1, -1):
         for edge in range(first[node], first[node + 1]):
             if mask >> (label[edge] & 7) & 1 and chosen[target[edge]] == 1 and chosen[node] == 0:
-                chosen[node] = 1 if invoke[node] == EVER else 2
+                chosen[node] = 1 if invoke[node] == BEFORE_ALL else 2

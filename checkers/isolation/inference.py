@@ -1,6 +1,7 @@
-"""What has to be inferred from a history before its isolation can be judged: one answer a data type.
+"""The interface between the isolation checker and the dependency inference of a data type.
 
-A model names the function that infers it (`Model.dependencies`): of lists that is `list_append.infer`.
+`Model.dependencies` names the function that returns an `Inference`: `list_append.infer` for lists, and
+`rw_register.infer` for registers.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from splitbrain.histories.columns import filled, joined
 
-from .dependency_graph import EVER, FOREVER, build, together
+from .dependency_graph import BEFORE_ALL, FOREVER, build, together
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -28,15 +29,15 @@ class Flaw(NamedTuple):
 
     anomaly: str
     text: str
-    """A clause that says who did what."""
+    """A clause that describes the actions involved."""
     transactions: tuple[int, ...]
-    """Those that show it."""
+    """The transactions that show it."""
     times: int = 1
     """How often it occurs."""
 
 
 class Inference(Protocol):
-    """The dependencies between the transactions of a history, and what is wrong without them."""
+    """The dependencies between the transactions of a history, and its anomalies that need no cycle."""
 
     @property
     def transactions(self) -> Transactions:
@@ -44,31 +45,31 @@ class Inference(Protocol):
 
     @property
     def initial(self) -> Mapping[Any, Any]:
-        """What objects held at first, by name, as far as that was said."""
+        """The initial values that the caller stated, by key."""
 
     @property
     def committed(self) -> Column:
-        """Whether each transaction took effect, for all that anybody can know."""
+        """By transaction: whether it completed, or one of its writes was read."""
 
     @property
     def edges(self) -> Edges:
-        """All dependencies but those in time and sessions."""
+        """All dependencies under the assumed version order, without session and real-time edges."""
 
     @property
     def nodes(self) -> int:
-        """How many nodes the edges have; those behind the transactions are junctions."""
+        """The number of nodes: the transactions, and then the junctions."""
 
     @property
     def known(self) -> Edges:
-        """The dependencies that hold however the history is explained."""
+        """The dependencies that hold under every version order."""
 
     @property
     def reads(self) -> Reads:
-        """Who read what from whom."""
+        """The writer of the version that each read returned."""
 
     @property
     def undecided(self) -> str:
-        """Why nothing could be inferred, as a sentence, or the empty string."""
+        """A sentence on why the dependencies can't be inferred, or the empty string."""
 
     @property
     def forked(self) -> bool:
@@ -79,11 +80,11 @@ class Inference(Protocol):
         ...
 
     def did(self, action: int) -> str:
-        """Say what an action did, and in which transaction."""
+        """Describe an action and name its transaction, as a clause."""
         ...
 
     def reads_of_order(self, edge: Edge) -> Sequence[int]:
-        """Return the reads that show in which order the two ends of a known ww edge wrote."""
+        """Return the reads that establish a known ww edge."""
         ...
 
     def reason(self, edge: Edge) -> str:
@@ -91,10 +92,10 @@ class Inference(Protocol):
         ...
 
     def assuming(self, assume: str) -> Inference:
-        """Return the same with what one of `levels.ASSUMPTIONS` adds.
+        """Return the inference with the edges that `levels.ASSUMPTIONS`, separated by commas, add.
 
         Raises:
-            ModelMismatch: there is nothing to assume of this data type.
+            ModelMismatch: the assumptions don't apply to this data type.
         """
         ...
 
@@ -103,9 +104,9 @@ class Inference(Protocol):
         ...
 
     def for_snapshots(self) -> Inference:
-        """Return the same with all writes to an object in an order, which is assumed where it isn't known.
+        """Return the inference with a total order of each key's writes, guessed where it isn't known.
 
-        Of two transactions on snapshots that wrote to one object, one must have seen the other.
+        Snapshot isolation needs this: of two transactions that write one key, one must have seen the other.
         """
         ...
 
@@ -114,20 +115,23 @@ class Inference(Protocol):
         ...
 
     def instead(self, cycles: Sequence[Cycle], *, in_time: bool) -> Inference:
-        """Return other dependencies that explain the history as well, without these cycles and earlier ones.
+        """Return the inference with another version order, which avoids these cycles and all earlier ones.
 
-        They need to respect real time only if the level does.
+        With `in_time` the order must respect real time.
 
         Raises:
-            NoOrderError: there are none; its reasons are violations.
-            SolverMissingError: only a solver could tell.
+            NoOrderError: there is no such order. Its reasons are violations.
+            SolverMissingError: finding one needs the SAT solver.
         """
         ...
 
 
 def graph_of(inference: Inference, *edges: Edges) -> Graph:
-    """Return the graph of some edges; junctions were invoked before all else and never return."""
+    """Build the graph of some edge lists. Junctions are invoked before everything, and never return."""
     invoke, returned = inference.transactions.invoke, inference.transactions.returned
     junctions = inference.nodes - len(invoke)
-    begins, ends = joined([invoke, filled(junctions, EVER)]), joined([returned, filled(junctions, FOREVER)])
+    begins, ends = (
+        joined([invoke, filled(junctions, BEFORE_ALL)]),
+        joined([returned, filled(junctions, FOREVER)]),
+    )
     return build(together(*edges), begins, ends)

@@ -1,8 +1,7 @@
-"""Every name of a consistency model that Elle accepts, and how each is decided here.
+"""Elle's names of consistency models, and how each one is decided.
 
-Most are levels of `levels.py`, or other names for one. Some lie between two of those levels: a history that
-has the stronger one has the level, and one that lacks the weaker one does not. The rest are refused with the
-nearest level that is decided.
+Most are levels of `levels.py`, or synonyms. Some lie between two of those levels: they hold if the stronger
+one does, and fail if the weaker one does. The remaining names are refused, with the nearest supported level.
 """
 
 from __future__ import annotations
@@ -42,7 +41,7 @@ SYNONYMS = {
 
 
 class Between(NamedTuple):
-    """A level between two others. With an `anomaly`, it is the weaker one without that anomaly."""
+    """A level between two others. One that forbids an `anomaly` is confirmed by `write_conflicts`."""
 
     weaker: str
     stronger: str
@@ -66,7 +65,7 @@ NEAREST = {
     "session-serializable": "strong-session-serializable",
     **dict.fromkeys(_OF_SESSIONS, f"{SESSIONS} for registers, and {CAUSAL} for transactions"),
 }
-"""The names that are refused, with what to ask for instead."""
+"""The refused names, and the level to use instead."""
 DECIDED = tuple(dict.fromkeys((LINEARIZABLE, *OF_REGISTERS, *LEVELS, *BETWEEN)))
 
 

@@ -1,18 +1,19 @@
 """Isolation levels, the anomalies that each one forbids, and which level implies which.
 
-The definitions by cycles are Adya's (1999, chapters 3 and 4); snapshot isolation without cycles whose
-antidependencies are all apart is Cerone and Gotsman's (2016), read atomic Bailis' (2014). A *session* form
-forbids the same cycles where the order of each client's own transactions is one of the edges, a *strong* form
-where real time is.
+The definitions by cycles are Adya's (1999, chapters 3 and 4). Snapshot isolation as the absence of cycles
+without two consecutive rw edges is Cerone and Gotsman's (2016), and read atomic is Bailis' (2014). A
+*strong-session* level forbids the same cycles with session order as an additional edge, and a *strong* level
+with real time.
 
-    G0             ww edges alone: two transactions overwrote each other's writes
-    G1a, G1b       a read of what was aborted, or overwritten by the very transaction that wrote it
-    G1c            ww and wr edges: information flowed in a circle
-    G-single       exactly one rw edge: a read skew, or a lost update
-    G-nonadjacent  several rw edges, none directly behind another
-    G2-item        any rw edges: write skew, if the others don't apply
+    G0             a cycle of ww edges: transactions overwrote each other's writes
+    G1a            a read of an aborted transaction's write
+    G1b            a read of a value that its own writer overwrote before committing
+    G1c            a cycle of ww and wr edges: circular information flow
+    G-single       a cycle with exactly one rw edge: read skew, or a lost update
+    G-nonadjacent  a cycle with several rw edges, no two of them consecutive
+    G2-item        any other cycle with rw edges: write skew
 
-Histories name single objects and no predicates, so repeatable read forbids what serializability does.
+Histories have no predicate reads, so repeatable read forbids the same as serializability.
 """
 
 from __future__ import annotations
@@ -23,24 +24,24 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 PROCESS, REALTIME = "-process", "-realtime"
-"""What the name of a cycle ends with if one of its edges is of this kind."""
+"""The suffixes of anomalies whose cycle has a session edge or a real-time edge."""
 DEFAULT = "strict-serializable"
 LINEARIZABLE = "linearizable"
-"""What strict serializability is called where there are no transactions."""
+"""The name of strict serializability for single operations."""
 SEQUENTIAL, CAUSAL, SESSIONS = "sequential", "causal", "session-guarantees"
 OF_REGISTERS = (SEQUENTIAL, CAUSAL, SESSIONS)
-"""The weaker levels where there are no transactions (`single_operations`)."""
+"""The levels below linearizability for single operations on registers (`single_operations`)."""
 SEQUENTIAL_TRANSACTIONS = "strong-session-serializable"
-"""What sequential consistency is called where there are transactions."""
+"""The name of sequential consistency for transactions."""
 SEQUENTIAL_KEYS, LINEARIZABLE_KEYS, WFR_KEYS = "sequential-keys", "linearizable-keys", "wfr-keys"
 ASSUMPTIONS = (SEQUENTIAL_KEYS, LINEARIZABLE_KEYS, WFR_KEYS)
-"""What may be assumed of each register by itself, beside a level (`stated_order`)."""
+"""Optional assumptions about each register's version order (`stated_order`)."""
 REGISTERS = ("register", "cas-register", "kv")
-"""The models that have these levels."""
+"""The models that have the levels `OF_REGISTERS`."""
 SETS = ("grow-set", "set-full")
 """The models whose elements count as registers (`set_reads`)."""
 BANKS = ("bank", "overdraft-bank")
-"""The models whose isolation is told by totals (`bank`)."""
+"""The models whose isolation is decided by totals (`bank`)."""
 
 
 ANOMALIES = {
@@ -62,7 +63,7 @@ ANOMALIES = {
     "G-nonadjacent": "a long fork, or its like",
     "G2-item": "write skew",
 }
-"""The anomalies in words."""
+"""A short description of each anomaly."""
 
 
 def in_words(anomaly: str) -> str:
@@ -110,11 +111,11 @@ LEVELS = {
         ("G2-item-realtime",), ("strong-session-serializable", "strong-snapshot-isolation")
     ),
 }
-"""The levels by name, each behind those that it implies."""
+"""The levels by name. Each comes after those that it implies."""
 
 
 def implied(level: str) -> frozenset[str]:
-    """Return a level and all that hold wherever it does."""
+    """Return a level and all levels that it implies."""
     return frozenset({level}).union(*map(implied, LEVELS[level].implies))
 
 

@@ -1,6 +1,6 @@
-"""Infers the dependencies of transactions on lists, and says why each holds.
+"""The `Inference` for transactions that append to lists and read them, with its explanations.
 
-Transactions are named by the position of their invocation, as operations are everywhere in evidence.
+Sentences name a transaction by the position of its invocation, as all evidence does.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from ..models.base import ModelMismatch
 from ..values import name_of_key, show
 from .choices import Choices, NoOrderError
 from .commit_order import likely_order
-from .dependency_graph import KINDS, RW, UPDATE, WR, WW, Edges, together
+from .dependency_graph import KIND_COUNT, RW, UPDATE, WR, WW, Edges, together
 from .dirty_reads import without_dirty_reads
 from .evidence import violation_of_cycle
 from .inference import Flaw, graph_of
@@ -43,15 +43,15 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ListAppends:
-    """What was inferred from a history of appends to lists; see `inference.Inference`."""
+    """The dependencies of a list-append history. `inference.Inference` documents the interface."""
 
     transactions: Transactions
     writers: Writers
     nodes: int
     known: Edges
-    """All dependencies but those in time, in sessions, and between appends that nobody read."""
+    """All dependencies except session and real-time edges, and those among unread appends."""
     unread: Sequence[int] = ()
-    """Appends that nobody read, in an order that is assumed; empty where none is asked for."""
+    """The appends that no read returned, in the assumed order. Empty unless the level needs one."""
     choices: Choices[Reason] = field(default_factory=Choices)
     recorded: Transactions | None = None
     """The transactions as the history has them, if dirty reads were removed from `transactions`."""
@@ -65,12 +65,11 @@ class ListAppends:
 
     @property
     def committed(self) -> Column:
-        """Whether each transaction took effect: it completed, or one of its appends was read."""
         return self.writers.committed
 
     @cached_property
     def following(self) -> dict[int, int]:
-        """Of appends that nobody read the next one to the same list, as it is assumed."""
+        """By unread append: the next one to the same list, in the assumed order."""
         latest: dict[int, int] = {}
         following = {}
         for action in self.unread:
@@ -82,23 +81,22 @@ class ListAppends:
 
     @cached_property
     def edges(self) -> Edges:
-        """All dependencies, with the order that is assumed."""
         if not self.following:
             return self.known
         owner = self.transactions.owner
         source = [int(owner[append]) for append in self.following]
         target = [int(owner[append]) for append in self.following.values()]
-        label = [append * KINDS + WW for append in self.following]
+        label = [append * KIND_COUNT + WW for append in self.following]
         assumed = Edges(column(source), column(target), column(label), len(label))
         return together(self.known, assumed)
 
     @cached_property
     def reads(self) -> Reads:
-        """Who read what from whom: of a list, who appended its last element."""
+        """The source of a read is the transaction that appended its last foreign element."""
         return reads_of_lists(self.transactions, self.writers.versions.begin, self.writers.versions.append)
 
     def for_snapshots(self) -> ListAppends:
-        """Return the same with the appends that nobody read in an order, if several follow one version."""
+        """Guess an order of the unread appends, if some list has them from several transactions."""
         if self.nodes == len(self.transactions):
             return self
         history, version = self.transactions, self.writers.versions.version
@@ -121,11 +119,11 @@ class ListAppends:
         return []
 
     def instead(self, cycles: Sequence[Cycle], *, in_time: bool) -> ListAppends:
-        """Return the dependencies with the appends that nobody read in another order.
+        """Return the dependencies with the unread appends in another order.
 
         Raises:
-            NoOrderError: there is none, or the cycles need no such order.
-            SolverMissingError: it takes a solver to know that.
+            NoOrderError: no order is left, or a cycle does not depend on the order.
+            SolverMissingError: finding one needs the SAT solver.
         """
         del in_time
         certain, choices = [], self.choices.copy()
@@ -156,7 +154,7 @@ class ListAppends:
 
     @property
     def undecided(self) -> str:
-        """Say that an element was appended twice, if one was."""
+        """A read of an element that was appended twice does not identify its writer."""
         if self.writers.repeated is None:
             return ""
         one, other = self.writers.repeated
@@ -167,11 +165,10 @@ class ListAppends:
 
     @property
     def forked(self) -> bool:
-        """Never: reads of a list tell its order, also after a lost update."""
+        """Always false: reads of a list show its order even after a lost update."""
         return False
 
     def flaws(self) -> list[Flaw]:
-        """Return the anomalies that need no cycle, the first of each kind."""
         if self.undecided:
             return []
         found = [
@@ -182,7 +179,7 @@ class ListAppends:
         return [*self.dirty_flaws, *found]
 
     def _flaw(self, anomaly: str, times: int, action: int, other: int) -> Flaw:
-        """Put an anomaly into words; `other` is a place in what was read if no other action is to blame."""
+        """Describe an anomaly. `other` is a second action, or for a bad element its index in the read."""
         owner, did = self.transactions.owner, self.did(action)
         if anomaly in ("duplicate-elements", "garbage-read"):
             element = show(self.transactions.value(action)[other])
@@ -204,7 +201,7 @@ class ListAppends:
         return [int(self.writers.versions.longest[self.transactions.key[edge.action]])]
 
     def assuming(self, assume: str) -> NoReturn:
-        """Refuse: nothing has to be assumed of lists."""
+        """Refuse, because lists show their version order themselves."""
         raise ModelMismatch(f"Lists tell the order of their elements: leave out --assume {assume}.")
 
     def reason(self, edge: Edge) -> str:
@@ -216,7 +213,7 @@ class ListAppends:
         return f"{self.did(edge.action)}, {link} {self.did(self._next_append(edge))}"
 
     def _next_append(self, edge: Edge) -> int:
-        """Return the target's first append behind the version that the edge's action read or made."""
+        """Return the target's first append after the version that the edge's action read or wrote."""
         history, version = self.transactions, self.writers.versions.version
         appends = [
             action
@@ -227,7 +224,6 @@ class ListAppends:
         return min(later, key=version.__getitem__) if later else appends[0]
 
     def did(self, action: int) -> str:
-        """Say what an action did, and in which transaction."""
         history = self.recorded or self.transactions
         group, name = history.keys[history.key[action]]
         target = name_of_key(name) if group is None else f"{name_of_key(name)} of {show(group)}"
@@ -251,9 +247,9 @@ def _find_unread(
     latest: Column,
     unread: Column,
 ) -> int:
-    """Collect the first append of each transaction to each list that nobody read, and return their number.
+    """Collect each transaction's first unread append to each list, and return their number.
 
-    `latest` is the latest transaction that made such an append to a list.
+    `latest` holds, by list, the last transaction that made an unread append.
     """
     count = 0
     for transaction in order:

@@ -1,19 +1,18 @@
-"""Infers from appends and reads of lists which transaction depends on which.
+"""Infers ww, wr and rw edges from the appends and reads of lists.
 
-*What a transaction did itself* counts first. Before its own appends it reads a version that others made;
-after them it must find its own last append at the end.
+*Own appends.* A read after the transaction's own append must end with that append; otherwise it is an
+internal anomaly. A read that ends with another transaction's element has its wr and rw edges in either case,
+because the weak levels allow internal anomalies but not the cycles that such a read may close.
 
-*Appends that nobody read* came after the version read last, so behind its writer (ww) and all who read it
-(rw), in an order that nobody knows. One junction for each list stands between those and these. A transaction
-on both sides has edges of its own:
+*Unread appends* come after the last version that was read, in an unknown order. So they follow that version's
+writer (ww) and all its readers (rw), through one junction for each list. A transaction on both sides of the
+junction gets direct edges instead:
 
-- It read the latest version and appended to it. Then it missed all other such appends (rw). Under snapshot
-isolation
-  it came first (update): otherwise it would have updated what it had not read. If two transactions did that,
-  one of them has, in whichever order they came: an update was lost.
-- It made the latest version and appended more. As it took effect as a whole, it came first (ww).
+- If it read the last version and appended to it, it missed all other unread appends (rw). Under snapshot
+  isolation it also committed before them (update). If two transactions did this, one update was lost.
+- If it wrote the last version and appended more, it precedes the others (ww), because it commits as a whole.
 
-Without these edges every fifth violation in small random histories is missed.
+Without these edges, one violation in five is missed in small random histories.
 """
 
 from __future__ import annotations
@@ -35,24 +34,24 @@ if TYPE_CHECKING:
 
 
 class _Unread(NamedTuple):
-    """By list, what is known of the appends that nobody read."""
+    """What is known about the unread appends, by list."""
 
     writers: Column
-    """How many transactions made some."""
+    """How many transactions made unread appends."""
     rank: Column
-    """What the first of them did before: 2, it made the latest version; 1, it read that; 0, neither."""
+    """What the foremost of them did before: 2, it wrote the last version; 1, it read that; 0, neither."""
     first: Column
-    """Its append."""
+    """That transaction's first unread append."""
     basis: Column
-    """What it read, if it did."""
+    """Its read of the last version, if it has one."""
     rival: Column
-    """The append of another one that read the latest version; -1 if there is none."""
+    """The append of a second transaction that read the last version, or -1."""
 
 
 def infer_edges(history: Transactions, writers: Writers) -> tuple[int, Edges]:
-    """Return the number of nodes, and all edges but those in time and sessions.
+    """Return the number of nodes, and all edges except session and real-time edges.
 
-    Anomalies that show themselves on the way are added to those found before.
+    Anomalies found on the way are added to `writers.found`.
     """
     lists = len(history.keys)
     longest, begin, append, version = writers.versions
@@ -92,11 +91,11 @@ def _look_at_each(
     shown: Column,
     others: Column,
 ) -> int:
-    """Compare what each transaction did to a list with what it did before; collect appends that nobody read.
+    """Check each action against its transaction's earlier actions on the list, and collect unread appends.
 
-    `by` is the transaction that did something to a list last, `own` its last append and `read` its last read
-    before. A read behind an own append says nothing of others: its version becomes -1. Returns how many
-    transactions made appends to how many lists that nobody read.
+    By list, `by` is the last transaction that touched it, `own` that one's last append, and `read` its last
+    read before any append. A read that ends with an own element gives no edge, so its version becomes -1.
+    Returns the number of (transaction, list) pairs with unread appends.
     """
     pairs = 0
     for transaction in range(len(first) - 1):
@@ -169,7 +168,7 @@ def _order_versions(
     target: Column,
     label: Column,
 ) -> tuple[int, int]:
-    """Find out which node made the next version after each one, and add the ww edges between them."""
+    """Record in `follows` which node wrote the version after each slot, and add the ww edges."""
     nodes, count = len(committed), 0
     for each in range(len(writers)):
         following = -1
@@ -216,9 +215,10 @@ def _follow_reads(
     shown: Column,
     others: Column,
 ) -> int:
-    """Add the wr and rw edges of every read, and the edges to appends that nobody read.
+    """Add the wr and rw edges of every read, and the edges into unread appends.
 
-    `by` is the last transaction that made such an append to a list. It doesn't come before its own append.
+    `by` holds, by list, the last transaction that made an unread append. It gets no rw edge into the
+    junction, which would lead back to itself.
     """
     for transaction in range(len(first) - 1):
         if not committed[transaction]:
@@ -253,7 +253,7 @@ def _follow_reads(
             if made >= 0 and committed[owner[made]]:
                 source[count], target[count], label[count] = owner[made], transaction, action * 8 + WR
                 count += 1
-                # The last one's writer may have appended more, which nobody read.
+                # The writer of the last version may have unread appends after it.
                 more = rank[each] == 2 and slot == begin[each + 1] - 1
                 if following == owner[made] or more:
                     if times[INTERMEDIATE] == 0:

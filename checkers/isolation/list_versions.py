@@ -1,11 +1,11 @@
-"""Infers the versions of lists from what was read, and who made each one.
+"""Infers the version order of each list from its reads, and the writer of each version.
 
-A list that was read names every version that it ever had, and so, since each element is appended once, the
-writer of each version (Kingsbury & Alvaro, VLDB 2020, section 4). The longest read of a list gives the order
-of its versions, and every other one must be a prefix of it.
+A read of a list shows all its earlier versions. Each element is appended once, so it also shows their writers
+(Kingsbury & Alvaro, VLDB 2020, section 4). The longest read of a list gives the version order, and every
+other read must be a prefix of it.
 
-*Crashed transactions* took effect as a whole if anybody read one of their appends, and may be left out
-otherwise. A failed one must not have been read at all.
+A transaction that *timed out* committed if one of its appends was read, and is left out otherwise. No append
+of a failed transaction may be read. `dirty_reads` relaxes both rules for read uncommitted.
 """
 
 from __future__ import annotations
@@ -34,12 +34,12 @@ FLAWS = (
     "internal",
     "lost-update",
 )
-"""The anomalies that need no cycle, in the order of `Flaws`."""
+"""The anomalies that need no cycle, in the order of the columns of `DirectAnomalies`."""
 DUPLICATE, GARBAGE, INCOMPATIBLE, ABORTED, DIRTY, INTERMEDIATE, FUTURE, INTERNAL, LOST = range(len(FLAWS))
 
 
 class DirectAnomalies(NamedTuple):
-    """Of each anomaly without a cycle: how often it occurs, and two actions that show the first one."""
+    """By anomaly: how often it occurs, and the two actions that show its first occurrence."""
 
     times: Column
     action: Column
@@ -50,28 +50,26 @@ class Versions(NamedTuple):
     """The versions of each list. Version p of list k has the slot `begin[k] + p`; version 0 is empty."""
 
     longest: Column
-    """The read that names them; -1 where nobody read the list."""
+    """By list: its longest read, or -1 if it was never read."""
     begin: Column
     append: Column
     """By slot: the append that made the version, -1 if there is none."""
     version: Column
-    """By action: the version that it read or made; 0 for an append that nobody read, -1 for a read that says
-    nothing."""
+    """By action: the version read or written. 0 for an unread append, -1 for a read that gives no edge."""
 
 
 class Writers(NamedTuple):
-    """Who made which version."""
+    """The versions of all lists, their writers, and the anomalies found while tracing them."""
 
     versions: Versions
     committed: Column
     """Whether a transaction took effect."""
     found: DirectAnomalies
     repeated: tuple[int, int] | None
-    """Two appends of one element to one list: which of them was read isn't known, so nothing here holds."""
+    """Two appends of one element to one list. If there are such, the other fields are unreliable."""
 
 
 def find_versions(history: Transactions) -> Writers:
-    """Find the versions of all lists and who made them."""
     actions, lists = len(history.key), len(history.keys)
     found = DirectAnomalies(*(zeros(len(FLAWS)) for _ in range(3)))
     longest = filled(lists, -1)
@@ -117,9 +115,9 @@ def _store_appends(
     table: Column,
     twice: Column,
 ) -> None:
-    """Store each append plus 1 in the hash table of its list, with open addressing.
+    """Store each append's number plus 1 in its list's hash table, with linear probing.
 
-    One that failed gives way to another of the same element: that was a second try.
+    A failed append is replaced by another of the same element, which counts as a retry.
     """
     for action in range(len(kind)):
         if kind[action] != WRITE:
@@ -157,7 +155,7 @@ def _find_writers(
     shown: Column,
     others: Column,
 ) -> None:
-    """Find out who made each version, and so which transactions took effect."""
+    """Look up the writer of each element of each longest read, and mark it as committed."""
     for transaction in range(len(committed)):
         committed[transaction] = status[transaction] == OK
     for each in range(len(longest)):
@@ -215,7 +213,7 @@ def _compare_reads(
     shown: Column,
     others: Column,
 ) -> None:
-    """Compare each read with the longest one of its list; note the version that it found."""
+    """Check that each read is a prefix of its list's longest read, and record its version."""
     for action in range(len(kind)):
         if kind[action] != READ:
             continue
@@ -225,7 +223,7 @@ def _compare_reads(
             element = elements[start[action] + place]
             if element == elements[start[whole] + place]:
                 continue
-            # It reads what never was. If its writer failed or doesn't exist, that is why.
+            # The read diverges here. A missing or failed writer is the more specific anomaly.
             base, mask = slots[key[action]], slots[key[action] + 1] - slots[key[action]] - 1
             slot = element * 0x9E3779B1
             slot = (slot ^ (slot >> 15)) & mask

@@ -1,14 +1,15 @@
-"""Finds out which transaction wrote the value that a read of a register returned.
+"""Traces each read of a register to the write whose value it returned.
 
-Each value is to be written to a register once; then a read names its writer, and the order in which the
-values of a register followed each other is what remains to be found (`version_order`). Some reads are wrong
-by themselves:
+Each value should be written to a register only once, so that a read identifies its writer.
+`register_versions` then orders the writes. Some reads are anomalies by themselves:
 
-    internal            a transaction didn't find what it had written itself
-    future-read         it found what it wrote only later
-    G1a                 it found what an aborted transaction wrote
-    G1b                 it found a value that its writer had replaced in the same transaction
-    garbage-read        it found what nobody wrote
+    internal       it did not return its own transaction's latest write
+    future-read    it returned a value that its own transaction wrote only later
+    G1a            it returned a failed transaction's value
+    G1b            it returned a value that the writer overwrote in the same transaction
+    garbage-read   it returned a value that was never written
+
+An internal anomaly is traced like any other read, because the weak levels allow it but not the others.
 """
 
 from __future__ import annotations
@@ -27,9 +28,8 @@ if TYPE_CHECKING:
 
     from .transactions import Transactions
 
-FINE, INTERNAL, FUTURE, ABORTED, INTERMEDIATE, UNWRITTEN, AMBIGUOUS = range(7)
-"""What is the matter with a read. `AMBIGUOUS`: several transactions wrote the value, so nobody knows which
-one."""
+LEGAL, INTERNAL, FUTURE, ABORTED, INTERMEDIATE, UNWRITTEN, AMBIGUOUS = range(7)
+"""The classes of reads. `AMBIGUOUS`: the value has several possible writers."""
 ANOMALIES = {
     INTERNAL: "internal",
     FUTURE: "future-read",
@@ -40,17 +40,17 @@ ANOMALIES = {
 
 
 class Traced(NamedTuple):
-    """Who wrote what was read, and for each action what is the matter with it."""
+    """The source of each read, and the reads that are anomalies."""
 
     reads: Reads
     shown: Column
-    """The first action with which each of these is the matter, or -1."""
+    """By class of read: the first such action, or -1."""
     writer: Column
-    """Of each read the write whose value it found; -1 if there is none."""
+    """By read: the write whose value it returned, or -1."""
     missed: Column
     """By read: the latest write of its own transaction, if the read returned another value; else -1."""
     committed: Column
-    """Whether each transaction completed, or somebody read what it wrote."""
+    """By transaction: whether it completed, or one of its writes was read."""
 
 
 def trace(transactions: Transactions, initial: Column) -> Traced:
@@ -69,7 +69,7 @@ def trace(transactions: Transactions, initial: Column) -> Traced:
     keys = len(transactions.keys)
     replaced, repeated = zeros(actions), zeros(actions)
     _store_writes(*columns, filled(keys, -1), replaced, repeated)
-    source, matter, writer, missed = (filled(actions, value) for value in (NOT_FOREIGN, FINE, -1, -1))
+    source, matter, writer, missed = (filled(actions, value) for value in (NOT_FOREIGN, LEGAL, -1, -1))
     shown = filled(AMBIGUOUS + 1, -1)
     committed = zeros(len(transactions))
     _look_reads_up(
@@ -97,11 +97,11 @@ def _store_writes(
     replaced: Column,
     repeated: Column,
 ) -> None:
-    """Store each write plus 1 in the hash table of its register.
+    """Store each write's number plus 1 in its register's hash table.
 
-    `own` is the latest write of the transaction at hand to each register; entries of others lie before its
-    first action. A write is `replaced` by a later one of its transaction, and `repeated` if another
-    transaction wrote the same value.
+    `own` holds the latest write to each register; entries before the current transaction's first action are
+    stale. A write is `replaced` if its transaction writes the register again, and `repeated` if another
+    transaction that did not fail writes the same value.
     """
     for action in range(len(key)):
         if kind[action] != WRITE:

@@ -1,9 +1,9 @@
-"""Brings the values of each register into an order, and infers from it which transaction depends on which.
+"""Orders the versions of each register, and infers the dependency edges from that order.
 
-A transaction that reads a register before it writes it makes the next version after the one that it read. So
-the versions form *chains*, each begun by a write that read nothing before; the chain of the initial value
-comes first. Where everybody reads before writing, there is no other chain, and nothing is left to be guessed
-(Gao et al., "MTC", ICDE 2025). Otherwise the chains of a register are put one behind the other.
+A transaction that reads a register and then writes it creates the direct successor of the version it read. So
+versions form *chains*. The initial value begins the first chain, and each blind write begins another. Without
+blind writes the order is fully known (Gao et al., "MTC", ICDE 2025). Otherwise a register's chains are
+concatenated in an order that the caller chooses.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from splitbrain.histories.columns import filled, zeros
 from splitbrain.kernels.runtime import kernel
 
-from .dependency_graph import KINDS, RW, WR, WW, Edges
+from .dependency_graph import KIND_COUNT, RW, WR, WW, Edges
 from .sources import INITIAL
 
 if TYPE_CHECKING:
@@ -23,19 +23,18 @@ if TYPE_CHECKING:
 
 
 class Chains(NamedTuple):
-    """The order of versions as far as it is certain."""
+    """The part of the version order that is certain."""
 
     following: Column
-    """Of each write the next version, if that is certain, or -1."""
+    """By write: its direct successor if that is certain, or -1."""
     initial: Column
-    """Of each register the version behind its initial value, if that is certain, or -1."""
+    """By register: the direct successor of its initial value if that is certain, or -1."""
     begins: Column
     """Whether a write begins a chain."""
     rivals: Column
-    """Two writes of transactions that read the same version of a register, so that one update was lost; or
-    -1."""
+    """Two writes based on the same version, which is a lost update; or -1 twice."""
     begun: int
-    """How many chains were begun."""
+    """The number of chains, without those of initial values."""
 
 
 class Versions(NamedTuple):
@@ -47,11 +46,10 @@ class Versions(NamedTuple):
     chain: Column
     """By slot the first write of its chain; -1 for that of the initial value."""
     version: Column
-    """By action the version that it wrote or found, or -1 for a read that says nothing of others."""
+    """By action: the version that it wrote or read, or -1 for a read that gives no edge."""
 
 
 def find_chains(reads: Reads, writes: Column, writer: Column, committed: Column) -> Chains:
-    """Find out which versions came directly one after the other."""
     actions = len(reads.key)
     chains = (filled(actions, -1), filled(reads.keys, -1), zeros(actions), filled(2, -1))
     begun = _find_chains(
@@ -83,9 +81,10 @@ def _find_chains(
     begins: Column,
     rivals: Column,
 ) -> int:
-    """Go through the transactions; return how many chains were begun.
+    """Link each write to the version that it is based on, and return the number of chains begun.
 
-    `read` and `own` are the latest read and write of a register; those of other transactions don't count.
+    `read` and `own` hold the latest read and write of each register. Entries of earlier transactions are
+    stale.
     """
     begun = 0
     for transaction in range(len(first) - 1):
@@ -135,7 +134,7 @@ def _in_turn(serial: Column, first: Column, begins: Column, starts: Column) -> i
 
 
 def arrange(reads: Reads, writer: Column, chains: Chains, starts: Column) -> Versions:
-    """Put the chains one behind the other, in the order in which `starts` names their first writes."""
+    """Concatenate each register's chains, in the order in which `starts` lists their first writes."""
     actions = len(reads.key)
     begin = zeros(reads.keys + 1)
     count = _measure(reads.key, chains.following, chains.initial, starts, begin)
@@ -228,18 +227,18 @@ def _infer_edges(
         for slot in range(begin[each] + 1, begin[each + 1] - 1):
             if owner[made[slot]] != owner[made[slot + 1]]:
                 from_[count], to[count] = owner[made[slot]], owner[made[slot + 1]]
-                label[count] = made[slot] * KINDS + WW
+                label[count] = made[slot] * KIND_COUNT + WW
                 count += 1
     for action in range(len(key)):
         if source[action] < INITIAL:
             continue
         if source[action] >= 0:
-            from_[count], to[count], label[count] = source[action], owner[action], action * KINDS + WR
+            from_[count], to[count], label[count] = source[action], owner[action], action * KIND_COUNT + WR
             count += 1
         if version[action] < 0:
-            continue  # its version goes back to itself: information flowed in a circle
+            continue  # its version is in a cyclic chain, which the wr edges report as G1c
         slot = begin[key[action]] + version[action] + 1
         if slot < begin[key[action] + 1] and owner[made[slot]] != owner[action]:
-            from_[count], to[count], label[count] = owner[action], owner[made[slot]], action * KINDS + RW
+            from_[count], to[count], label[count] = owner[action], owner[made[slot]], action * KIND_COUNT + RW
             count += 1
     return count

@@ -1,7 +1,6 @@
-"""Puts things that nothing orders into an order that makes none of the cycles found so far.
+"""Reorders writes so that they satisfy the constraints in `choices`, moving as few as it can.
 
-What is put in order are actions on registers or lists: the first writes of chains of versions, or appends
-that nobody read. `choices` knows which combinations of orders are excluded.
+The writes are the first ones of register chains, or the unread appends of lists.
 """
 
 from __future__ import annotations
@@ -23,15 +22,15 @@ if TYPE_CHECKING:
     from .choices import Choices, Pair
 
 Reason = tuple[str, "Violation"] | None
-"""Which orders are excluded, in words, and the violation that they would make."""
+"""The excluded combination of orders in words, and the violation that it would cause."""
 
 
 def reorder(actions: Sequence[int], key: Column, choices: Choices[Reason]) -> list[int]:
-    """Return actions in an order that nothing excludes so far; `key` tells what each one acts on.
+    """Return the actions in an order that satisfies all constraints. `key` holds the key of each action.
 
     Raises:
-        NoOrderError: there is none; its reason is a violation.
-        SolverMissingError: it takes a solver to know that.
+        NoOrderError: there is no such order. Its reason is a violation.
+        SolverMissingError: finding one needs the SAT solver.
     """
     while True:
         try:
@@ -43,7 +42,7 @@ def reorder(actions: Sequence[int], key: Column, choices: Choices[Reason]) -> li
 
 
 def _in_order(actions: Sequence[int], key: Column, pairs: Collection[Pair]) -> list[int]:
-    """Return the actions with some of them in another order."""
+    """Sort the actions of each key that `pairs` constrains, within the places that they occupy."""
     ordered = list(actions)
     before: dict[int, dict[int, set[int]]] = {int(key[first]): {} for first, _ in pairs}
     places: dict[int, list[int]] = {each: [] for each in before}
@@ -60,10 +59,10 @@ def _in_order(actions: Sequence[int], key: Column, pairs: Collection[Pair]) -> l
 
 
 def stable_topological_order(graph: dict[int, set[int]]) -> list[int]:
-    """Sort topologically; what the graph leaves open stays in the order of its nodes.
+    """Sort a graph of predecessors topologically, breaking ties by the order of its keys.
 
     Raises:
-        CycleError: that is impossible.
+        CycleError: the graph has a cycle.
     """
     nodes = list(graph)
     ordered: list[int] = []

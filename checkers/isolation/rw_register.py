@@ -1,9 +1,9 @@
-"""Infers the dependencies of transactions on registers, and says why each holds.
+"""The `Inference` for transactions that read and write registers, with its explanations.
 
-Who read from whom is certain, as each value is written to a register once (`register_reads`). In which order
-the values came is certain only where transactions read a register before they write it (`register_versions`).
-Versions and assumptions may tell more (`stated_order`). The rest is guessed (`serial_guess`), and put right
-while it makes a cycle that may not be (`choices`).
+The wr edges are certain, because each value is written to a register once (`register_reads`). The version
+order is certain only where a transaction reads a register before writing it (`register_versions`), or where
+versions and assumptions state it (`stated_order`). The rest is guessed (`serial_guess`), and corrected as
+long as it causes a forbidden cycle (`choices`).
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from ..values import freeze, name_of_key, show
 from . import levels
 from .choices import Choices, NoOrderError
 from .cycles import REALTIME, Cycle, Edge
-from .dependency_graph import KINDS, RW, WR, WW, Edges, build, together
+from .dependency_graph import KIND_COUNT, RW, WR, WW, Edges, build, together
 from .evidence import either, violation_of_cycle
 from .forced_order import contradiction
 from .inference import Flaw
@@ -28,7 +28,7 @@ from .reordering import reorder
 from .serial_guess import guess
 from .sources import INITIAL, reading_edges
 from .stated_order import stated_order
-from .transactions import NAMED, READ, read_transactions
+from .transactions import FIRST_NAMED, READ, read_transactions
 from .visibility import seen_by_reading
 
 if TYPE_CHECKING:
@@ -48,7 +48,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class RwRegisters:
-    """What was inferred from a history of reads and writes; see `inference.Inference`."""
+    """The dependencies of an rw-register history. `inference.Inference` documents the interface."""
 
     transactions: Transactions
     traced: Traced
@@ -57,13 +57,12 @@ class RwRegisters:
     stated: Sequence[Stated]
     assume: Collection[str] = ()
     settled: Column | None = None
-    """The writes that begin chains, in the order in which the chains are put, if that is no guess any
-    more."""
+    """The value of `starts` after a correction. None while the first guess is used."""
     choices: Choices[tuple[str, Violation] | None] = field(default_factory=Choices)
 
     @cached_property
     def starts(self) -> Column:
-        """The writes that begin chains, in the order in which the chains are put."""
+        """The first writes of all chains, in the assumed order."""
         if self.settled is not None:
             return self.settled
         history, traced = self.transactions, self.traced
@@ -81,18 +80,17 @@ class RwRegisters:
 
     @cached_property
     def edges(self) -> Edges:
-        """All dependencies but those in time and sessions."""
         return self._with_stated(infer_edges(self.reads, self.transactions.owner, self.versions))
 
     @cached_property
     def known(self) -> Edges:
-        """Who read from whom, and who is stated to have written before whom."""
+        """The wr edges, and the stated ww edges."""
         return self._with_stated(reading_edges(self.reads, self.transactions.owner))
 
     def _with_stated(self, edges: Edges) -> Edges:
-        """Add the edges that are stated. Their labels are numbered on behind those of actions."""
+        """Add the stated ww edges. Their action numbers continue after those of the real actions."""
         rows = [
-            (each.older, each.newer, number * KINDS + WW)
+            (each.older, each.newer, number * KIND_COUNT + WW)
             for number, each in enumerate(self.stated, len(self.reads.key))
             if each.newer != INITIAL
         ]
@@ -102,18 +100,16 @@ class RwRegisters:
         return together(Edges(source, target, label, len(rows)), edges)
 
     def _stated(self, edge: Edge) -> Stated | None:
-        """Return what states an edge, unless it was inferred."""
+        """Return the statement behind an edge, or None if the edge was inferred."""
         number = edge.action - len(self.reads.key)
         return self.stated[number] if number >= 0 else None
 
     @property
     def reads(self) -> Reads:
-        """Who read what from whom."""
         return self.traced.reads
 
     @property
     def committed(self) -> Column:
-        """Whether each transaction took effect: it completed, or somebody read what it wrote."""
         return self.traced.committed
 
     @property
@@ -123,12 +119,12 @@ class RwRegisters:
 
     @property
     def undecided(self) -> str:
-        """Say that a value was written twice, if it was read."""
+        """A read of a value that was written twice does not identify its writer."""
         read = int(self.traced.shown[AMBIGUOUS])
         if read < 0:
             return ""
         written = self.did(self.traced.writer[read])
-        return f"{self.did(read)}; {written}, and it wasn't the only one, so nobody knows which one was read."
+        return f"{self.did(read)}; {written}, and it wasn't the only one, so the read's writer is unknown."
 
     @property
     def forked(self) -> bool:
@@ -136,7 +132,6 @@ class RwRegisters:
         return self.chains.rivals[0] >= 0
 
     def flaws(self) -> list[Flaw]:
-        """Return the anomalies that need no cycle, the first of each kind."""
         found = []
         for matter, anomaly in ANOMALIES.items():
             read = int(self.traced.shown[matter])
@@ -193,7 +188,6 @@ class RwRegisters:
         return f"{self.did(edge.action)}, and {self.did(following)} after that"
 
     def did(self, action: int) -> str:
-        """Say what an action did, and in which transaction."""
         history = self.transactions
         group, name = history.keys[history.key[action]]
         of = f" of {show(group)}" if group is not None else ""
@@ -205,7 +199,6 @@ class RwRegisters:
         return f"transaction {self.transactions.invoke[transaction]}"
 
     def assuming(self, assume: str) -> RwRegisters:
-        """Return the same with the order of values that follows from an assumption about single keys."""
         names = assume.split(",")
         return replace(self, assume=names, stated=stated_order(self.transactions, self.traced, names))
 
@@ -215,7 +208,7 @@ class RwRegisters:
         return replace(self, stated=stated)
 
     def for_snapshots(self) -> RwRegisters:
-        """Return the same: the order of all writes is assumed already."""
+        """Return self, because the writes of registers always have an assumed order."""
         return self
 
     def refute_by_reads(self) -> list[Violation]:
@@ -232,11 +225,11 @@ class RwRegisters:
         return [either(possibilities)] if possibilities else []
 
     def instead(self, cycles: Sequence[Cycle], *, in_time: bool) -> RwRegisters:
-        """Return the dependencies with versions in an order that makes none of these cycles or earlier ones.
+        """Return the dependencies with the chains in an order that avoids these cycles and all earlier ones.
 
         Raises:
             NoOrderError: there is no such order.
-            SolverMissingError: it takes a solver to know that.
+            SolverMissingError: finding one needs the SAT solver.
         """
         certain, choices = [], self.choices.copy()
         for cycle in cycles:
@@ -270,7 +263,7 @@ class RwRegisters:
         return f"{name_of_key(name)} was {first} before it was {second}"
 
     def _whole(self, cycle: Cycle) -> Cycle:
-        """Return a cycle with who wrote what its transactions read, and the chains that it puts in order."""
+        """Add to a cycle the wr edges that its proof needs: of its reads, and in the chains it orders."""
         begin, _, chain, version = self.versions
         beside = []
         for edge in cycle.edges:
@@ -292,12 +285,12 @@ class RwRegisters:
         return cycle._replace(beside=tuple(dict.fromkeys(beside)))
 
     def _read_from(self, read: int) -> list[Edge]:
-        """Return the edge from whoever wrote what was read."""
+        """Return the wr edge of a read, unless it returned the initial or an own value."""
         source = int(self.reads.source[read])
         return [Edge(source, int(self.transactions.owner[read]), WR, int(read))] if source >= 0 else []
 
     def _read_before(self, write: int) -> list[Edge]:
-        """Return the edge by which a transaction read a register before it wrote it."""
+        """Return the wr edge of the read that a write is based on, if there is one."""
         history, owner = self.transactions, self.transactions.owner[write]
         reads = [
             action
@@ -307,7 +300,7 @@ class RwRegisters:
         return self._read_from(reads[-1]) if reads else []
 
     def _assumed(self, cycle: Cycle) -> set[Pair]:
-        """Return which chains are assumed to come before which others, as far as a cycle depends on it."""
+        """Return the assumed orders of chains that a cycle depends on."""
         begin, _, chain, version = self.versions
         pairs = set()
         for edge in cycle.edges:
@@ -319,7 +312,7 @@ class RwRegisters:
 
 
 def infer(history: History, initial: Mapping[Any, Any]) -> RwRegisters:
-    """Infer dependencies from reads and writes; registers held null at first, or what `initial` says.
+    """Infer dependencies from reads and writes. Registers begin as null, or as `initial` says.
 
     Raises:
         ModelMismatch: an operation is no transaction on registers.
@@ -331,13 +324,13 @@ def infer(history: History, initial: Mapping[Any, Any]) -> RwRegisters:
 
 
 def _initial_elements(transactions: Transactions, initial: Mapping[Any, Any]) -> Column:
-    """Return the number of the element that each register held at first."""
-    elements = filled(len(transactions.keys), NAMED)
-    numbers = {freeze(name): NAMED + place for place, name in enumerate(transactions.names)}
+    """Return the element number of each register's initial value."""
+    elements = filled(len(transactions.keys), FIRST_NAMED)
+    numbers = {freeze(name): FIRST_NAMED + place for place, name in enumerate(transactions.names)}
     for place, (_, name) in enumerate(transactions.keys if initial else ()):
         value = initial.get(name)
-        if type(value) is int and -NAMED < value < NAMED:
+        if type(value) is int and -FIRST_NAMED < value < FIRST_NAMED:
             elements[place] = value
-        else:  # a value that no transaction names is one that nobody read, whatever its number
-            elements[place] = numbers.get(freeze(value), NAMED + len(numbers))
+        else:  # a value that no transaction mentions gets an unused number
+            elements[place] = numbers.get(freeze(value), FIRST_NAMED + len(numbers))
     return elements

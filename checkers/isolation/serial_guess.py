@@ -1,11 +1,11 @@
-"""Guesses an order in which the transactions of registers took effect.
+"""Guesses a commit order for transactions on registers.
 
-Where nobody read a register between two writes to it, nothing tells which one came first. So the transactions
-are run once more, one after the other, as a store would do it: one can go when those are done that it must
-come behind, when whoever returned before it was invoked is done, and when everybody has read the versions
-that it replaces. Among those the one that returned first goes first. That order satisfies nearly every
-history that any order satisfies. But it stays a guess: where nobody can go on somebody goes nevertheless, and
-whoever uses it looks whether it is right.
+If a register is not read between two writes, their order is unknown. So the history is replayed serially. A
+transaction is ready when its known predecessors are done, when all that returned before its invocation are
+done, and when the versions that it overwrites have no readers left. The ready one that returned first goes
+next. If none is ready, the oldest goes anyway.
+
+This finds a valid order for nearly every history that has one. The caller still checks the result.
 """
 
 from __future__ import annotations
@@ -28,11 +28,10 @@ if TYPE_CHECKING:
 def guess(
     reads: Reads, writes: Column, writer: Column, committed: Column, must: Graph, by_return: Column
 ) -> Column:
-    """Return the committed transactions in the order guessed.
+    """Return the committed transactions in the guessed order.
 
-    `writes` is 1 for each write, `writer` the write that each foreign read found, `must` a graph of who must
-    come before whom, with the positions of invocations and returns, and `by_return` all transactions in the
-    order of their returns.
+    `writes` is 1 for each write, and `writer` is the write that each foreign read returned. `must` is the
+    graph of known predecessors. `by_return` lists all transactions in the order of their returns.
     """
     first, keys, actions = reads.first, reads.keys, len(reads.key)
     transactions = len(first) - 1
@@ -81,9 +80,9 @@ def _count_readers(
     readers: Column,
     pending: Column,
 ) -> None:
-    """Count by write who reads it, and by register who reads its initial value.
+    """Count the readers of each write, and of each register's initial value.
 
-    Each transaction counts once, with the read that is `counted`.
+    A transaction counts once for each register, by the read that is marked in `counted`.
     """
     for transaction in range(len(first) - 1):
         for action in range(first[transaction], first[transaction + 1]):
@@ -123,12 +122,12 @@ def _run(
     ready: Column,
     serial: Column,
 ) -> int:
-    """Run the transactions; return how many.
+    """Replay the transactions into `serial`, and return their number.
 
-    `pending` counts by register who still has to read its present version; `reader` is the last transaction
-    seen to read it. `waiting` is the last one that waits for that, `behind` the one that waited before it.
-    `needs` is how much a transaction waits for apart from that: its admission in time, and edges. `ready` is
-    a heap of those that wait for nothing.
+    By register, `pending` counts the remaining readers of the current version, and `reader` is the last
+    transaction seen to read it. The transactions that wait for those readers form a linked list, with the
+    head in `waiting` and the links in `behind`. `needs` counts a transaction's unfinished predecessors, plus
+    one until real time admits it. `ready` is a heap of the transactions that need nothing.
     """
     for edge in range(row[len(first) - 1]):
         needs[target[edge]] += 1
@@ -146,7 +145,7 @@ def _run(
             if committed[admitted] and needs[admitted] == 0:
                 push(ready, rank[admitted])
             admitted += 1
-        transaction = by_return[oldest]  # if nobody can go on
+        transaction = by_return[oldest]  # if none is ready
         if ready[0] > 0:
             transaction = by_return[pop(ready)]
             if done[transaction]:

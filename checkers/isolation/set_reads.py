@@ -1,7 +1,7 @@
-"""Decides isolation levels of a set that is added to and read as a whole.
+"""Isolation levels of a grow-only set, decided by translating it to transactions on registers.
 
-Each element is a register that counts how often it is in the set: an add writes one of them, and a read reads
-them all. So two reads of which each lacks an element of the other are a long fork.
+Each element is a register that counts its occurrences. An add writes one register, and a read reads them all.
+Two reads that each lack an element of the other are then a long fork.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from ..models import Model
     from ..result import CheckResult
 
-MOST = 5_000_000
-"""Reads times elements: so many take about two gigabytes."""
+MAX_READS_TIMES_ELEMENTS = 5_000_000
+"""The limit on reads times elements. So many take about two gigabytes."""
 
 
 def check_set(history: History, model: Model, level: str, budget: Budget) -> CheckResult:
@@ -41,7 +41,10 @@ def check_set(history: History, model: Model, level: str, budget: Budget) -> Che
     for each in history:
         if each.f == "add":
             added[history.key[each.index]][_register(each.value)] = 0
-    if sum(len(added[history.key[each.index]]) for each in history if each.f == "read") > MOST:
+    if (
+        sum(len(added[history.key[each.index]]) for each in history if each.f == "read")
+        > MAX_READS_TIMES_ELEMENTS
+    ):
         reason = f"There are too many reads of too many elements to decide {level}: read less often."
         reason += f" It is not strictly serializable: {linear.reason}"
         return replace(linear, valid="unknown", reason=reason, violations=(), certificate=None)
@@ -64,7 +67,7 @@ def _register(element: Any) -> str:
 
 
 def _of_operations(result: CheckResult, history: History, model: Model) -> CheckResult:
-    """Return a verdict whose evidence and proof are about the adds and reads as the file has them."""
+    """Rewrite the evidence and the certificate in terms of the original adds and reads."""
     violations = []
     for violation in result.violations:
         about = {each["position"] for each in violation.evidence["operations"]}

@@ -1,11 +1,12 @@
-"""Decides levels below linearizability for registers: sequential consistency, causality, session guarantees.
+"""Levels below linearizability for registers: sequential, causal, and the session guarantees.
 
-An operation on a register is a transaction of one action. So sequential consistency (Lamport 1979) is
-serializability that keeps the order of each session, over all registers at once: unlike linearizability, it
-may hold of each and not of all. Causal consistency is the isolation level of that name.
+An operation on a register is a transaction of one action. Sequential consistency (Lamport 1979) is then
+strong-session serializability over all registers together; unlike linearizability, it can hold for each
+register and fail for the whole. Causal consistency is the isolation level of that name. Where reads don't
+identify their writes, `sequential.py` searches instead.
 
-The session guarantees (Terry et al. 1994) are what a session sees of its own past, and of the past of what it
-reads: read your writes, monotonic reads and writes, and writes follow reads.
+The session guarantees (Terry et al. 1994) are read your writes, monotonic reads, monotonic writes, and writes
+follow reads. `protocols/session_guarantees.py` decides them.
 """
 
 from __future__ import annotations
@@ -110,20 +111,17 @@ def _by_writers(
 def _of_operations(
     proof: Mapping[str, Any] | None, history: History, model: Model, level: str
 ) -> dict[str, Any] | None:
-    """Return the proof of a level of transactions as one of the operations that they stand for."""
+    """Rewrite a certificate about transactions as one about the original operations."""
     if proof is None:
         return None
-    if proof["kind"] == "linearizations":  # one order of all operations, and a better one than was asked for
+    if proof["kind"] == "linearizations":  # a single key, so one order of all operations
         proof = {**proof, "kind": "commit-order", "order": proof["keys"][0]["order"]}
         del proof["keys"]
     return {**proof, "model": model.name, "initial": None, "keyed": history.keyed, "consistency": level}
 
 
 def as_if_unset(history: History, initial: Any, initials: Iterable[tuple[Any, Any]]) -> History:
-    """Return a history whose registers begin with null, and which has a level exactly if this one has.
-
-    A register doesn't care what its values are. So null and what was there at first change places.
-    """
+    """Return an equivalent history whose registers begin as null, by swapping null and the initial value."""
     of_keys = {freeze(key): value for key, value in initials}
     begun = [of_keys.get(freeze(key), initial) for key in history.keys]
     if all(value is None for value in begun):
@@ -172,7 +170,7 @@ def _session_guarantees(history: History) -> CheckResult:
 
 
 def as_transactions(history: History, model: str, level: str) -> tuple[History, int]:
-    """Return each operation as a transaction, and how many cas say less than that.
+    """Return each operation as a transaction, and the number of cas whose comparison that leaves out.
 
     Raises:
         ModelMismatch: there are other operations.

@@ -1,4 +1,4 @@
-"""Who read what from whom: the part of a history that the levels below snapshot isolation ask for."""
+"""The reads-from relation and the session order, which are all that the weak levels need."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from splitbrain.histories.columns import filled, places_in_order, zeros
 from splitbrain.histories.history import FAIL
 from splitbrain.kernels.runtime import kernel
 
-from .dependency_graph import FOREVER, KINDS, PROCESS, WR, Edges
+from .dependency_graph import FOREVER, KIND_COUNT, PROCESS, WR, Edges
 from .transactions import READ
 
 if TYPE_CHECKING:
@@ -17,29 +17,29 @@ if TYPE_CHECKING:
     from .transactions import Transactions
 
 INITIAL = -1
-"""As the source of a read: the version that was there in the beginning."""
+"""As the source of a read: the initial version."""
 NOT_FOREIGN = -2
-"""As the source of an action: it writes, it reads what its own transaction wrote, or nobody knows."""
+"""As the source of an action: it is a write, or a read of an own, invalid or unknown value."""
 
 
 class Reads(NamedTuple):
-    """Who read what from whom, and who wrote what. Transactions are numbered from 0, and so are keys."""
+    """The source of each read and the keys that each transaction wrote. Both are numbered from 0."""
 
     first: Column
-    """The first action of each transaction, and at the end the number of all."""
+    """By transaction: its first action. The last entry is the number of actions."""
     key: Column
-    """Of each action."""
+    """By action."""
     source: Column
-    """Of each action the transaction whose version it read, `INITIAL` or `NOT_FOREIGN`."""
+    """By action: the transaction whose version it read, `INITIAL` or `NOT_FOREIGN`."""
     written: Column
-    """Where the keys that a transaction wrote begin in `written_key`, and at the end the number of all."""
+    """By transaction: where its keys begin in `written_key`. The last entry is their total number."""
     written_key: Column
-    """The keys that each transaction wrote, rising."""
+    """The keys that each transaction wrote, in ascending order."""
     keys: int
 
 
 def reading_edges(reads: Reads, owner: Column) -> Edges:
-    """Return the edges from writers to those who read from them."""
+    """Return the wr edges."""
     source, target, label = (zeros(len(owner)) for _ in range(3))
     return Edges(source, target, label, _link(reads.source, owner, source, target, label))
 
@@ -49,15 +49,15 @@ def _link(writer: Column, owner: Column, source: Column, target: Column, label: 
     count = 0
     for read in range(len(owner)):
         if writer[read] >= 0:
-            source[count], target[count], label[count] = writer[read], owner[read], read * KINDS + WR
+            source[count], target[count], label[count] = writer[read], owner[read], read * KIND_COUNT + WR
             count += 1
     return count
 
 
 def reads_of_lists(history: Transactions, begin: Column, append: Column) -> Reads:
-    """Return who appended the last element that each read found, apart from its own transaction's.
+    """Take the writer of each read's last element as its source, skipping the reader's own elements.
 
-    Version p of list k was made by the append `append[begin[k] + p]`.
+    Version p of list k was written by the append `append[begin[k] + p]`.
     """
     first, keys = history.first, len(history.keys)
     source = filled(len(history.key), NOT_FOREIGN)
@@ -88,22 +88,22 @@ def _find_last_writers(
 
 
 class SessionChains(NamedTuple):
-    """The transactions of each session in order, cut into chains.
+    """The transactions of each session in order, split into totally ordered chains.
 
-    A crashed transaction may have taken effect at any time, so no later one of its session comes behind it.
-    It is the last of its chain, and the next chain goes on behind the last one that completed.
+    A transaction that timed out may take effect at any later time, so it precedes nothing in its session. It
+    ends its chain, and the next chain continues after the last transaction that completed.
     """
 
     member: Column
     """The transactions, session by session."""
     begin: Column
-    """Where each chain begins among them, and at the end the number of all."""
+    """By chain: where it begins in `member`. The last entry is the number of members."""
     chain: Column
-    """Of each transaction; those that failed are in none."""
+    """By transaction: its chain, or -1 if it failed."""
     place: Column
-    """Of each transaction in its chain, from 1."""
+    """By transaction: its index in its chain, from 1."""
     before: Column
-    """The latest transaction of the session that completed before, or -1."""
+    """By transaction: the last one of its session that completed before it, or -1."""
 
 
 def written_keys(first: Column, writes: Column, key: Column, keys: int) -> tuple[Column, Column]:
@@ -117,7 +117,7 @@ def written_keys(first: Column, writes: Column, key: Column, keys: int) -> tuple
 def _deal_out_keys(
     first: Column, writes: Column, key: Column, at: Column, writer: Column, written: Column, found: Column
 ) -> int:
-    """Sort the writes by key, then give each transaction its keys from the last one on."""
+    """Sort the writes by key with a counting sort, then distribute the distinct keys to the transactions."""
     transactions, keys, total = len(first) - 1, len(at), 0
     for action in range(len(key)):
         at[key[action]] += writes[action]

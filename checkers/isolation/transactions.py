@@ -1,11 +1,11 @@
 """The transactions of a history as integer columns, for lists and registers alike.
 
-A transaction is a list of *actions*, each of which reads or writes one object. Actions stand one after the
-other in the order of their transactions, and what they read or wrote in one flat column of elements: a list
-that was read is a slice of it, and whatever was written or read from a register a slice of one element.
+A transaction is a list of *actions*, each of which reads or writes one object. Actions are stored in the
+order of their transactions. Their values are slices of one flat column of elements: any length for a read of
+a list, and length one otherwise.
 
-Elements that are whole numbers stand for themselves. All others, null included, have numbers from `NAMED` on.
-Where a history has keys, they are groups of objects: the list `x` of one is not that of another.
+An integer element is stored as itself. All others, null included, get numbers from `FIRST_NAMED` on. In a
+keyed history each key is a separate group of objects: the list `x` of one key is not the list `x` of another.
 """
 
 from __future__ import annotations
@@ -27,15 +27,15 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import History
 
 READ, WRITE = 0, 1
-"""In `kind`."""
+"""The values of `kind`."""
 UNKNOWN = -1
-"""In `length`: nobody knows what was read, since the transaction did not complete."""
-NAMED = 1 << 62
-"""The first number of an element that is no whole number, and that of null."""
+"""As a `length`: the result of the read is unknown, because its transaction did not complete."""
+FIRST_NAMED = 1 << 62
+"""The number of null, and the first number of the elements that are not integers."""
 FOREVER = 1 << 62
 """In `returned`: the transaction may take effect at any time after its invocation, or never."""
-ACTION = 3
-"""An action has so many parts: what it does, to what, and the value."""
+ACTION_PARTS = 3
+"""The parts of an action: function, key and value."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,31 +49,31 @@ class Transactions:
     """Position of the completion, `FOREVER` unless it is ok."""
     status: Column
     first: Column
-    """The first action of each transaction, and at the end the number of all."""
+    """By transaction: its first action. The last entry is the number of actions."""
 
     owner: Column
     """The transaction of each action."""
     kind: Column
     """What each action does: `READ` or `WRITE` (an append, too)."""
     key: Column
-    """The object of each action, by its place in `keys`."""
+    """By action: its object, as an index into `keys`."""
     start: Column
     """Where in `elements` the value of each action begins."""
     length: Column
-    """How many elements it has; one for a write and a register; `UNKNOWN` for a read without result."""
+    """By action: how many elements its value has, or `UNKNOWN`."""
 
     elements: Column
     keys: Sequence[tuple[Any, Any]]
     """The group (None: the history has no keys) and the name of each object."""
     names: Sequence[Any]
-    """The elements that are no whole numbers, from `NAMED` on."""
+    """The elements that are not integers, by their number minus `FIRST_NAMED`."""
 
     def __len__(self) -> int:
         return len(self.process)
 
     def element(self, number: int) -> Any:
         """Return an element as it stood in the history."""
-        return self.names[number - NAMED] if number >= NAMED else number
+        return self.names[number - FIRST_NAMED] if number >= FIRST_NAMED else number
 
     def value(self, action: int) -> list[Any]:
         """Return the elements that an action read or wrote."""
@@ -84,10 +84,10 @@ class Transactions:
 
 
 def tables_of_writes(history: Transactions) -> tuple[Column, Column]:
-    """Return where the hash table of each object's writes begins in a column, and that column, still empty.
+    """Allocate one hash table of writes for each object. Return their offsets, and the empty column.
 
-    Each has a power of two slots, and at least twice as many as writes. An object is in use for a while, so a
-    table of its own stays in the processor's cache as long as somebody asks for it.
+    A table's size is a power of two, and at least twice the number of writes. Workloads use an object for a
+    short time, so a separate table stays in the processor's cache while it is needed.
     """
     slots = zeros(len(history.keys) + 1)
     return slots, zeros(_allot_slots(history.kind, history.key, slots))
@@ -108,7 +108,7 @@ def _allot_slots(kind: Column, key: Column, slots: Column) -> int:
 
 
 class _Builder:
-    """Collects actions."""
+    """Collects the action columns of a history that the scanner has not put into columns."""
 
     def __init__(self, *, lists: bool) -> None:
         self.lists = lists
@@ -120,20 +120,20 @@ class _Builder:
         self.elements: list[int] = []
         self.keys: dict[Hashable, int] = {}
         self.named_keys: list[tuple[Any, Any]] = []
-        self.numbers: dict[Hashable, int] = {None: NAMED}
+        self.numbers: dict[Hashable, int] = {None: FIRST_NAMED}
         self.names: list[Any] = [None]
 
     def number(self, value: Any) -> int:
         """Return the number of an element."""
-        if type(value) is int and -NAMED < value < NAMED:
+        if type(value) is int and -FIRST_NAMED < value < FIRST_NAMED:
             return value
-        found = self.numbers.setdefault(freeze(value), NAMED + len(self.names))
-        if found == NAMED + len(self.names):
+        found = self.numbers.setdefault(freeze(value), FIRST_NAMED + len(self.names))
+        if found == FIRST_NAMED + len(self.names):
             self.names.append(value)
         return found
 
     def add(self, transaction: int, group: Any, actions: Any, *, known: bool) -> None:
-        """Take the actions of one transaction."""
+        """Append the actions of one transaction. `known`: its reads have results."""
         for f, name, value in actions:
             identity = (group, name)
             key = self.keys.setdefault(identity, len(self.keys))
@@ -157,10 +157,10 @@ class _Builder:
 
 
 def read_transactions(history: History, *, lists: bool) -> Transactions:
-    """Bring a history of transactions into columns; `lists` are appended to, registers written.
+    """Convert a history of transactions on lists or on registers to columns.
 
     Raises:
-        ModelMismatch: an operation is no transaction; the sentence names it, and shows one that is.
+        ModelMismatch: an operation is not such a transaction.
     """
     if history.actions is not None and history.actions.lists == lists:
         return _with_operations(history, history.actions, [None])
@@ -220,7 +220,7 @@ def _find_returns(status: Column, complete: Column, returned: Column) -> None:
 
 
 def _complaint(f: str, asked: Any, told: Any, writes: str) -> str | None:
-    """Say why an operation is no transaction, or None if it is one."""
+    """Say why an operation is not a transaction, or return None if it is one."""
     right = f'expected a txn of actions such as ["r", "x", null] and ["{writes}", "x", 1].'
     if f != "txn":
         return f"is {show(f)}; {right}"
@@ -229,7 +229,7 @@ def _complaint(f: str, asked: Any, told: Any, writes: str) -> str | None:
     for number, action in enumerate(told):
         if (
             not isinstance(action, (list, tuple))
-            or len(action) != ACTION
+            or len(action) != ACTION_PARTS
             or action[0] not in ("r", writes)
             or type(action[1]) not in (str, int)
             or (
@@ -245,5 +245,9 @@ def _complaint(f: str, asked: Any, told: Any, writes: str) -> str | None:
 
 
 def _asked(action: Any) -> Any:
-    """Return what an action asks for: a read whatever was found."""
-    return [*action[:2], None if action[0] == "r" else freeze(action[2])] if len(action) == ACTION else action
+    """Return an action without the result of a read, to compare an invocation with its completion."""
+    return (
+        [*action[:2], None if action[0] == "r" else freeze(action[2])]
+        if len(action) == ACTION_PARTS
+        else action
+    )

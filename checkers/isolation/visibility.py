@@ -1,15 +1,14 @@
-"""Finds which versions are newer than others by whom the transactions that read them had to see.
+"""Infers version order from visibility: the `SEEN` edges of the weak levels.
 
-Where T reads x from A and must see B, which wrote x as well, B committed before A: an edge from B to A, and
-the read shows it. If x was as in the beginning, B's version is newer than what T read, and the edge goes from
-T to B.
+Suppose T reads x from A, and the level makes B visible to T, where B also wrote x. Then B committed before A:
+an edge from B to A. If T read the initial value of x, there is no such order. The edge then goes from T to B,
+and closes a cycle with the path that made B visible.
 
-There can be many such edges, but few are enough (Moeldrup & Pavlogiannis, PLDI 2025). Where a transaction
-reads x several times, the next other version read is enough, since it comes before those behind it. For each
-pair of a reader and whom it reads from the shorter list of keys is gone through, which takes n^1.5 steps for
-n actions. In a session, the latest write to x is enough. For causality each session is looked at by itself:
-how many of its transactions everybody had to see, and which of them wrote x last. That takes n steps for each
-session, and memory for one of them at a time.
+Few of these edges are enough (Moeldrup & Pavlogiannis, PLDI 2025). If a transaction reads x several times,
+only the next different version needs an edge. For each reader and each of its sources, the shorter of their
+key lists is scanned, which takes n^1.5 steps for n actions. For causality each session is a separate pass,
+which computes how many of its transactions each reader must see, and which of these wrote x last. That takes
+n steps for each session, and memory for a few sessions at a time.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ from typing import TYPE_CHECKING
 from splitbrain.histories.columns import filled, zeros
 from splitbrain.kernels.runtime import kernel
 
-from .dependency_graph import KINDS, SEEN, Edges
+from .dependency_graph import KIND_COUNT, SEEN, Edges
 from .sources import INITIAL
 
 if TYPE_CHECKING:
@@ -30,12 +29,12 @@ if TYPE_CHECKING:
     from .sources import Reads, SessionChains
 
 
-TOGETHER = 8
-"""So many chains are looked at together: their numbers lie side by side, so that one step serves all."""
+CHAINS_PER_PASS = 8
+"""Chains handled in one pass. Their counters are adjacent in memory. The kernels have this number inline."""
 
 
 def seen_by_reading(reads: Reads, *, earlier: bool) -> Edges:
-    """Return what follows if transactions see whom they read from; `earlier`: only from then on."""
+    """Return the edges if a transaction sees those it reads from; with `earlier`, only from that read on."""
 
     def find(*found: Column) -> int:
         first = reads.first
@@ -72,11 +71,10 @@ def _seen_by_reading(
     to: Column,
     label: Column,
 ) -> int:
-    """Go through the actions of each transaction from the last one on, and keep what is read of each key.
+    """Scan each transaction's actions backwards, keeping the later reads of each key.
 
-    `newest` is the next read of a key, `other` the next one behind it of another version. With two rounds all
-    reads are known before anybody is looked at. An entry that is no action of the transaction at hand is an
-    old one.
+    By key, `newest` is the next read, and `other` the next one after it with another source. With two rounds,
+    all reads are collected before any source is examined. Entries of earlier transactions are stale.
     """
     count = 0
     for reader in range(len(first) - 1):
@@ -118,7 +116,7 @@ def _seen_by_reading(
                                 reader if initial else writer,
                                 writer if initial else source[read],
                             )
-                            label[count] = read * KINDS + SEEN
+                            label[count] = read * KIND_COUNT + SEEN
                         count += 1
                 if turn == 0:
                     read = newest[key[action]]
@@ -134,18 +132,20 @@ def _seen_by_reading(
 
 
 def seen_by_cause(reads: Reads, sessions: SessionChains, in_order: Column) -> Edges:
-    """Return what follows if transactions see all that their reads and sessions lead back to.
+    """Return the edges if a transaction sees all its ancestors by wr and session edges.
 
-    `in_order` are the transactions in an order that reads and sessions respect.
+    `in_order` lists the transactions in a topological order of these edges.
     """
     first = reads.first
-    rows = (len(first) - 1) * TOGETHER
+    rows = (len(first) - 1) * CHAINS_PER_PASS
 
     def find(source: Column, target: Column, label: Column) -> int:
         through, newer, shown = (zeros(rows) for _ in range(3))
-        latest, run, taken = (zeros(size) for size in (reads.keys * TOGETHER, reads.keys, TOGETHER))
+        latest, run, taken = (
+            zeros(size) for size in (reads.keys * CHAINS_PER_PASS, reads.keys, CHAINS_PER_PASS)
+        )
         count = 0
-        for group in range(0, len(sessions.begin) - 1, TOGETHER):
+        for group in range(0, len(sessions.begin) - 1, CHAINS_PER_PASS):
             _find_causes(first, reads.source, *sessions[2:], in_order, group, through)
             columns = (*reads[:5], *sessions[:2], group, through, newer, shown, latest, run, taken)
             count = _seen_by_cause(*columns, count, source, target, label)
@@ -165,7 +165,7 @@ def _find_causes(
     group: int,
     through: Column,
 ) -> None:
-    """Find out how many transactions of each chain of a group somebody must see who sees a transaction."""
+    """Compute vector clocks: by transaction, how many members of each chain are among its causes."""
     for transaction in in_order:
         row = transaction * 8
         for each in range(8):
@@ -200,10 +200,11 @@ def _seen_by_cause(
     to: Column,
     label: Column,
 ) -> int:
-    """Follow each session, and compare what it reads with what it had to see of the chains of a group.
+    """Walk each session, and compare its reads with the writes that it must see from a group of chains.
 
-    `latest` is by key and chain the last write that had to be seen; it holds if `run` is that of the session.
-    `newer` is how many of a chain must have committed before a transaction, `shown` the read that shows it.
+    By key and chain, `latest` is the last visible write; it is valid if `run` belongs to the current session.
+    By transaction and chain, `newer` is how many members must have committed before it, and `shown` is the
+    read that proves this.
     """
     chains = min(8, len(begin) - 1 - group)
     for reading in range(len(begin) - 1):
@@ -234,7 +235,7 @@ def _seen_by_cause(
                         if last > 0:
                             if count < len(from_):
                                 from_[count], to[count] = reader, member[begin[group + each] + last - 1]
-                                label[count] = read * KINDS + SEEN
+                                label[count] = read * KIND_COUNT + SEEN
                             count += 1
                     elif last > through[writer * 8 + each] and last > newer[writer * 8 + each]:
                         newer[writer * 8 + each], shown[writer * 8 + each] = last, read
@@ -242,14 +243,14 @@ def _seen_by_cause(
         if newer[entry] > 0:
             if count < len(from_):
                 from_[count], to[count] = member[begin[group + entry % 8] + newer[entry] - 1], entry // 8
-                label[count] = shown[entry] * KINDS + SEEN
+                label[count] = shown[entry] * KIND_COUNT + SEEN
             count += 1
             newer[entry] = 0
     return count
 
 
 def _collect(find: Callable[[Column, Column, Column], int], reads: Reads) -> Edges:
-    """Run a search for edges, and once more with room for all of them if there were too many."""
+    """Run a kernel that emits edges, and run it again with larger columns if they overflowed."""
     room = len(reads.key)
     while True:
         source, target, label = (zeros(room) for _ in range(3))

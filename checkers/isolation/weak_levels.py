@@ -1,14 +1,14 @@
-"""Decides the levels for which nobody has to know in which order versions were written.
+"""Decides the levels that need no search for a version order: read uncommitted to causal.
 
-A history satisfies such a level if its transactions can have committed in one order, in which each read finds
-the newest version among the transactions that its own one *must see* (Biswas & Enea 2019):
+A history has such a level if there is a commit order in which each read returns the newest version among the
+transactions that are *visible* to the reader (Biswas & Enea 2019):
 
-    monotonic atomic view    those that it has read from before
-    read atomic              those that it reads from at all
-    causal                   those and the earlier ones of its session, and whom all these had to see
+    monotonic atomic view    those that it has read from so far
+    read atomic              all that it reads from
+    causal                   those, the earlier ones of its session, and transitively what these saw
 
-What follows for the order of versions (`visibility`) are all the conditions: the level holds if and only if
-they make no cycle with who read from whom. Below these levels, nobody has to see anybody.
+Visibility does not depend on the commit order, so the edges from `visibility` are all the constraints. The
+level holds exactly if they form no cycle with the known dependencies. Weaker levels need no visibility.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from .sources import SessionChains
 
 ORDERED_WEAK = levels.implied("strong-read-committed") - levels.implied("read-committed")
-"""Read uncommitted and read committed with commits in the order of sessions, or of real time."""
+"""The strong-session and strong forms of read uncommitted and read committed."""
 WEAK = levels.implied("causal") | ORDERED_WEAK
 """The levels that are decided here."""
 _FLOWS = dict.fromkeys((WW, WR, PROCESS), 0)
@@ -50,11 +50,11 @@ _BY_MISSING = {
     "fractured-read": Shape(RW, ({WW: 0, WR: 1}, {}), 1),
     "causality": Shape(RW, ({WW: 0, WR: 1, PROCESS: 1}, {WR: 1, PROCESS: 1}), 1),
 }
-"""The same anomalies where the order of versions is known: a read missed what the reader had to see."""
+"""The same anomalies as cycles of ordinary edges, for lists: a read missed a visible write."""
 
 
 def find_missed_cycle(graph: Graph, key: Column, anomaly: str) -> Cycle | None:
-    """Return the shortest cycle of an anomaly that needs no conclusion about versions, if there is one."""
+    """Return the anomaly as a shortest cycle without `SEEN` edges, which is easier to follow, or None."""
     shape = _BY_MISSING.get(anomaly)
     part = cyclic_part(graph, only(WW, WR, RW, PROCESS)) if shape else None
     edges = shortest_cycle(part, shape) if part and shape else ()
@@ -64,7 +64,7 @@ def find_missed_cycle(graph: Graph, key: Column, anomaly: str) -> Cycle | None:
 
 
 def find_weak_cycle(inference: Inference, level: str) -> Cycle | None:
-    """Return a shortest cycle of the worst anomaly that a level forbids, or None if the level holds."""
+    """Return a shortest cycle of the most severe anomaly that a level forbids, or None if the level holds."""
     wanted = levels.implied(level)
     known = graph_of(inference, inference.known)
     for anomaly, mask, shape in _CYCLES:
@@ -106,7 +106,7 @@ def _find_causal_cycle(inference: Inference) -> Cycle | None:
 
 
 def _with_sights(inference: Inference, cycle: Cycle, clients: SessionChains | None = None) -> Cycle:
-    """Add to a cycle what shows that transactions had to see others."""
+    """Add to a cycle the wr and session edges that justify its ww and `SEEN` edges."""
     source, owner = inference.reads.source, inference.transactions.owner
     beside: list[Edge] = []
     for edge in cycle.edges:
@@ -123,7 +123,7 @@ def _with_sights(inference: Inference, cycle: Cycle, clients: SessionChains | No
 
 
 def _sight(inference: Inference, writer: int, reader: int, clients: SessionChains | None) -> list[Edge]:
-    """Return the shortest way from a writer to a reader, by reads and, if there are some, sessions."""
+    """Return the shortest path from a writer to a reader, by wr edges and, if given, session edges."""
     reads = inference.reads
     came: dict[int, Edge] = {}
     waiting = [reader]
@@ -149,7 +149,7 @@ def _sight(inference: Inference, writer: int, reader: int, clients: SessionChain
 
 @kernel
 def _sort(component: Column, places: Column, in_order: Column) -> None:
-    """Put the transactions in order, without junctions."""
+    """List the transactions in topological order, without junctions."""
     nodes, count = len(component), 0
     for node in range(nodes):
         places[nodes - 1 - component[node]] = node

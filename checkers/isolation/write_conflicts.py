@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.histories.columns import places_in_order, plain
 
-from .dependency_graph import KINDS, RW, together
+from .dependency_graph import KIND_COUNT, RW, together
 from .reordering import stable_topological_order
 from .sources import INITIAL
 from .transactions import WRITE
@@ -82,6 +82,6 @@ def _commit_order(inference: Inference, level: str) -> list[int]:
     nodes = (*junctions, *plain(places_in_order(inference.transactions.returned)))
     before: dict[int, set[int]] = {node: set() for node in nodes}
     for source, target, label in zip(*(plain(each[: edges.total]) for each in edges[:3]), strict=True):
-        if label % KINDS != RW:
+        if label % KIND_COUNT != RW:
             before[target].add(source)
     return [node for node in stable_topological_order(before) if node not in junctions and committed[node]]

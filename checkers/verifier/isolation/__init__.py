@@ -1,1 +1,1 @@
-"""Re-checks verdicts on the isolation of transactions."""
+"""Verifies the certificates of isolation verdicts."""

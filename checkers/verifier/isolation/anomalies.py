@@ -1,19 +1,20 @@
-"""Re-check `anomaly`: transactions that no execution of a level can have had together.
+"""Verifies `anomaly`: a cycle or a direct anomaly of list-append transactions that the level forbids.
 
-*A cycle.* Each edge says that one transaction precedes another. On lists it holds by what was read somewhere:
+*Cycles.* Each edge is derived again from the reads:
 
-    ww    a read has an element of the first, and none of the second before it wr    the second read an
-    element of the first rw    the first read a list without an element that the second appended to it update
-    as rw, and the first appended to that list as well: had the second not come later, the first would
-          have missed it, and an update be lost
-    process, real-time    the first had completed when the second began, in the same process or any
+    ww          some read has an element of the first transaction, and none of the second before it
+    wr          the second read an element of the first
+    rw          the first read a list without an element that the second appended to it
+    update      as rw, and the first then appended to that list, so it must commit first or lose an update
+    process     the first had completed when the same process invoked the second
+    real-time   the first had completed when the second was invoked
 
-An element that a read lacks came later than all that it has, since lists only grow at their end. So with ww
-and wr the first committed before the second took its snapshot, and with rw it took its own before the second
-committed. Which levels allow such a cycle is in `_rank`.
+Lists grow only at their end, so an element that a read lacks is newer than all that it has. With ww and wr,
+the first transaction committed before the second took its snapshot. With rw, it took its snapshot before the
+second committed. `_rank` gives the weakest level that forbids a cycle.
 
-*Without a cycle* a few transactions contradict themselves, each other or what was ever appended. Nothing else
-of the history can mend that.
+*Direct anomalies* are a few transactions that contradict themselves, each other, or the set of all appends.
+The rest of the history can't explain them.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..answer import RejectedError, Verification, plural
 from ..models.steps import show
-from .records import ANY, CHAIN, SESSION, TIME, read_level, read_records
+from .records import ANY, BASE_LEVELS, SESSION, TIME, read_level, read_records
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
@@ -33,19 +34,19 @@ if TYPE_CHECKING:
     from .records import Record
 
 ORDERED = {"process": SESSION, "real-time": TIME}
-"""The edges that follow from time, and the least order that a level has to keep for them to count."""
+"""The edges that come from time, and the weakest order that a level must keep for them to count."""
 
 
 class Lists:
-    """What the transactions of a history appended to lists and read there."""
+    """An index of a history's appends and reads."""
 
     def __init__(self, records: Mapping[int, Record], budget: Budget, *, dirty_reads: bool) -> None:
         self.dirty_reads = dirty_reads
         """Whether the level allows reads of uncommitted elements. These then order nothing."""
         self.reads: dict[Hashable, list[tuple[Record, tuple[Hashable, ...]]]] = {}
-        """Of each list: who read it, and what was found."""
+        """By list: each reader, and the elements that it read."""
         self.writers: dict[tuple[Hashable, Hashable], list[Record]] = {}
-        """Of each element of a list: who appended it."""
+        """By list and element: the transactions that appended it."""
         for record in records.values():
             for step in record.steps:
                 budget.charge(1)
@@ -56,14 +57,14 @@ class Lists:
                     self.reads.setdefault(step.register, []).append((record, found))
 
     def appends(self, record: Record) -> list[tuple[Hashable, Hashable]]:
-        """Return the lists and elements that a transaction appended, and nobody else."""
+        """Return the (list, element) pairs that only this transaction appended, failed ones aside."""
         pushed = [(step.register, step.left) for step in record.steps if step.kind == "push"]
         return [
             each for each in pushed if all(other is record or other.failed for other in self.writers[each])
         ]
 
     def found(self, register: Hashable, by: Record | None = None) -> list[tuple[Hashable, ...]]:
-        """Return what was read of a list, by anybody or one transaction."""
+        """Return the reads of a list: all of them, or those of one transaction."""
         reads = self.reads.get(register, ())
         return [self.clean(register, found) for reader, found in reads if by is None or reader is by]
 
@@ -127,7 +128,7 @@ DEPENDENCIES: Mapping[str, Callable[[Lists, Record, Record], object]] = {
     "rw": Lists.missed,
     "update": Lists.outdated,
 }
-"""What shows each kind of edge."""
+"""The test for each kind of edge."""
 
 
 def is_before(first: Hashable, second: Hashable, found: tuple[Hashable, ...]) -> bool:
@@ -150,7 +151,7 @@ def verify_anomaly(certificate: Mapping[str, Any], history: History, budget: Bud
     if certificate.get("edges"):
         edges = _edges(certificate, records)
         rank = _rank([why for _, _, why in edges])
-        if rank in (CHAIN.index("read-atomic"), CHAIN.index("causal")):
+        if rank in (BASE_LEVELS.index("read-atomic"), BASE_LEVELS.index("causal")):
             rank = _rank_of_missed_write(rank, edges, lists)
         for one, other, why in edges:
             if ORDERED.get(why, ANY) > level.order or not _holds(one, other, why, lists):
@@ -166,7 +167,7 @@ def verify_anomaly(certificate: Mapping[str, Any], history: History, budget: Bud
                 f"The certificate's `anomaly` must be one of {', '.join(FLAWS)}, not {show(anomaly)}."
             )
         weakest, shows = FLAWS[anomaly]
-        rank = CHAIN.index(weakest)
+        rank = BASE_LEVELS.index(weakest)
         if not shows(about, lists):
             raise RejectedError(f"The transactions don't show the anomaly {anomaly}.")
     if rank > level.rank:
@@ -204,7 +205,7 @@ def _edges(certificate: Mapping[str, Any], records: Mapping[int, Record]) -> lis
 
 
 def _holds(one: Record, other: Record, why: str, lists: Lists) -> bool:
-    """Tell whether the first transaction precedes the second for this reason; both must have happened."""
+    """Tell whether both transactions committed, and the first precedes the second for this reason."""
     if one is other or one.failed or other.failed or not (lists.committed(one) and lists.committed(other)):
         return False
     if why in ORDERED:
@@ -217,20 +218,20 @@ def _rank(whys: Sequence[str]) -> int:
     """Return the weakest level that forbids a cycle, given that it keeps the order that the cycle needs."""
     if "update" in whys:
         replaced = ["ww" if why == "update" else why for why in whys]
-        return max(_rank(replaced), CHAIN.index("parallel-snapshot-isolation"))
+        return max(_rank(replaced), BASE_LEVELS.index("parallel-snapshot-isolation"))
     missed = whys.count("rw")
     if missed == 0:
-        return CHAIN.index("read-committed" if "wr" in whys else "read-uncommitted")
+        return BASE_LEVELS.index("read-committed" if "wr" in whys else "read-uncommitted")
     if missed > 1:
         adjacent = any(one == after == "rw" for one, after in zip(whys, [*whys[1:], whys[0]], strict=True))
-        return CHAIN.index("serializable" if adjacent else "snapshot-isolation")
+        return BASE_LEVELS.index("serializable" if adjacent else "snapshot-isolation")
     begin = whys.index("rw")
     behind = [*whys[begin + 1 :], *whys[:begin]]
     while behind and behind[0] == "ww":
         behind = behind[1:]
-    if behind and "ww" not in behind:  # the reader saw whoever wrote, or what he wrote behind
-        return CHAIN.index("read-atomic" if len(behind) == 1 else "causal")
-    return CHAIN.index("parallel-snapshot-isolation")
+    if behind and "ww" not in behind:  # the reader saw the writer, directly or transitively
+        return BASE_LEVELS.index("read-atomic" if len(behind) == 1 else "causal")
+    return BASE_LEVELS.index("parallel-snapshot-isolation")
 
 
 def _rank_of_missed_write(rank: int, edges: Sequence[tuple[Record, Record, str]], lists: Lists) -> int:
@@ -243,12 +244,12 @@ def _rank_of_missed_write(rank: int, edges: Sequence[tuple[Record, Record, str]]
     reader = edges[begin][0]
     writer = next(one for one, _, why in (*edges[begin + 1 :], *edges[:begin]) if why != "ww")
     if not lists.missed(reader, writer):
-        return CHAIN.index("parallel-snapshot-isolation")
+        return BASE_LEVELS.index("parallel-snapshot-isolation")
     seen = False
     for register, found in _read(reader):
         holds = [element in found for same, element in lists.appends(writer) if same == register]
         if seen and not all(holds):
-            return CHAIN.index("monotonic-atomic-view")
+            return BASE_LEVELS.index("monotonic-atomic-view")
         seen = seen or any(holds)
     return rank
 
@@ -293,7 +294,7 @@ def _dirty(about: Sequence[Record], lists: Lists) -> bool:
 
 
 def _incompatible(about: Sequence[Record], lists: Lists) -> bool:
-    """Look for two reads of which neither continues the other, or one that turns a writer's around."""
+    """Look for two reads that diverge from each other, or one that reverses a writer's appends."""
     reads = [(register, lists.clean(register, found)) for each in about for register, found in _read(each)]
     if any(
         one == other and first[: len(second)] != second[: len(first)]
@@ -336,7 +337,7 @@ def _future(about: Sequence[Record], lists: Lists) -> bool:
 
 
 def _contradictory(about: Sequence[Record], lists: Lists) -> bool:
-    """Look for a transaction that can't have run on any lists, alone."""
+    """Look for a transaction whose reads no snapshot explains, together with its own appends."""
     del lists
     for each in about:
         before: dict[Hashable, tuple[Hashable, ...]] = {}
@@ -357,9 +358,9 @@ def _contradictory(about: Sequence[Record], lists: Lists) -> bool:
 
 
 def _lost(about: Sequence[Record], lists: Lists) -> bool:
-    """Look for a transaction that appended to a list after a read which lacks what another one appended.
+    """Look for a transaction that appended to a list after a read that lacks another one's element.
 
-    That must have come first: a read shows it, or the other one missed the first one's append just so.
+    The other must have come first: either a read shows that, or each of the two missed the other's append.
     """
     return any(
         lists.outdated(one, other) & lists.outdated(other, one)
@@ -373,7 +374,7 @@ def _lost(about: Sequence[Record], lists: Lists) -> bool:
 def _own_pairs(
     record: Record, lists: Lists
 ) -> Iterator[tuple[tuple[Hashable, Hashable], tuple[Hashable, Hashable]]]:
-    """Yield what a transaction that took effect appended to one list, one element and a later one."""
+    """Yield each ordered pair of a committed transaction's appends to one list."""
     pushed = lists.appends(record) if lists.committed(record) else []
     for place, one in enumerate(pushed):
         for other in pushed[place + 1 :]:

@@ -1,16 +1,15 @@
-"""Re-check `commit-order`: replay transactions in the order in which they are claimed to have committed.
+"""Verifies `commit-order` by replaying the transactions in the claimed order.
 
-Each transaction read a snapshot: what the first so many of the others had left when it began. The order
-proves snapshot isolation if
+Each transaction reads a snapshot: the state after a stated prefix of the order. The order proves snapshot
+isolation, and every weaker level, if
 
-1. it holds every transaction that completed, and none that failed,
-2. each read finds what its snapshot holds, and what the transaction itself wrote before,
-3. nobody outside a transaction's snapshot committed a write to the same object before it,
-4. with sessions or in time, whoever must come before is in the snapshot, and
-5. the values of each register come in the order that is stated of them (`stated`).
+1. it has every transaction that completed, and none that failed,
+2. each read returns the snapshot's value, with the transaction's own earlier writes applied,
+3. no other transaction wrote the same object between a writer's snapshot and its commit,
+4. for session and real-time levels, each snapshot includes the transactions that must precede it, and
+5. each register's values follow the stated order (`stated`).
 
-That proves all weaker levels as well. It proves serializability if each snapshot holds all that committed
-before: then the transactions ran one after the other.
+It proves serializability if each snapshot includes all earlier transactions.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..answer import RejectedError, Verification, plural
 from ..models.steps import reveal, show
-from .records import ANY, CHAIN, SESSION, held_at_first, read_level, read_records
+from .records import ANY, BASE_LEVELS, SESSION, held_at_first, read_level, read_records
 from .stated import Stated
 
 if TYPE_CHECKING:
@@ -33,22 +32,22 @@ if TYPE_CHECKING:
 
 
 class _Object:
-    """A list or a register, and what each of its writers left."""
+    """A list or a register, with all its writes in commit order."""
 
     def __init__(self, initial: Hashable, *, is_list: bool) -> None:
         self.is_list = is_list
         self.writers: list[int] = []
-        """The place in the order of who made each write."""
+        """By write: its transaction's index in the commit order."""
         self.written: list[Hashable] = []
         self._initial = initial
 
     def writer(self, snapshot: int) -> int:
-        """Return the place of the last writer among the first so many transactions, or -1."""
+        """Return the index of the last writer in a snapshot, or -1."""
         before = bisect_left(self.writers, snapshot)
         return self.writers[before - 1] if before else -1
 
     def at(self, snapshot: int, own: Sequence[Hashable]) -> Hashable:
-        """Return what the first so many transactions left, with the reader's own writes behind it."""
+        """Return the value in a snapshot, with the reader's own writes applied."""
         before = bisect_left(self.writers, snapshot)
         if not self.is_list:
             return own[-1] if own else self.written[before - 1] if before else self._initial
@@ -72,7 +71,7 @@ def verify_commit_order(certificate: Mapping[str, Any], history: History, budget
     possible = all(0 <= each <= place for place, each in enumerate(snapshots))
     if len(snapshots) != len(ordered) or not possible:
         raise RejectedError("Each of the certificate's `snapshots` must count transactions before its own.")
-    if CHAIN[level.rank] == "serializable" and snapshots != serial:
+    if BASE_LEVELS[level.rank] == "serializable" and snapshots != serial:
         raise RejectedError("In a serial order each snapshot holds all transactions before.")
     if level.order != ANY:
         _keep_order(ordered, snapshots, by_process=level.order == SESSION)
@@ -120,10 +119,10 @@ def _ordered(records: Mapping[int, Record], order: Sequence[int]) -> list[Record
 
 
 def _keep_order(ordered: Sequence[Record], snapshots: Sequence[int], *, by_process: bool) -> None:
-    """Check that whoever completed before a transaction began is in its snapshot."""
+    """Check that each snapshot includes the transactions that had completed when its own was invoked."""
     ends = sorted((each.complete, place) for place, each in enumerate(ordered) if each.complete is not None)
     latest: dict[int | None, int] = {}
-    """The last place of those that have completed, of each process or of all."""
+    """The highest index among the completed transactions: of each process, or of all."""
     ended = 0
     for place in sorted(range(len(ordered)), key=lambda place: ordered[place].position):
         record = ordered[place]

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..answer import RejectedError, Verification, plural
 from ..claim import describe, read_claim
 from ..models.steps import identity
-from .records import CELLS, held_at_first
+from .records import REGISTER_MODELS, held_at_first
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Mapping, Sequence
@@ -51,9 +51,9 @@ def verify_no_interleaving(certificate: Mapping[str, Any], history: History, bud
         BudgetExceeded: there are too many interleavings.
     """
     claim, positions = read_claim(certificate), _positions(certificate)
-    if claim.model not in CELLS or certificate.get("consistency") != "sequential":
+    if claim.model not in REGISTER_MODELS or certificate.get("consistency") != "sequential":
         raise RejectedError(
-            f"Interleavings refute the level sequential of a {', '.join(CELLS)}, and no other."
+            f"Interleavings refute the level sequential of a {', '.join(REGISTER_MODELS)}, and no other."
         )
     sessions: dict[int, list[Transition]] = {}
     optional, omitted = [], []

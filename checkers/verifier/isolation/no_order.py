@@ -1,13 +1,12 @@
-"""Re-check `no-order`: in whatever order some transactions committed, a level forbids what they read.
+"""Verifies `no-order`: the level forbids the reads of some transactions in every commit order.
 
-All orders are tried. Each transaction must see some of those before it, and which ones depends on the level:
-those that it read from, and whoever they must see, for causality, and so on up to all before it. Of what it
-sees, each of its reads must have found the newest version.
+All orders are tried. The level defines which earlier transactions are visible to each one, from those that it
+read from up to all of them. Each read must return the newest visible version.
 
-That refutes the whole history, for if this has the level, then so has any part of it: the order in which all
-committed, and what each one saw, are good for the part as well. A read counts only if the writer of what it
-found belongs to the part, so that nobody left out can have stood between the two. Crashed transactions count
-if something of them was read.
+This refutes the whole history, because a level that holds for a history holds for every subset of its
+transactions: restrict the commit order and the visibility. A read counts only if its writer is in the subset.
+A transaction that timed out counts only if a read proves that it committed, which no read does at read
+uncommitted.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
 from ..answer import RejectedError, Verification, plural
 from ..models.steps import reveal, show
-from .records import CHAIN, SESSION, TIME, held_at_first, read_level, read_records
+from .records import BASE_LEVELS, SESSION, TIME, held_at_first, read_level, read_records
 from .stated import Stated
 
 if TYPE_CHECKING:
@@ -31,9 +30,9 @@ if TYPE_CHECKING:
     from .records import Level, Record
 
 Writers: TypeAlias = "Mapping[tuple[Hashable, Hashable], Sequence[Record]]"
-"""By register or list, and value or element: who wrote it."""
+"""By object and value or element: the transactions that wrote it."""
 UNCOMMITTED, MAV, ATOMIC, CAUSAL, PARALLEL, SNAPSHOT, SERIAL = (
-    CHAIN.index(name)
+    BASE_LEVELS.index(name)
     for name in (
         "read-uncommitted",
         "monotonic-atomic-view",
@@ -44,14 +43,14 @@ UNCOMMITTED, MAV, ATOMIC, CAUSAL, PARALLEL, SNAPSHOT, SERIAL = (
         "serializable",
     )
 )
-MOST: Final = 500
-"""Of more transactions nobody can try all orders."""
+MAX_TRANSACTIONS: Final = 500
+"""Larger certificates are refused without trying their orders."""
 INITIAL: Final = -1
-"""As the writer of what was found: nobody, it was there in the beginning."""
+"""As a read's writer: it returned the initial value."""
 
 
 class Read(NamedTuple):
-    """A read of a register or list: by place in its transaction, and whose version it found."""
+    """A read: its index in its transaction, its object, and the writer of the version that it returned."""
 
     place: int
     register: Hashable
@@ -59,14 +58,14 @@ class Read(NamedTuple):
 
 
 class UnexplainedError(Exception):
-    """A transaction read what it can't have read in any order."""
+    """A read is forbidden in every commit order."""
 
     def __init__(self, record: Record, step: Transition, why: str) -> None:
         super().__init__(f"transaction {record.position} read {show(reveal(step.found))}, {why}")
 
 
 class Part:
-    """Some transactions of a history, numbered; sets of them are the bits of a number."""
+    """A numbered subset of a history's transactions. Sets of them are bit masks."""
 
     def __init__(self, about: Sequence[Record], level: Level, budget: Budget) -> None:
         self.about = about
@@ -75,7 +74,7 @@ class Part:
         self.reads: list[list[Read]] = [[] for _ in about]
         self.writes = [{step.register for step in each.steps if step.kind != "read"} for each in about]
         self.behind = [0] * len(about)
-        """Who must have committed before each one."""
+        """By transaction: those that must commit before it."""
         order = max(level.order, SESSION) if level.rank == CAUSAL else level.order
         self.earlier = [
             sum(1 << number for number, other in enumerate(about) if _precedes(other, each, order))
@@ -83,13 +82,13 @@ class Part:
         ]
 
     def found(self, each: int, read: Read) -> None:
-        """Take a read of a transaction."""
+        """Record a read of a transaction."""
         self.reads[each].append(read)
         if read.writer != INITIAL and self.rank > UNCOMMITTED:
             self.behind[each] |= 1 << read.writer
 
     def follow(self, stated: Stated) -> None:
-        """Let writers commit in the order that is stated of their values."""
+        """Add the constraints of the stated version order."""
         for each, record in enumerate(self.about):
             for read in self.reads[each]:
                 stated.add(record, read.place, read.writer)
@@ -103,11 +102,11 @@ class Part:
             for one, other in permutations(line, 2):
                 self.budget.charge(1)
                 if one.ends < other.begins and one.writer not in (INITIAL, other.writer):
-                    # To come before the initial value is as impossible as to come before oneself.
+                    # No write precedes the initial value: a self-loop makes that unsatisfiable.
                     self.behind[one.writer if other.writer == INITIAL else other.writer] |= 1 << one.writer
 
     def has_order(self) -> bool:
-        """Tell whether they can have committed in any order."""
+        """Tell whether some commit order satisfies the level."""
         return self._goes_on([], [0] * len(self.about), 0)
 
     def _goes_on(self, placed: list[int], sees: list[int], done: int) -> bool:
@@ -127,7 +126,7 @@ class Part:
         return False
 
     def _seen(self, each: int, placed: Sequence[int], sees: Sequence[int], done: int) -> int | None:
-        """Return whom a transaction sees that commits next, or None if it can't have read what it did."""
+        """Return the transactions visible to one that commits next, or None if its reads are then illegal."""
         reads = self.reads[each]
         sources = [1 << read.writer if read.writer >= 0 else 0 for read in reads]
         if self.rank < ATOMIC:
@@ -150,7 +149,7 @@ class Part:
         return seen if self._explains(reads, placed, seen) else None
 
     def _snapshot(self, each: int, placed: Sequence[int]) -> int | None:
-        """Return the first snapshot that explains the reads; it holds whoever wrote what this one writes."""
+        """Return the earliest snapshot that explains the reads and has all conflicting writers, or None."""
         seen = 0
         needed = self.earlier[each] | sum(
             1 << other for other in placed if self.writes[other] & self.writes[each]
@@ -165,7 +164,7 @@ class Part:
         return all(self._newest(read.register, placed, seen) == read.writer for read in reads)
 
     def _newest(self, register: Hashable, placed: Sequence[int], seen: int) -> int:
-        """Return who of those seen wrote to a register last."""
+        """Return the last writer of an object among the visible transactions."""
         return next(
             (each for each in reversed(placed) if seen >> each & 1 and register in self.writes[each]), INITIAL
         )
@@ -190,8 +189,10 @@ def verify_no_order(certificate: Mapping[str, Any], history: History, budget: Bu
         type(each) is int and each in records for each in positions
     ):
         raise RejectedError("The certificate's `transactions` must be positions of some of the history's.")
-    if len(positions) > MOST:
-        raise RejectedError(f"The certificate names {len(positions)} transactions; at most {MOST} are tried.")
+    if len(positions) > MAX_TRANSACTIONS:
+        raise RejectedError(
+            f"The certificate names {len(positions)} transactions; at most {MAX_TRANSACTIONS} are tried."
+        )
     writers, about = _committed(
         [records[each] for each in sorted(set(positions))], records, claim, level, budget
     )
@@ -245,7 +246,7 @@ def _committed(
 
 
 def _trace_registers(part: Part, writers: Writers, initial: Callable[[Any], Hashable]) -> None:
-    """Find out who wrote what each transaction read.
+    """Record the writer of each read of a register.
 
     Raises:
         UnexplainedError: a read is wrong, whatever the order.
@@ -291,7 +292,7 @@ def _writer(record: Record, step: Transition, writers: Writers, initial: Hashabl
 
 
 def _trace_lists(part: Part, writers: Writers, initial: Callable[[Any], Hashable]) -> None:
-    """Find out who appended the last element that each transaction found, and who appended before whom."""
+    """Record the writer of each read's last foreign element, and the order of appends that reads show."""
     del initial
     if part.rank == UNCOMMITTED:
         raise RejectedError("At read uncommitted, a violation on lists is proved by an `anomaly`.")
@@ -309,7 +310,7 @@ def _trace_lists(part: Part, writers: Writers, initial: Callable[[Any], Hashable
             known = [writer for writer in by if writer is not None]
             for one, other in pairwise(known):
                 part.behind[other] |= 1 << one if one != other else 0
-            # What a list lacks came later than all that it holds.
+            # An element that a read lacks is newer than all that it has.
             for late, other_record in enumerate(part.about):
                 if any(
                     one.kind == "push" and one.register == step.register and one.left not in held

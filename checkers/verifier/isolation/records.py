@@ -1,8 +1,7 @@
-"""Transactions as the verifier reads them, and the isolation levels in its own words.
+"""The verifier's own representation of transactions and isolation levels.
 
-The levels without sessions and time form a chain, in which each forbids what the weaker ones do. Each has two
-more forms: a strong-session one, which keeps the order of each process, and a strong one, which keeps that in
-time.
+The base levels form a chain, in which each forbids all that the weaker ones do. Each has a strong-session
+form, which keeps the order of each process, and a strong form, which keeps real time.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ if TYPE_CHECKING:
     from ...budget import Budget
     from ..claim import Claim
 
-CHAIN = (
+BASE_LEVELS = (
     "read-uncommitted",
     "read-committed",
     "monotonic-atomic-view",
@@ -33,7 +32,7 @@ CHAIN = (
     "snapshot-isolation",
     "serializable",
 )
-"""The levels, each of which forbids what those before it do."""
+"""The base levels, from the weakest to the strongest."""
 SYNONYMS = {
     "strict-serializable": "strong-serializable",
     "repeatable-read": "serializable",
@@ -44,14 +43,14 @@ ANY, SESSION, TIME = range(3)
 """The orders that a level keeps."""
 
 
-CELLS = ("register", "cas-register", "kv")
-"""Models whose operations count as transactions of one read or write, and a cas as one of both."""
+REGISTER_MODELS = ("register", "cas-register", "kv")
+"""The models whose operations count as transactions of one read or write, or of both for a cas."""
 SETS = ("grow-set", "set-full")
 """Models whose elements count as registers: an add writes 1 to one, and a read counts each."""
 
 
 class Level(NamedTuple):
-    """A level by its place in the chain, and the order that it keeps."""
+    """A level: its index in `BASE_LEVELS`, and the order that it keeps."""
 
     rank: int
     order: int
@@ -83,9 +82,9 @@ def read_level(certificate: Mapping[str, Any]) -> Level:
     order = ANY if base == name else SESSION if name.startswith("strong-session-") else TIME
     if name == "causal":
         order = SESSION
-    if base not in CHAIN or name not in (base, f"strong-{base}", f"strong-session-{base}"):
+    if base not in BASE_LEVELS or name not in (base, f"strong-{base}", f"strong-session-{base}"):
         raise RejectedError(f"The certificate's `consistency` names no isolation level: {show(named)}.")
-    return Level(CHAIN.index(base), order)
+    return Level(BASE_LEVELS.index(base), order)
 
 
 def read_records(
@@ -99,7 +98,7 @@ def read_records(
         RejectedError: the certificate's model has no transactions, or an operation is none.
     """
     claim = read_claim(certificate)
-    single = claim.model in CELLS
+    single = claim.model in REGISTER_MODELS
     added = _added(claim, history) if claim.model in SETS else None
     if not single and added is None and not MODELS[claim.model].by_key:
         raise RejectedError(f"The model {claim.model} has no transactions, so it has no isolation levels.")
@@ -128,10 +127,10 @@ def read_records(
 
 
 def _added(claim: Claim, history: History) -> dict[Hashable, list[Hashable]]:
-    """Return the elements that anybody tried to add to each set.
+    """Return the elements whose add was invoked, by set.
 
     Raises:
-        RejectedError: the sets are claimed to have begun with something.
+        RejectedError: the certificate claims that the sets did not begin empty.
     """
     if claim.initial or claim.initials or claim.nil_reads_any:
         raise RejectedError("Isolation levels are known of sets that began empty, and are read exactly.")
@@ -143,7 +142,7 @@ def _added(claim: Claim, history: History) -> dict[Hashable, list[Hashable]]:
 
 
 def _counts(operation: Operation, added: Sequence[Hashable]) -> tuple[Transition, ...]:
-    """Return an operation on a set as steps on its elements; one that isn't in holds null."""
+    """Translate an operation on a set to steps on its elements. An absent element holds null."""
     if operation.f == "add":
         return (Transition("write", left=1, register=identity(operation.value)),)
     found = Counter(map(identity, operation.result or ()))
@@ -165,7 +164,7 @@ def _reads_and_writes(step: Transition, position: int) -> tuple[Transition, ...]
 
 
 def held_at_first(claim: Claim, register: Hashable) -> Hashable:
-    """Return what a register or list of a group held before all transactions."""
+    """Return the initial value of a register or list."""
     assert isinstance(register, tuple)
     if claim.model in SETS:
         return None

@@ -1,7 +1,8 @@
-"""Which of two steps on a register met the older value, by the history's versions or by an assumption.
+"""The version order of registers that the history's versions or the certificate's assumptions state.
 
-Both are intervals on a line: a version is a point among the versions of its register, and a transaction lies
-between its invocation and its completion. A step that ends before another one begins met no newer value.
+Both are intervals on a line. A version is a point among the versions of its register, and a transaction spans
+the positions from its invocation to its completion. A step that ends before another one begins observed no
+newer value. `wfr-keys` has no line: `no_order` applies it, and a replayed commit order implies it.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ ASSUMPTIONS = ("sequential-keys", "linearizable-keys", "wfr-keys")
 
 
 class Met(NamedTuple):
-    """A step on its line, the number of whoever wrote the value that it met, and its transaction."""
+    """A step's interval, the number of the writer whose value it observed, and its transaction's position."""
 
     begins: float
     ends: float
@@ -47,7 +48,7 @@ class Stated:
         return "".join(f" Also --assume {each}." for each in self.assume)
 
     def add(self, record: Record, place: int, writer: int) -> None:
-        """Take a step of a transaction, by its place there."""
+        """Record the step with this index in a transaction."""
         register, position = record.steps[place].register, record.position
         if record.versions and (version := record.versions[place]) is not None:
             self.lines.setdefault((register,), []).append(Met(version, version, writer, position))
@@ -57,10 +58,10 @@ class Stated:
             self.lines.setdefault((register, whose), []).append(Met(position, ends, writer, position))
 
     def require_rising(self) -> None:
-        """Check that writers, numbered in the order of their commits, never fall along a line.
+        """Check that the writers, numbered in commit order, never decrease along a line.
 
         Raises:
-            RejectedError: they do.
+            RejectedError: a later step observed an older value.
         """
         for line in self.lines.values():
             waiting, newest = sorted(line, key=lambda met: -met.ends), -inf

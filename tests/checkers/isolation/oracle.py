@@ -169,7 +169,7 @@ def _is_uncommitted_order(order, dirty):
             final = [one for one, _ in lists.get(key, ())]
             if any((key, one) not in written for one in value) or clean != final[: len(clean)]:
                 return False
-            if len(set(value)) < len(value):
+            if any(value.count(one) > final.count(one) + dirty.count((key, one)) for one in value):
                 return False
     return True
 

@@ -48,13 +48,13 @@ MUTANTS = {
     "who was read took effect": (register_reads, "committed[owner[found]] = 1", "pass"),
     "a version comes before the next one": (
         register_versions,
-        "label[count] = made[slot] * KINDS + WW\n                count += 1",
+        "label[count] = made[slot] * KIND_COUNT + WW\n                count += 1",
         "pass",
     ),
     "a reader comes before the next writer": (
         register_versions,
-        "action * KINDS + RW\n            count += 1",
-        "action * KINDS + RW",
+        "action * KIND_COUNT + RW\n            count += 1",
+        "action * KIND_COUNT + RW",
     ),
     "whoever was read from is seen": (visibility, "seen[writer] == action", "False"),
     "what is read again may be another version": (visibility, "read = other[wanted]", "continue"),
