@@ -67,7 +67,7 @@ def aim_at_crash_points(plan: Plan, faults: Mapping[str, Fault], cluster: Cluste
                 until = plan.duration
             elif aimed[number + 1]:
                 until = max(until, entries[number + 1].instant - SERIES_GAP_SECONDS)
-            entries[number] = _as_series(entry, used[number], cluster, round(until, 3))
+            entries[number] = as_series(entry, used[number], cluster, round(until, 3))
     return replace(plan, faults=tuple(entries))
 
 
@@ -79,7 +79,8 @@ def _overlaps(entry: PlannedFault, plan: Plan) -> bool:
     )
 
 
-def _as_series(entry: PlannedFault, fault: Fault, cluster: Cluster, until: float) -> PlannedFault:
+def as_series(entry: PlannedFault, fault: Fault, cluster: Cluster, until: float) -> PlannedFault:
+    """Return an entry that strikes at crash points from its own time `until` another, in seconds."""
     drawn = entry.target if isinstance(entry.target, str) else ""
     quantity, _, role = drawn.partition(" of ")
     failing = isinstance(fault, DiskError)

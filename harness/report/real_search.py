@@ -75,9 +75,10 @@ def _covered(verdict: Mapping[str, Any]) -> list[str]:
     seen = [
         f"{plural(coverage['log_line_kinds'], 'kind')} of log line",
         f"{plural(coverage['error_kinds'], 'kind')} of error",
-        *([plural(coverage["crash_points"], "crash point")] if coverage["crash_points"] else []),
         plural(coverage["leader_changes"], "leader change"),
     ]
+    if coverage["crash_points"]:
+        seen.append(f"{plural(coverage['crash_points'], 'crash point')} ({coverage['crash_points_hit']} hit)")
     last = coverage["last_new_run"]
     more = ", so a longer search may find more" if 2 * last > verdict["runs"] else ""
     return [*sentences, f"Seen: {', '.join(seen)}. Run {last} was the last to show something new{more}."]

@@ -26,7 +26,7 @@ from ..errors import UsageError
 from ..faults.base import not_promised
 from ..maelstrom.results import final_reads, measure_programs, replies
 from ..plugins import registry
-from ..servers.adapter import GAVE_UP, Servers
+from ..servers.adapter import GAVE_UP, LEFT, Servers
 from ..support.typed_json import to_json
 from ..verdict import Gate, Requirement, Verdict, conclude
 from .checks import Remains, as_run, check_run
@@ -258,6 +258,12 @@ def _hints(history: History, notes: Mapping[str, Sequence[NodeNote]]) -> list[st
         for own in notes.values()
         for each in own
         if each.kind == GAVE_UP
+    ]
+    hints += [
+        f"{each.node} exited while it was out of the cluster, which is excused ({each.fields.get('status')})."
+        for own in notes.values()
+        for each in own
+        if each.kind == LEFT
     ]
     errors = Counter(map(str, history.errors.values()))
     if errors and not any(each.status == "ok" for each in history):

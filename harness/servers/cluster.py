@@ -11,6 +11,7 @@ from splitbrain.systems.contract import SECOND, Note
 from splitbrain.systems.runtime.notes_file import NotesFile
 
 from ..agent.disk.crash_points import is_disk_effect
+from ..agent.exits import is_crash
 from ..backends.base import (
     CLIENTS,
     ActionDone,
@@ -225,14 +226,17 @@ class ServerCluster(HostsCluster):
             if (program := ServerProgram(**message["program"])) not in self.programs:
                 self.programs.append(program)
             return
-        elif "exited" in message and (node := message["exited"]["node"]) in self._leaving:
-            # A server may stop when it is removed. If it stops while it joins, the fault fails to end.
-            self._notes.append((node, self._clock(), Note(LEFT, {"status": message["exited"]["status"]})))
+        elif (exited := message.get("exited")) and self._has_left(exited):
+            self._notes.append((exited["node"], self._clock(), Note(LEFT, {"status": exited["status"]})))
             return
         elif "refused" in message and message["refused"]["sentence"].startswith(f"{host} "):
             self._refusal = message["refused"]
             return
         super()._heard(host, message)
+
+    def _has_left(self, exited: Mapping[str, Any]) -> bool:
+        """Tell whether a server stopped on purpose while it was out. If it was to join, the fault fails."""
+        return exited["node"] in self._leaving and not is_crash(exited["status"], exited["log"])
 
     def _problem(self, action: Action) -> str | None:
         if isinstance(action, Request | Harass) or (

@@ -1,5 +1,7 @@
 """Maintenance tasks and membership changes, from the adapter's methods to the cluster."""
 
+import json
+import shutil
 from pathlib import Path
 from random import Random
 
@@ -22,6 +24,8 @@ from splitbrain.faults.plan import PlannedFault
 from splitbrain.faults.targets import ClusterView
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.servers.launch import Deployment
+
+from .test_runs import plan, splitbrain
 
 TOY = Path(__file__).with_name("toy.py")
 TOML = """\
@@ -89,6 +93,24 @@ def test_a_removed_node_comes_back_empty_and_its_clients_follow_it(kept):
     assert kept.call("n1", "read", "k").value is None
     kept.call("n1", "ask", "crash")
     kept.once(NodeExited, node="n1")  # an empty folder is no damage, which would excuse this
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+@pytest.mark.timeout(300)
+def test_etcd_stays_valid_while_its_leader_is_replaced_and_compacts(namespaces, tmp_path):
+    if not shutil.which("etcd"):
+        pytest.skip("this needs etcd-server")
+    change = {"fault": "membership", "at": 1, "for": 2, "target": "leader", "parameters": {"live": True}}
+    compact = {"fault": "compact", "at": 0.5, "for": 3, "parameters": {"every": 0.5}}
+    options = ("--plan", plan(tmp_path, change, compact, duration=4, recovery=1), "--rate=50", "--json")
+    verdict = json.loads(splitbrain("run", "etcd", *options, folder=tmp_path).stdout)
+    assert [each["valid"] for each in verdict["checks"]] == [True, True]
+    assert {"faults-took-effect", "faults-ended"} <= {
+        each["gate"] for each in verdict["gates"] if each["held"]
+    }
+    logs = [each.read_text() for each in (tmp_path / verdict["run"]).glob("nodes/*/node.log")]
+    assert all("removed member" in each for each in logs)
 
 
 @pytest.mark.parametrize(("live", "first"), [(False, [Kill, ChangeMembers]), (True, [ChangeMembers, Kill])])

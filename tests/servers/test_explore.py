@@ -51,6 +51,7 @@ def test_sixty_cases_try_each_choice(etcd):
     assert {(each.nodes, bool(each.settings)) for each in made} >= {(None, False), (None, True), ("5", True)}
     assert min(each.lasts for each in faults) < 0.5
     assert max(each.lasts for each in faults) > 20
+    assert any(each.when is not None and each.fault == "power-cut" for each in faults)
     assert any(each.fault == "slow-disk" and each.parameters["delay"] > 5 for each in faults)
 
 
@@ -58,7 +59,7 @@ def test_no_fault_but_maintenance_begins_after_a_node_may_have_to_join(etcd):
     for case in cases(etcd, 100):
         faults = [each for each in case.plan(etcd).faults if each.fault not in etcd.system.maintenance_tasks]
         for change in (each for each in faults if each.fault == "membership"):
-            assert change is max(faults, key=lambda each: each.at + each.lasts)
+            assert change is max(faults, key=lambda each: each.instant + each.lasts)
 
 
 def test_what_the_user_fixed_is_not_varied():

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import structs
 
+from ...faults.crash_points import as_series
 from ...faults.plan import Plan
 from ...faults.random_plan import QUIET_START, SLACK_GAP
 from ...runner.members import as_typed
@@ -43,6 +44,8 @@ class Episode:
     """The class of the main fault's length, such as "blink"."""
     is_last: bool = False
     """Whether it ends in a way that no other fault may disturb, such as a node that joins."""
+    at_crash_points: bool = False
+    """Whether the main fault strikes again and again at calls on the disk, instead of lasting."""
 
     @property
     def seconds(self) -> float:
@@ -80,6 +83,7 @@ class Case:
         if not self.episodes:
             return Plan(self.seed, 2 * system.recovery, 0.0)
         faults: list[PlannedFault] = []
+        cluster = space.rooms[self.nodes][0].cluster
         numbers: Counter[str] = Counter()
         start = end = QUIET_START
         for episode in self.episodes:
@@ -87,7 +91,10 @@ class Case:
                 name = space.faults[each.fault].name
                 numbers[name] += 1
                 at = round(start + each.instant, 3)
-                faults.append(structs.replace(each, id=f"{name}-{numbers[name]}", at=at))
+                entry = structs.replace(each, id=f"{name}-{numbers[name]}", at=at)
+                if episode.at_crash_points and each is episode.faults[0]:
+                    entry = as_series(entry, space.faults[each.fault], cluster, round(at + each.lasts, 3))
+                faults.append(entry)
             end = start + episode.seconds
             start = end + GAP_SHARE * system.recovery
         if system.defaults.get("end_under_faults"):  # later operations could repair what only a retry should

@@ -16,7 +16,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from pathlib import Path
 
-LOG_LINE, ERROR, LEADER_CHANGES, CRASH_POINT = "log lines", "errors", "leader changes", "crash points"
+LOG_LINE, ERROR, LEADER_CHANGES = "log line", "error", "leader changes"
+CRASH_POINT, STRIKE = "crash point seen", "crash point hit"
 MOST_LOG_LINES = 50_000
 """Lines that are read of each node's log."""
 MOST_WORDS = 20
@@ -37,6 +38,10 @@ def features_of(run: Path, verdict: Mapping[str, Any]) -> frozenset[Feature]:
     for log in run.glob("nodes/*/node.log"):
         with log.open(encoding="utf-8", errors="replace") as lines:
             found.update(Feature(LOG_LINE, kind_of(line)) for line in islice(lines, MOST_LOG_LINES))
+    for point in verdict.get("coverage", {}).get("crash_points", ()):
+        name = f"{point['effect']} after {point.get('follows')}"
+        found.add(Feature(CRASH_POINT, name))
+        found.update([Feature(STRIKE, name)] if point.get("hit") else ())
     # Counts matter only by their order of magnitude, as in AFL.
     found.add(Feature(LEADER_CHANGES, str(leader_changes(verdict).bit_length())))
     return frozenset(each for each in found if each.name)

@@ -18,7 +18,11 @@ from random import Random
 from typing import TYPE_CHECKING, Any
 
 from ...faults.kinds.administration import Maintenance
+from ...faults.kinds.disk import DiskError
+from ...faults.kinds.process import PowerCut
 from ...faults.plan import PlannedFault
+from ...maelstrom.system import Executable
+from ...servers import Servers
 from .cases import Case, Episode
 
 if TYPE_CHECKING:
@@ -158,11 +162,17 @@ class Generator:
             lasts = max(at, ends) - at + recovery * random.uniform(0.3, 0.6)
             faults.append(self._fault(case, random.choice(self._others), at, lasts))
         is_last = not self._overlaps(faults[-1])
+        at_crash_points = len(faults) == 1 and self._can_aim(main) and random.random() < 0.7
         ends = faults[-1].instant + faults[-1].lasts + ALONE_SECONDS
         for name in tasks:
             at = random.uniform(0, min(main.lasts / 2, ALONE_SECONDS))
             faults.append(self._fault(case, name, at, max(ends - at, 0.6 * recovery)))
-        return Episode(tuple(faults), length, is_last)
+        return Episode(tuple(faults), length, is_last, at_crash_points)
+
+    def _can_aim(self, entry: PlannedFault) -> bool:
+        """Tell whether a fault can strike at crash points, and has the time to wait for one."""
+        needs_disk = isinstance(self._space.faults[entry.fault], PowerCut | DiskError)
+        return needs_disk and entry.lasts >= 1.0 and issubclass(self._space.system, Servers | Executable)
 
     def _overlaps(self, entry: PlannedFault) -> bool:
         return self._space.faults[entry.fault].overlaps
@@ -201,7 +211,7 @@ def combinations(case: Case, episode: Episode) -> Iterator[tuple[object, ...]]:
     """Yield the combinations of choices that an episode tries. The search wants each at least once."""
     main, *company = episode.faults
     stalls = main.parameters.get(STALLS.get(main.fault, "")) == main.lasts
-    how = (main.target, main.parameters.get("shape"), stalls)
+    how = (main.target, main.parameters.get("shape"), stalls, episode.at_crash_points)
     yield case.workload, main.fault
     yield case.workload, main.fault, episode.length, *how
     yield case.workload, main.fault, episode.length, case.is_heavy, *sorted(case.settings)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from ...faults.base import not_promised
 from ...plugins.revisions import revision_of
 from ...store.run_journals import Runs, write_down
-from .coverage import CRASH_POINT, ERROR, LOG_LINE
+from .coverage import CRASH_POINT, ERROR, LOG_LINE, STRIKE
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -109,6 +109,7 @@ def _coverage(space: Space, progress: Progress) -> dict[str, Any]:
         "log_line_kinds": sorts[LOG_LINE],
         "error_kinds": sorts[ERROR],
         "crash_points": sorts[CRASH_POINT],
+        "crash_points_hit": sorts[STRIKE],
         "leader_changes": sum(each.leader_changes for each in progress.trials),
         "last_new_run": progress.last_new,
     }

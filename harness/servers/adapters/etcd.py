@@ -16,7 +16,7 @@ class Etcd(Servers):
     packages = {"etcd": "etcd-server"}
     settings = {"serializable": False, "snapshot_count": 100_000}
     variations = {"snapshot_count": (100,)}
-    tolerates = ("partition", "kill", "pause", "power-cut", "slow", "lossy", "slow-disk", "full-disk")
+    tolerates = (*Servers.tolerates, "power-cut", "slow", "lossy", "slow-disk", "full-disk", "disk-error")
 
     def start(self, node: ServerNode) -> list[object]:
         peer, url = f"http://{node.address}:2380", f"http://{node.address}:{node.port}"
