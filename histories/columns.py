@@ -135,6 +135,15 @@ def largest(values: Column, least: int) -> int:
     return least
 
 
+@kernel
+def is_rising(values: Column) -> bool:
+    """Tell whether no value is smaller than the one before it."""
+    for at in range(1, len(values)):  # noqa: SIM110 - a kernel has no generators
+        if values[at] < values[at - 1]:
+            return False
+    return True
+
+
 def places_in_order(values: Column) -> array[int]:
     """Return the places of values by rising value; equal values keep their order."""
     places = column(counting(len(values)))

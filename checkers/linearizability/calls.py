@@ -55,6 +55,9 @@ FOREVER = 1 << 62
 """The return position of a call that never returned."""
 MANY_KINDS = 100
 """Of more kinds than this, a symmetric model is asked about one for each pattern (`patterns.py`)."""
+COLUMNS_MIN_CALLS = 20_000
+"""From this many calls on they stay in arrays. Python indexes lists faster, but they are slow to make."""
+
 APPLIED, KNOWN, SHAPES = 1, 2, 4
 """The *shape* of a call is its function times `SHAPES`, plus these bits."""
 _NO_ACCESS = Access()
@@ -172,7 +175,7 @@ def normalise(
     further += [picked(history.key, operations)] if named else []
     kind_of, firsts = number_rows(shapes, values, results, *further)
     shapes, values, results = (picked(each, firsts) for each in (shapes, values, results))
-    loose = nil_reads == "any"
+    loose, is_large = nil_reads == "any", len(operations) >= COLUMNS_MIN_CALLS
     kept = (
         _Numbered(Fields(shapes, values, results), history.functions, numbering)
         if model.fast and not loose
@@ -183,13 +186,22 @@ def normalise(
         patterns = find_patterns(shapes, values, results, numbering)
         few = described.table(patterns.firsts, initial, budget).build()
         numbers = [*map(numbering.of, few.values), NONE]  # the last is found at the place `NONE`
-        (reads, writes, differs), accessed = patterns.accesses(
+        ways, accessed = patterns.accesses(
+            len(numbering.values),
             numbers[few.initial],
             *([numbers[value] for value in way] for way in (few.reads, few.writes, few.differs)),
         )
+        reads, writes, differs = ways if is_large else map(plain, ways)
         observer, flat = patterns.spread(few.observer), patterns.spread(few.flat)
         kinds = Kinds(
-            described, observer, flat, reads, writes, differs, [numbering.values[n] for n in accessed], 0
+            described,
+            observer,
+            flat,
+            reads,
+            writes,
+            differs,
+            list(map(numbering.values.__getitem__, accessed)),
+            0,
         )
         parts, observers = zeros(len(firsts)), picked(column(few.observer), patterns.of_kind)
     else:
@@ -201,17 +213,12 @@ def normalise(
             listed = _Listed(kinds.calls)
             listed.numbered, kinds = kept, kinds._replace(calls=listed)
     key = history.key if keyed else zeros(len(history))
-    rows = _Rows(
-        kind_of,
-        zeros(len(kind_of)),
-        zeros(len(kind_of)),
-        operations,
-        zeros(len(kind_of)),
-        zeros(len(kind_of)),
-    )
+    size = len(kind_of)
+    rows = _Rows(kind_of, filled(size, 0), filled(size, 0), operations, zeros(size), zeros(size))
     count, completed = _fill_rows(history.invoke, history.complete, key, shapes, observers, parts, rows)
-    rows = _Rows._make(shorter(each, count) for each in rows)
-    in_columns = kept is not None and kinds.calls is described
+    if count < size:
+        rows = _Rows._make(shorter(each, count) for each in rows)
+    in_columns = (kept is not None or is_large) and kinds.calls is described
     return Normalised(
         kinds, _by_key(rows, history.keys if keyed else (None,), in_columns=in_columns), completed
     )
@@ -226,7 +233,8 @@ def _evidence(history: History, among: Iterable[int], failed_cas: str) -> tuple[
     operations = column(among)
     shapes = filled(len(operations), 0)
     count = _drop_fails(history.f, history.status, observed, unapplied, operations, shapes)
-    return operations[:count], shapes[:count]
+    del operations[count:], shapes[count:]
+    return operations, shapes
 
 
 @kernel
@@ -333,7 +341,7 @@ class _Rows(NamedTuple):
 
 def _by_key(rows: _Rows, keys: Sequence[Any], *, in_columns: bool) -> tuple[Calls, ...]:
     """Deal out the calls to the keys and their parts."""
-    told = column if in_columns else plain
+    told = _as_array if in_columns else plain
     if rows.keys and not largest(rows.keys, 0) and not largest(rows.parts, 0):
         return (Calls(keys[0], *map(told, rows[:4])),)
     groups, firsts = number_rows(rows.keys, rows.parts)
@@ -344,6 +352,10 @@ def _by_key(rows: _Rows, keys: Sequence[Any], *, in_columns: bool) -> tuple[Call
     spans = list(starmap(slice, pairwise(accumulate(ends))))
     names = [keys[rows.keys[first]] for first in firsts]
     return tuple(map(Calls, names, *(map(each.__getitem__, spans) for each in lists)))
+
+
+def _as_array(values: Column) -> Column:
+    return column(values) if isinstance(values, memoryview) else values
 
 
 @kernel

@@ -36,8 +36,7 @@ if TYPE_CHECKING:
     from .calls import Calls, Kinds, Normalised
     from .explain.witness import Witness
     from .fast.transactions_by_key import View
-    from .outcome import Outcome
-    from .search.choose import Tried
+    from .outcome import Outcome, Tried
 
 
 class _Unset:

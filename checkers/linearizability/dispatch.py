@@ -14,9 +14,7 @@ from splitbrain.kernels.runtime import checking
 from ..budget import BudgetExceeded, Watch
 from ..models.base import load
 from .fast import registers
-from .outcome import Undecided
-from .search import choose
-from .search.choose import Decided, Tried
+from .outcome import Decided, Tried, Undecided
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -91,6 +89,8 @@ def decide(
             return Decided(outcome, "zones")
         if accesses:
             tried.append(Tried("zones", outcome))
+    from .search import choose  # noqa: PLC0415 - unique values need no search
+
     decided = choose.decide(calls, kinds, model, initial, budget)
     return decided._replace(tried=[*tried, *decided.tried])
 

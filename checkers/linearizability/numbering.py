@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from contextlib import suppress
+from functools import cached_property
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
@@ -22,6 +24,7 @@ if TYPE_CHECKING:
 
 _PLAIN = {int, str, type(None)}
 """The types whose values are their own frozen form."""
+_MAX_LINEAR_LOOKUPS = 20
 _DOING = "compared the values"
 
 
@@ -31,11 +34,20 @@ class Numbering:
     def __init__(self, watch: Watch) -> None:
         self.values: list[Any] = []
         """The values by number."""
-        self._numbers: defaultdict[Hashable, int] = defaultdict(count().__next__)
+        self._lookups = 0
         self._watch = watch
+
+    @cached_property
+    def _numbers(self) -> defaultdict[Hashable, int]:
+        """The number of each frozen value. It is built on demand, since a large table seldom needs it."""
+        return defaultdict(count(len(self.values)).__next__, zip(self.values, count()))
 
     def of(self, value: Any) -> int:
         """Return the number of one value."""
+        if "_numbers" not in vars(self) and type(value) in _PLAIN and self._lookups < _MAX_LINEAR_LOOKUPS:
+            self._lookups += 1
+            with suppress(ValueError):
+                return self.values.index(value)
         number = self._numbers[freeze(value)]
         if number == len(self.values):
             self.values.append(value)
@@ -64,11 +76,10 @@ class Numbering:
 
     def _of_table(self, table: list[Any]) -> Column:
         """Number values that are most likely distinct, which takes half the time if they are the first."""
-        if not self.values and set(map(type, table)) <= _PLAIN:
-            numbers = defaultdict(count(len(table)).__next__, zip(self._watch.over(table, _DOING), count()))
-            if len(numbers) == len(table):
-                self._numbers, self.values = numbers, list(table)
-                return counting(len(table))
+        is_plain = "_numbers" not in vars(self) and set(map(type, table)) <= _PLAIN
+        if is_plain and not self.values and len(set(self._watch.over(table, _DOING))) == len(table):
+            self.values = list(table)
+            return counting(len(table))
         return self.of_all(table)
 
     def of_all(self, values: Sequence[Any]) -> array[int]:

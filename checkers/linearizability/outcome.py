@@ -83,3 +83,18 @@ class Undecided:
 
 
 Outcome: TypeAlias = Linearization | Refutation | Undecided
+
+
+class Tried(NamedTuple):
+    """An algorithm, and what it said where it had no answer."""
+
+    algorithm: str
+    outcome: Outcome
+
+
+class Decided(NamedTuple):
+    """The answer about a key, the algorithm that gave it, and what those before it said."""
+
+    outcome: Outcome
+    algorithm: str
+    tried: Sequence[Tried] = ()

@@ -13,7 +13,7 @@ from __future__ import annotations
 from math import isfinite
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from splitbrain.histories.columns import column, filled, number_rows, picked, plain, zeros
+from splitbrain.histories.columns import column, filled, number_rows, shorter, zeros
 from splitbrain.kernels.runtime import kernel, part
 
 if TYPE_CHECKING:
@@ -42,6 +42,14 @@ class _Operands(NamedTuple):
     null: int
 
 
+class _Ways(NamedTuple):
+    """The fields of `Access`, by kind."""
+
+    reads: Column
+    writes: Column
+    differs: Column
+
+
 class Patterns(NamedTuple):
     """The pattern of each kind, the first kind of each pattern, and the operands."""
 
@@ -55,11 +63,11 @@ class Patterns(NamedTuple):
             return [by_pattern[0]] * len(self.of_kind)
         return list(map(by_pattern.__getitem__, self.of_kind))
 
-    def accesses(self, initial: int, *accessed: Sequence[int]) -> tuple[list[list[int]], Column]:
+    def accesses(self, values: int, initial: int, *accessed: Sequence[int]) -> tuple[list[Column], Column]:
         """Return what each kind accesses, given the numbers of what the first kind of each pattern accesses.
 
-        The values are numbered anew, in the order in which they are accessed, from the initial one on. The
-        second result has their old numbers.
+        There are `values` values. They are numbered anew, in the order in which they are accessed, from the
+        initial one on. The second result has their old numbers.
         """
         kinds = len(self.of_kind)
         operands = column(
@@ -70,12 +78,12 @@ class Patterns(NamedTuple):
             for number in numbers
         )
         if max(operands) == NONE:
-            return [[NONE] * kinds] * len(accessed), column([initial])
-        old = filled(2 + kinds * len(accessed), NONE)
-        old[1] = initial
-        _fetch(self, operands, len(accessed), old)
-        new, firsts = number_rows(old, first=NONE)
-        return [plain(new[2 + way :: len(accessed)]) for way in range(len(accessed))], picked(old, firsts[1:])
+            return [filled(kinds, NONE)] * len(accessed), column([initial])
+        ways = [filled(kinds, NONE) for _ in accessed]
+        renumbered = zeros(values)
+        old = zeros(values)
+        count = _fetch(self, operands, initial, _Ways(*ways), renumbered, old)
+        return [*ways], shorter(old, count)
 
 
 def find_patterns(shapes: Column, values: Column, results: Column, numbering: Numbering) -> Patterns:
@@ -132,10 +140,25 @@ def _encode(shapes: Column, operands: _Operands, types: Column, distinct: int, c
 
 
 @kernel
-def _fetch(patterns: Patterns, accessed: Column, ways: int, numbers: Column) -> None:
-    kinds = len(patterns.of_kind)
-    for kind in range(kinds):
-        for way in range(ways):
-            operand = accessed[patterns.of_kind[kind] * ways + way]
+def _fetch(  # noqa: PLR0917 - a kernel takes positional arguments
+    patterns: Patterns, accessed: Column, initial: int, ways: _Ways, renumbered: Column, old: Column
+) -> int:
+    """Fill `ways` and `old`, and return the number of values. `renumbered` has each new number plus 1."""
+    old[0], count = initial, 1
+    renumbered[initial] = 1
+    for kind in range(len(patterns.of_kind)):
+        for way in range(3):
+            operand = accessed[patterns.of_kind[kind] * 3 + way]
             if operand != NONE:
-                numbers[2 + kind * ways + way] = _operand(patterns.operands, kind, operand)
+                value = _operand(patterns.operands, kind, operand)
+                if not renumbered[value]:
+                    old[count] = value
+                    count += 1
+                    renumbered[value] = count
+                if way == 0:
+                    ways.reads[kind] = renumbered[value] - 1
+                elif way == 1:
+                    ways.writes[kind] = renumbered[value] - 1
+                else:
+                    ways.differs[kind] = renumbered[value] - 1
+    return count

@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 
     from ...models import Model
     from ..calls import Kinds
-    from ..search.choose import Decided
+    from ..outcome import Decided
 
 WORK = 400_000
 """Calls that a reduction may look at, summed over its trials."""

@@ -53,9 +53,10 @@ The loops are in `zones.py`.
 
 from __future__ import annotations
 
+from array import array
 from typing import TYPE_CHECKING
 
-from splitbrain.histories.columns import column, filled, number_cells, places_in_order, plain, zeros
+from splitbrain.histories.columns import column, filled, number_cells, picked, places_in_order, plain, zeros
 
 from ...values import show
 from ..calls import NONE
@@ -66,6 +67,10 @@ from .zones import FINE, NOBODY, Accesses, Blocks, Clusters
 from .zones import observed_values as observed_values  # noqa: PLC0414 - exported
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from splitbrain.histories.columns import Column
+
     from ...budget import Watch
     from ..calls import Calls, Kinds
     from ..outcome import Outcome
@@ -73,16 +78,19 @@ if TYPE_CHECKING:
 
 def accesses_of(calls: Calls, kinds: Kinds) -> Accesses | None:
     """Return the calls of a key in columns, or None if one of them is more than an access."""
-    if not all(map(kinds.flat.__getitem__, calls.kinds)):
+    is_flat = len(kinds.flat) <= len(calls.kinds) and all(kinds.flat)
+    if not is_flat and not all(map(kinds.flat.__getitem__, calls.kinds)):
         return None
-    reads, writes = map(kinds.reads.__getitem__, calls.kinds), map(kinds.writes.__getitem__, calls.kinds)
-    accessed = column([NONE, kinds.initial, *reads, *writes])
-    numbers = accessed[:]
-    firsts = number_cells(accessed, NONE, numbers)
+    accessed = column([NONE, kinds.initial])
+    for way in (kinds.reads, kinds.writes):
+        if isinstance(way, array) and isinstance(calls.kinds, array):
+            accessed += picked(way, calls.kinds)
+        else:
+            accessed.extend(map(way.__getitem__, calls.kinds))
+    firsts = number_cells(accessed, NONE, numbers := zeros(len(accessed)))
     middle = 2 + len(calls.kinds)
-    return Accesses(
-        numbers[2:middle], numbers[middle:], column(calls.invokes), column(calls.returns), len(firsts) - 1
-    )
+    invokes, returns = (each if isinstance(each, array) else column(each) for each in calls[2:4])
+    return Accesses(numbers[2:middle], numbers[middle:], invokes, returns, len(firsts) - 1)
 
 
 def refute(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None = None) -> Refutation | None:
@@ -130,7 +138,9 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None =
     order = _link(accesses, clusters) or _in_order(accesses, clusters)
     if isinstance(order, Refutation):
         return order
-    complete = insert_observers(calls, kinds, order, observers, watch)
+    complete: Sequence[int] | None = order
+    if observers or isinstance(calls.kinds, list):
+        complete = insert_observers(calls, kinds, plain(order), observers, watch)
     if complete is None:
         return Undecided("a call that compared unequal finds no place in the linearization of the others")
     return Linearization(complete)
@@ -144,7 +154,7 @@ def order_of(accesses: Accesses) -> list[int] | None:
     observers = zones.find_readers(accesses, clusters, zeros(len(accesses.reads)))
     assert not observers
     order = _link(accesses, clusters) or _in_order(accesses, clusters)
-    return None if isinstance(order, Refutation) else order
+    return None if isinstance(order, Refutation) else plain(order)
 
 
 def _no_clusters(accesses: Accesses) -> Clusters:
@@ -168,7 +178,7 @@ def _link(accesses: Accesses, clusters: Clusters) -> Refutation | None:
     return None
 
 
-def _in_order(accesses: Accesses, clusters: Clusters) -> list[int] | Refutation:
+def _in_order(accesses: Accesses, clusters: Clusters) -> Column | Refutation:
     """Write out the blocks, sorted, unless there is a contradiction inside one or between two."""
     blocks = Blocks(*(zeros(len(accesses.reads) + 2) for _ in Blocks._fields))
     found, one, other = zones.write_blocks(accesses, clusters, blocks)
@@ -179,7 +189,7 @@ def _in_order(accesses: Accesses, clusters: Clusters) -> list[int] | Refutation:
     order = zeros(blocks.begin[one])
     found, one, other = zones.compare_blocks(blocks, places_in_order(blocks.rank[:one]), order)
     if found == FINE:
-        return plain(order)
+        return order
     named = (blocks.returner[one], blocks.invoker[one], blocks.returner[other], blocks.invoker[other])
     return Refutation("zones", [call for call in dict.fromkeys(named) if call != NOBODY])
 

@@ -27,17 +27,15 @@ The bounds count work, never seconds, so that the same history is decided by the
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from ...budget import BudgetExceeded
 from ..calls import FOREVER
-from ..outcome import Linearization, Refutation, Undecided
+from ..outcome import Decided, Linearization, Refutation, Tried, Undecided
 from .compiled import run
 from .compiled.tables import OF_ONE_VALUE
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from ...budget import Budget
     from ...models import Model
     from ..calls import Calls, Kinds
@@ -65,21 +63,6 @@ Measured on 10 clients and 5 values: 18 to 41 a call where nothing crashed, 77 t
 """
 DEPTH_FIRST_MIN_CONFIGURATIONS = 2_000
 """So many configurations alive are reason to look for a linearization depth first."""
-
-
-class Tried(NamedTuple):
-    """An algorithm, and what it said where it had no answer."""
-
-    algorithm: str
-    outcome: Outcome
-
-
-class Decided(NamedTuple):
-    """The answer about a key, the algorithm that gave it, and what those before it said."""
-
-    outcome: Outcome
-    algorithm: str
-    tried: Sequence[Tried] = ()
 
 
 def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Decided:

@@ -19,6 +19,7 @@ from operator import sub
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import freeze
+from splitbrain.histories.columns import is_rising
 from splitbrain.histories.history import NEVER, NO_TIME, OK
 from splitbrain.histories.time_order import LAST, by_time
 
@@ -77,7 +78,7 @@ def needs_time_order(history: History) -> bool:
     little can't cause that.
     """
     time = history.time
-    if NO_TIME in time or not any(map(int.__gt__, time, islice(time, 1, None))):
+    if is_rising(time) or NO_TIME in time:
         return False
     ends = zip(history.end_time, accumulate(time, max), strict=True)
     is_reversed = _starts_over(history) or any(NO_TIME != end < latest for end, latest in ends)

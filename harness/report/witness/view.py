@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from splitbrain.systems.contract import SECOND
-
 from ..text import as_json, printable
 from .labels import OBSERVERS, label_of, step_text, steps_of, tokens_of
 from .where import Fault, clock, faults_around, where_and_when
@@ -215,7 +213,7 @@ def _notes(evidence: Mapping[str, Any], context: Mapping[str, Any]) -> Iterator[
 def _crash(evidence: Mapping[str, Any]) -> list[Event]:
     """Return the end of a node's process as an event, if its time is known."""
     known = isinstance(evidence.get("node"), str) and isinstance(evidence.get("time"), int)
-    return [Event("", printable(evidence["node"]), evidence["time"] / SECOND)] if known else []
+    return [Event("", printable(evidence["node"]), evidence["time"] / 1e9)] if known else []
 
 
 def _details(evidence: Mapping[str, Any], mentioned: Collection[str]) -> Iterator[tuple[str, str]]:
