@@ -26,7 +26,8 @@ from array import array
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from .history import FAIL, OK
+from .errors import Doubt
+from .history import FAIL, INFO, OK
 from .keys import COMPARE_AND_SET, identity, whole
 
 if TYPE_CHECKING:
@@ -45,6 +46,7 @@ OF_SETS = frozenset({"add", "remove", "contains"})
 OF_ETCD = frozenset({"put", "delete", "range", "txn", "revoke"})
 OF_LOCKS = frozenset({"acquire", "release"})
 OF_ONE_VALUE = frozenset({"write", "put"})
+BLIND_WRITES = frozenset({"write", "put", "set", "append"})
 FEW = 3
 """From so many answers on, none of which is what was written, they are no mistake."""
 OLD = ("old", "expected", "expect", "compare", "prev")
@@ -69,7 +71,9 @@ def settle(draft: Draft) -> list[str]:
         if name in COMPARE_AND_SET:
             _order_comparisons(draft, number)
         if name in WRITES | COMPARE_AND_SET | OF_SETS | OF_LOCKS:
-            notes.append(_settle_answers(draft, number, name))
+            answered = _answered(draft, number)
+            refused = name in BLIND_WRITES and False in answered.answers and _are_booleans(answered)
+            notes.append((_settle_refusals if refused else _settle_answers)(draft, answered, name))
     return [note for note in notes if note]
 
 
@@ -182,12 +186,15 @@ def _order_comparisons(draft: Draft, number: int) -> None:
             draft.values[index] = pair
 
 
-def _settle_answers(draft: Draft, number: int, name: str) -> str:
+def _are_booleans(answered: _Answered) -> bool:
+    return all(type(answer) is bool for answer in answered.answers)
+
+
+def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
     """Understand the answers of a function; return a remark if they weren't values."""
-    answered = _answered(draft, number)
     if not answered.answers:
         return ""
-    yes_or_no = all(type(answer) is bool for answer in answered.answers)
+    yes_or_no = _are_booleans(answered)
     if yes_or_no and name in COMPARE_AND_SET:
         draft.unapplied.update(index for index, answer in zip(*answered, strict=True) if answer is False)
         what = "whether it compared equal"
@@ -214,6 +221,16 @@ def _settle_answers(draft: Draft, number: int, name: str) -> str:
     for index in answered.indices:
         draft.results[index] = None
     return f"{name} was answered with {_listed(answered.answers)}, which was read as {what}"
+
+
+def _settle_refusals(draft: Draft, answered: _Answered, name: str) -> Doubt:
+    """Make the outcome of each write that answered false unknown: it was refused, or its key existed."""
+    for index, answer in zip(*answered, strict=True):
+        draft.status[index], draft.results[index] = OK if answer else INFO, None
+    return Doubt(
+        f"{name} was answered with false {answered.answers.count(False):,} of {len(answered.answers):,} times"
+        ", which may mean that it was refused or that the key existed; log the type fail, or no answer"
+    )
 
 
 def _answered(draft: Draft, number: int) -> _Answered:

@@ -1,4 +1,4 @@
-"""The exceptions of this package: a history can't be read, and one sentence says why."""
+"""The errors of a history that can't be read, and doubts about one that can."""
 
 from __future__ import annotations
 
@@ -35,3 +35,9 @@ class NoHistoryError(HistoryError):
 
 class TornHistoryError(HistoryError):
     """The file ends inside its last entry, as it does when its writer was killed or is still writing."""
+
+
+class Doubt(str):
+    """A reader's remark about something that could hide a violation. Its history can't be called valid."""
+
+    __slots__ = ()

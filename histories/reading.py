@@ -100,7 +100,7 @@ def read_history(
                         raise
                     notes.append(f"torn last line dropped (line {torn.line})")
                 notes.extend(source.notes)
-        history = replace(translator.with_times(builder.finish(keyed, notes, data_types)), format=found)
+        history = replace(translator.finish(builder.finish(keyed, notes, data_types)), format=found)
         history = _with_tested(history, files[0])
         if len(files) > 1:
             history = replace(history, lines=None)  # several files have a first line
@@ -194,17 +194,23 @@ def read_entries(
     builder, translator = HistoryBuilder(source), _lazy("translator:Translator")(names)
     for line, entry in _in_our_names(numbered(), source, translator):
         builder.add(line, entry)
-    history = translator.with_times(builder.finish(keyed, (), data_types))
+    history = translator.finish(builder.finish(keyed, (), data_types))
     return _by_time(history) if translator.whole else history
 
 
 def _read(source: Source, found: str, builder: HistoryBuilder, translator: Translator) -> None:
-    if found in _IN_BATCHES and not translator.names and (found != "jsonl" or _are_ours(source)):
+    foreign = found in ("csv", "log") or (found.startswith("json") and NAMED_PROCESS.search(source.head))
+    if found in _IN_BATCHES and not (foreign or translator.names) and (found != "jsonl" or _are_ours(source)):
         for first, entries in _IN_BATCHES[found](source):
             builder.add_all(first, entries)
+        return
+    read = _entries(source, found)
+    if foreign:
+        ours: Iterable[Entry] = translator.translate(source.name, read, is_log=found == "log")
     else:
-        for line, entry in _in_our_names(_entries(source, found), source.name, translator):
-            builder.add(line, entry)
+        ours = _in_our_names(read, source.name, translator)
+    for line, entry in ours:
+        builder.add(line, entry)
 
 
 def _are_ours(source: Source) -> bool:
@@ -244,7 +250,7 @@ def _in_our_names(entries: Iterator[Entry], source: str, translator: Translator)
     rest = chain([first], entries)
     if is_etcd(first.fields):
         translator.whole = True
-        return translate_etcd(source, rest)
+        return translate_etcd(source, rest, translator.remarks)
     plain = is_ours(first.fields) and not names_process(first.fields) and not translator.names
     return rest if plain else translator.translate(source, rest)
 
@@ -261,6 +267,7 @@ _READERS = {
     "dbcop": "sessions:read_dbcop",
 }
 
+NAMED_PROCESS = re.compile(rb'"process"\s*:\s*"(?!nemesis")')
 BLANK = rb"[\s,]*"
 JSON_OBJECT = re.compile(rb'\{\s*(?:"[^"\\]*(?:\\.[^"\\]*)*"\s*:|\}|\Z|"[^"]*\Z)', re.DOTALL)
 JSON_ARRAY = re.compile(rb"\[\s*(?:\]|\Z)")

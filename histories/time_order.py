@@ -3,9 +3,13 @@
 Lines are in the order of time where one writer wrote them as things happened. Logs of several clients that
 were put one behind the other, and files that hold whole operations with two time stamps each, are not.
 
-*Equal time stamps* say nothing of the order, so operations that meet in one are taken to overlap:
-invocations come first. (A checker that put a return first would convict systems by the grain of their
-clock.) Where only one process has a hand in an instant, its own order stands.
+Operations of different clients that meet in one instant overlap, since a coarse clock must not make a
+violation. A client's own order holds: where it completes one operation and invokes the next in one instant
+(a *handoff*), the completion comes first.
+
+No single order of events says this about the handoffs of two clients in one instant, since whichever is first
+orders two operations of different clients. Such an instant is a *tie*. All operations in it overlap, unless
+the caller breaks it; `analysis/interpretations/ties.py` does so before a history is called valid.
 """
 
 from __future__ import annotations
@@ -13,20 +17,22 @@ from __future__ import annotations
 from array import array
 from dataclasses import replace
 from itertools import groupby
-from operator import itemgetter
+from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
 
 from .errors import HistoryError
-from .history import NEVER, NO_TIME, Lines
+from .history import INFO, NEVER, NO_TIME, Lines
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from .history import History
 
 _NEMESIS = -1
 LAST = (1 << 62) - 1
-"""The time stamp of an answer that nobody heard, to an operation that is known to have happened."""
+"""The end of an operation that never returned, or whose end is unknown."""
+TIED = "several clients complete one operation and invoke the next at the same time stamp"
+"""The remark on a history with ties."""
 
 
 class _Event(NamedTuple):
@@ -40,13 +46,50 @@ class _Event(NamedTuple):
     """Its index, or `_NEMESIS`."""
 
 
-def by_time(history: History) -> History:
+class Handoff(NamedTuple):
+    """A client's completion of the operation with this index, and its next invocation in the same instant."""
+
+    operation: int
+    process: int
+
+
+def by_time(history: History, tie_breaks: Mapping[int, Sequence[Handoff]] | None = None) -> History:
     """Return the history with its events in the order of their time stamps, and positions that say so.
+
+    `tie_breaks` has an order of handoffs for some of the `ties`. Handoffs that it leaves out overlap.
 
     Raises:
         HistoryError: an event has no time stamp, an operation ends before it begins, or a process begins one
             before another of its own has ended.
     """
+    ordered: list[_Event] = []
+    notes = tuple(each for each in history.notes if each != TIED)
+    is_tied = False
+    for time, events in _instants(history):
+        if len(events) == 1:
+            ordered += events
+            continue
+        first, handoffs, last = _split(history, events)
+        order = (tie_breaks or {}).get(time)
+        if order is None and _is_tie(handoffs):
+            is_tied = True
+            ordered += events
+        else:
+            middle = [event for each in order or list(handoffs) for event in handoffs.pop(each)]
+            rest = [event for each in handoffs.values() for event in each]
+            ordered += [*first, *(each for each in rest if not each.ends), *middle]
+            ordered += [*(each for each in rest if each.ends), *last]
+    return replace(_placed(history, ordered), notes=(*notes, TIED) if is_tied else notes)
+
+
+def ties(history: History) -> dict[int, list[Handoff]]:
+    """Return the handoffs of each tie by its time stamp, those of one client in their order."""
+    found = {time: _split(history, events)[1] for time, events in _instants(history) if len(events) > 3}
+    return {time: list(handoffs) for time, handoffs in found.items() if _is_tie(handoffs)}
+
+
+def _instants(history: History) -> Iterator[tuple[int, list[_Event]]]:
+    """Yield the events of each time stamp, invocations first."""
     _refuse_impossible(history)
     events = [
         _Event(time, False, position, index)
@@ -62,16 +105,36 @@ def by_time(history: History) -> History:
         time = entry.get("time")
         events.append(_Event(time if type(time) is int else latest, False, entry["position"], _NEMESIS))
     events.sort()
-    ordered = [event for _, tied in groupby(events, itemgetter(0)) for event in _settled(history, tied)]
-    return _placed(history, ordered)
+    for time, same in groupby(events, attrgetter("time")):
+        yield time, list(same)
 
 
-def _settled(history: History, tied: Iterable[_Event]) -> Sequence[_Event]:
-    """Order the events of one instant."""
-    events = list(tied)
-    if len(events) > 1 and len({history.process[event.operation] for event in events}) == 1:
-        events.sort(key=itemgetter(2))
-    return events
+def _split(
+    history: History, events: Sequence[_Event]
+) -> tuple[list[_Event], dict[Handoff, list[_Event]], list[_Event]]:
+    """Return the events of an instant that precede all handoffs, the handoffs, and the events after them."""
+    by_process: dict[int | None, list[_Event]] = {}
+    # Operations are numbered in each client's own order.
+    for event in sorted(events, key=attrgetter("operation", "ends")):
+        by_process.setdefault(
+            None if event.operation == _NEMESIS else history.process[event.operation], []
+        ).append(event)
+    first: list[_Event] = []
+    last: list[_Event] = []
+    handoffs: dict[Handoff, list[_Event]] = {}
+    for own in by_process.values():
+        invoked = max((place for place, event in enumerate(own) if not event.ends), default=-1)
+        part = first
+        for event in own[: invoked + 1]:
+            if event.ends and history.status[event.operation] != INFO:  # an unknown outcome precedes nothing
+                part = handoffs[Handoff(event.operation, history.process[event.operation])] = []
+            part.append(event)
+        last += own[invoked + 1 :]
+    return first, handoffs, last
+
+
+def _is_tie(handoffs: Mapping[Handoff, object]) -> bool:
+    return len({each.process for each in handoffs}) > 1
 
 
 def _refuse_impossible(history: History) -> None:

@@ -18,7 +18,7 @@ from ..keys import whole
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-NULLS = frozenset({"", "NULL", "None", "nil", "NaN", "nan", "N/A", "#N/A", "\\N"})
+NULLS = frozenset({"", "NULL", "None", "nil", "<nil>", "NaN", "nan", "N/A", "#N/A", "\\N"})
 NUMBER = re.compile(
     r"(?P<whole>-?(?:[1-9][0-9]{0,2}(?P<group>[,.'\u2019 \xa0\u202f])[0-9]{3}(?:(?P=group)[0-9]{3})*"
     r"|0|[1-9][0-9]*))"
@@ -38,6 +38,13 @@ class Cells:
         self._decimal = shown if self._is_shown else {".", ","} if separator == ";" else {"."}
         self.remark = ""
         """Says how a number was read that can be read in two ways, if there was one."""
+
+    def cell(self, text: str, quoted: bool) -> tuple[Any, str]:  # noqa: FBT001 - for `map`
+        """Return the value of a cell, and its spelling."""
+        bare = text.strip()
+        if not quoted:
+            return self.value(bare), bare
+        return self.value(bare) if bare == text else text, f'"{text}"'
 
     def value(self, text: str) -> Any:
         """Return a cell as the JSON value that it reads as, or else as text."""

@@ -2,19 +2,21 @@
 
 Separated by commas, semicolons, tabs or bars, as spreadsheets save tables and databases print them. Titles
 above the names, empty rows and rulers are skipped. A cell is a JSON value if it reads as one, and text
-otherwise; an empty one, and one that says NULL, is null (`cells.py`).
+otherwise; an empty one, and one that says NULL, is null (`cells.py`). Spaces count only inside quotes.
 """
 
 from __future__ import annotations
 
 import csv
 import re
+from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import HistoryError
 from .cells import Cells
 from .names import means_something
 from .source import Entry
+from .spellings import Spelled
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -30,6 +32,8 @@ KNOWN = 3
 """A line below the first has so many names whose meaning is known, or it is none of names."""
 RULER = re.compile(r"[-+:=| ]*|```\w*")
 """A line that only draws, or a fence of Markdown."""
+ROW_COUNT = re.compile(r"\(?\d+ rows?\b")
+"""What a database prints below a table."""
 SAMPLE = 2000
 """So many rows show how the table writes its numbers."""
 
@@ -58,31 +62,53 @@ def read_csv(source: Source) -> Iterator[Entry]:
     """Yield a row after the other."""
     header = find_header(source.head) or Header(1, ",")
     reader = Cells(header.separator, _sample(source.head, header))
-    rows = csv.reader(_lines(source), delimiter=header.separator, strict=True)
+    texts: list[str] = []
+    rows = csv.reader(_lines(source, texts), delimiter=header.separator, strict=True)
     names: list[str] = []
-    line = 0
+    line = skipped = 0
     try:
         for row in rows:
             first, line = line + 1, rows.line_num
-            cells = [cell.strip() for cell in row]
+            text, texts[:] = "".join(texts), []
+            cells = [each.strip() for each in row]
             if first < header.line or all(map(RULER.fullmatch, cells)):
                 continue
             if not names:
-                names = cells
+                names = _names(cells, source.name, first)
                 continue
             if header.separator == "|" and len(cells) == 1:
-                continue  # such as "(39 rows)"
+                skipped += not ROW_COUNT.match(cells[0])
+                continue
             if len(cells) != len(names):
                 raise HistoryError(
                     source.name,
                     first,
                     f"there are {len(cells)} cells, expected {len(names)} as in line {header.line}",
                 )
-            values = map(reader.value, cells)
-            yield Entry(first, {name: value for name, value in zip(names, values, strict=True) if name})
+            quoted = _quoted(text, header.separator, len(row))
+            values = map(reader.cell, row, quoted)
+            yield Entry(
+                first, Spelled((name, *each) for name, each in zip(names, values, strict=True) if name)
+            )
     except csv.Error as error:
         raise HistoryError(source.name, line + 1, f"not a row of a table: {error}") from error
     source.notes += filter(None, [reader.remark])
+    if skipped:
+        source.notes.append(f"{skipped:,} lines were no rows, and were skipped")
+
+
+def _names(cells: list[str], source: str, line: int) -> list[str]:
+    if doubled := [name for name, count in Counter(cells).items() if name and count > 1]:
+        raise HistoryError(source, line, f"two columns are called {doubled[0]}; rename or remove one")
+    return cells
+
+
+def _quoted(text: str, separator: str, count: int) -> list[bool]:
+    """Tell for each cell of a row whether it stands in quotes, which the csv module forgets."""
+    if '"' not in text:
+        return [False] * count
+    cells = re.findall(rf'[{separator}]("(?:[^"]|"")*"|[^{separator}]*)', separator + text)
+    return [each.startswith('"') for each in cells]
 
 
 def _sample(head: bytes, header: Header) -> list[str]:
@@ -93,10 +119,12 @@ def _sample(head: bytes, header: Header) -> list[str]:
         return []
 
 
-def _lines(source: Source) -> Iterator[str]:
+def _lines(source: Source, taken: list[str]) -> Iterator[str]:
+    """Yield the lines, and append each to `taken`."""
     for block in source.blocks():
         for number, line in enumerate(block.lines, block.first):
             try:
-                yield line.decode() + "\n"
+                taken.append(line.decode() + "\n")
             except UnicodeDecodeError as error:
                 raise HistoryError(source.name, number, "not UTF-8") from error
+            yield taken[-1]

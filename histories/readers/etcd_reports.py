@@ -18,8 +18,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
 PARTS = {"put-operation": "put", "delete-operation": "delete", "range-operation": "range"}
-UNSEEN = frozenset({"leaseGrant", "defragment", "compact"})
+WITHOUT_EFFECT = frozenset({"leaseGrant", "defragment", "compact"})
 """Requests that change no key."""
+SKIPPED = "grants of leases, compactions and defragmentations change no key, and were skipped"
 
 
 def is_etcd(entry: Mapping[str, Any]) -> bool:
@@ -28,11 +29,14 @@ def is_etcd(entry: Mapping[str, Any]) -> bool:
     return isinstance(asked, dict) and "Type" in asked and "Txn" in asked and "Call" in entry
 
 
-def translate_etcd(name: str, entries: Iterable[Entry]) -> Iterator[Entry]:
+def translate_etcd(name: str, entries: Iterable[Entry], remarks: list[str]) -> Iterator[Entry]:
     """Yield where each operation began and, if its client heard of it, where it ended."""
     for line, entry in entries:
         try:
-            yield from _operation(line, entry)
+            if entry["Input"]["Type"] not in WITHOUT_EFFECT:
+                yield from _operation(line, entry)
+            elif SKIPPED not in remarks:
+                remarks.append(SKIPPED)
         except (KeyError, TypeError, AttributeError) as error:
             raise HistoryError(
                 name, line, f"the operation is not as etcd's tests write it: {error} is missing or wrong"
@@ -41,8 +45,6 @@ def translate_etcd(name: str, entries: Iterable[Entry]) -> Iterator[Entry]:
 
 def _operation(line: int, entry: Mapping[str, Any]) -> Iterator[Entry]:
     asked, told = entry["Input"], entry.get("Output") or {}
-    if asked["Type"] in UNSEEN:
-        return
     f, value = _request(asked)
     common = {"process": entry.get("ClientId", entry.get("ClientID", 0)), "f": f}
     yield Entry(line, {**common, "type": "invoke", "value": value, "time": entry["Call"]})

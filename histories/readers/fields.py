@@ -88,7 +88,16 @@ class Fields:
             told = {"process", "f", "start", "type"} & found.keys()
             kind = HistoryError if len(told) > 1 else NoHistoryError
             raise kind(self._source, line, self._unknown(missing, entry, found))
+        self._refuse_twins(line, entry, found)
         return found
+
+    def _refuse_twins(self, line: int, entry: Mapping[str, Any], found: Mapping[str, str]) -> None:
+        """Refuse two fields such as `value` and `Value`, unless the caller has said which one counts."""
+        unused = {plain(name): name for name in entry if name not in found.values()}
+        for own, name in found.items():
+            if own not in self._names.fields and (twin := unused.get(plain(name))):
+                message = f"both {twin} and {name} could be the {own}: say --map {own}=FIELD"
+                raise HistoryError(self._source, line, message)
 
     def _is_type(self, told: Any) -> bool:
         word = self._names.word(told)

@@ -36,7 +36,7 @@ def read_json_stream(source: Source) -> Iterator[Entry]:
 
 def read_json_object(source: Source) -> Iterator[Entry]:
     """Yield the elements of the first list of objects inside an object."""
-    window, known = Window(source), None
+    window, known, skipped = Window(source), None, 0
     while True:
         found = next(
             (each for each in LIST_OF_OBJECTS.finditer(window.text, window.start) if each[0][0] == "["), None
@@ -46,13 +46,17 @@ def read_json_object(source: Source) -> Iterator[Entry]:
             elements = read_elements(window, source)
             first = next(elements)
             known = known or first.fields.keys()
-            alike = first.fields.keys() == known
+            alike = 2 * len(first.fields.keys() & known) > len(known)  # one may have an error, or no end
             for entry in chain([first], elements):
                 if alike:
                     yield entry
+                else:
+                    skipped += 1
         elif window.ended:
             break
         else:
             window.extend()
     if known is None:
         raise NoHistoryError(source.name, 1, "the file holds an object without a list of operations in it")
+    if skipped:
+        source.notes.append(f"{skipped:,} objects in lists of another form were skipped")

@@ -17,7 +17,9 @@ from typing import TYPE_CHECKING, Any
 
 from ..errors import HistoryError, NoHistoryError, TornHistoryError
 from .json_lines import parse_object
+from .names import means_something
 from .source import Entry
+from .spellings import Spelled
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -38,12 +40,12 @@ def holds_entries(head: bytes) -> bool:
 
 def read_log_lines(source: Source) -> Iterator[Entry]:
     """Yield the objects; the other lines become a remark in `source.notes`."""
-    in_pairs = OBJECT.search(source.head) is None
+    in_pairs = _is_in_pairs(source.head)
     found = skipped = 0
     for block in source.blocks():
         for number, line in enumerate(block.lines, block.first):
             try:
-                fields = _pairs(line) if in_pairs else _object(line, source.name, number)
+                fields = _pairs(line, source.name, number) if in_pairs else _object(line, source.name, number)
             except HistoryError as error:
                 if block.torn:
                     raise TornHistoryError(source.name, number, f"torn last line: {error.message}") from error
@@ -57,6 +59,17 @@ def read_log_lines(source: Source) -> Iterator[Entry]:
         raise NoHistoryError(source.name, 1, "no line of the log holds an object or pairs such as op=read")
     if skipped:
         source.notes.append(f"{skipped} of the log's lines held no object, and were skipped")
+
+
+def _is_in_pairs(head: bytes) -> bool:
+    """Tell whether a log has pairs and not objects. One of pairs may print its configuration as an object."""
+    lines = head.splitlines()
+    with_object = sum(OBJECT.search(line) is not None for line in lines)
+    return not with_object or with_object < sum(_names_operation(line) for line in lines if b"{" not in line)
+
+
+def _names_operation(line: bytes) -> bool:
+    return sum(means_something(name) for name, _ in PAIR.findall(line.decode(errors="replace"))) > 2
 
 
 def _object(line: bytes, name: str, number: int) -> dict[str, Any] | None:
@@ -73,13 +86,19 @@ def _object(line: bytes, name: str, number: int) -> dict[str, Any] | None:
     return parse_object(text, name, number)
 
 
-def _pairs(line: bytes) -> dict[str, Any] | None:
+def _pairs(line: bytes, name: str, number: int) -> dict[str, Any] | None:
     pairs = PAIR.findall(line.decode(errors="replace"))
-    return {name: _value(text) for name, text in pairs} if len(pairs) > 2 else None
+    if len(pairs) < 3 and sum(means_something(field) for field, _ in pairs) < 2:
+        return None
+    texts = dict(pairs)
+    for field, text in pairs:
+        if texts[field] != text and means_something(field):
+            raise HistoryError(name, number, f"{field} stands twice, as {text} and as {texts[field]}")
+    return Spelled((field, _value(text), text) for field, text in pairs)
 
 
 def _value(text: str) -> Any:
     try:
-        return json.loads(text) if text else None
+        return None if text in ("", "<nil>") else json.loads(text)
     except ValueError:
         return text

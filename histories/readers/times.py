@@ -54,8 +54,8 @@ class Times:
 
     def place(self, time: Any) -> int | None:
         """Return the place of a stamp among all of them; `in_order` knows what it stands for."""
-        if type(time) not in (int, float) or time == LAST:
-            return LAST if time == LAST else None
+        if type(time) not in (int, float):
+            return None
         self._stamps.append(time)
         return len(self._stamps) - 1
 
@@ -68,11 +68,21 @@ class Times:
         if largest >= LAST or any(type(each) is float for each in numbers):
             scale = 10.0 ** min(9, 17 - len(str(int(largest))))
             numbers = [round(each * scale) for each in numbers]
+            if len(set(numbers)) < len(different := set(self._stamps)):  # rounding must make no two equal
+                ranks = {stamp: rank for rank, stamp in enumerate(sorted(different))}
+                numbers = [ranks[each] for each in self._stamps]
 
         def column(places: Iterable[int]) -> array[int]:
             return array("q", (each if each in (LAST, NO_TIME) else int(numbers[each]) for each in places))
 
         return replace(history, time=column(history.time), end_time=column(history.end_time))
+
+
+def is_infinite(told: Any) -> bool:
+    """Tell whether a stamp that can't be read stands for "never"."""
+    if isinstance(told, str):
+        return told.lower().lstrip("+") in ("inf", "infinity", "never")
+    return type(told) in (int, float) and told >= LARGEST
 
 
 def other_end(stamp: float, duration: float, stamp_field: str, duration_field: str) -> float:

@@ -1,41 +1,36 @@
-"""Translates entries that name their fields in another way than ours.
+"""Translates entries whose fields have other names than ours, such as `client` or `ClientId` for `process`.
 
-Histories from elsewhere call a process `client` or `ClientId`, and a function `op`. Two kinds of entries are
-understood:
+An entry is an event (an invocation or a completion) or a whole operation (`whole_operations.py`). `fields.py`
+finds out which field means what, and `nested.py` lifts those of an `Input` or `Output` object.
 
-- *events*, as ours: one entry where an operation begins and one where it ends;
-- *whole operations* with two time stamps, as Porcupine's `{ClientId, Input, Call, Output, Return}`. Each
-  becomes two entries, whose order is that of time (`time_order`).
-
-Which field means what is told by `fields`. Those of an `Input` or `Output` that is an object count as the
-entry's own (`nested`).
+All entries of a file are collected before any is interpreted, so that no decision depends on their order.
 """
 
 from __future__ import annotations
 
-import re
-import shlex
-from itertools import count
+from dataclasses import replace
+from math import inf
 from typing import TYPE_CHECKING, Any
 
-from ..builder import FINAL_MARKS, READS, show
-from ..errors import HistoryError
+from ..builder import show
+from ..errors import Doubt, HistoryError, NoHistoryError, TornHistoryError
 from ..keys import whole
-from ..time_order import LAST
+from .clients import Clients
 from .fields import Fields
-from .moments import EXPECTED
-from .names import ALIASES, OF_HTTP, OF_OURS, OF_OUTCOMES, OF_TYPES, PUTS, TYPES, Names, first_word
+from .names import ALIASES, OF_OURS, OF_TYPES, PUTS, Names
 from .nested import flattened, plain
+from .rows import Row
 from .source import Entry
-from .times import Times, other_end
+from .spellings import Spelled, settle_spellings
+from .times import Times, is_infinite, other_end
+from .whole_operations import NUMBER, WholeOperations
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
     from ..history import History
 
-_LAST_DIGITS = re.compile(r"\d{1,9}$")
-_NUMBER = (int, float)
+OF_OPERATIONS = ("process", "type", "f", "key", "value", "result", "start", "end")
 
 
 class Translator:
@@ -45,144 +40,108 @@ class Translator:
         self.names = names
         self.whole = False
         """Whether there were whole operations, so that the order is that of time."""
+        self.remarks: list[str] = []
         self._source = ""
-        self._processes: dict[str, int] = {}
-        self._nameless = count()
-        """Whole operations without a client get one of their own: who did what matters to locks alone."""
-        self._words_asked: set[str] = set()
+        self._clients = Clients()
         self._times = Times()
 
-    def translate(self, source: str, entries: Iterable[Entry]) -> Iterator[Entry]:
-        """Yield our entries for those of a file; one of them becomes two if it is a whole operation."""
+    def translate(self, source: str, entries: Iterable[Entry], *, is_log: bool = False) -> Iterator[Entry]:
+        """Yield our entries for those of a file. In a log, objects that are no operations are skipped."""
         self._source = source
-        fields, ended, last = Fields(source, self.names), False, 0
-        told: Mapping[str, Any] = {}
+        rows: list[Row] = []
+        torn = None
+        try:
+            for row in self._rows(entries, is_log=is_log):
+                rows.append(row)  # noqa: PERF402 - the rows before a torn line count
+        except TornHistoryError as error:
+            torn = error
+        self.remarks += settle_spellings(rows)
+        self._clients.number(rows)
+        yield from (self._event(row) for row in rows if "start" not in row.fields)
+        if rows := [row for row in rows if "start" in row.fields]:
+            self.whole = True
+            operations = WholeOperations(rows, self.names, self._times)
+            yield from operations.entries()
+            self.remarks += operations.remarks()
+        if torn is not None:
+            raise torn
+
+    def finish(self, history: History) -> History:
+        """Return the history with the remarks, and with its time stamps, which were numbered until now."""
+        history = self._times.in_order(history)
+        return replace(history, notes=(*history.notes, *self.remarks)) if self.remarks else history
+
+    def _rows(self, entries: Iterable[Entry], *, is_log: bool) -> Iterator[Row]:
+        fields = Fields(self._source, self.names)
+        skipped: list[tuple[NoHistoryError, set[str]]] = []
+        meaningful: set[str] = set()
+        unended, has_end = None, False
         for line, entry in entries:
             told = flattened(entry, (*OF_OURS, "unknown", *ALIASES["unknown"]))
-            names = fields.of(line, told)
-            ours = {name: told[name] for name in OF_OURS if name in told}
-            ours.update({own: told[name] for own, name in names.items() if name in told})
-            if "f" in ours:
-                ours["f"] = self._function(line, ours["f"])
-            self._read_times(line, ours, names)
-            is_whole = "start" in ours
-            begins = is_whole or self._type(line, ours["type"], OF_TYPES) == "invoke"
-            if begins and plain(str(ours.get("f"))) in PUTS and not ours.keys() & {"value", "result"}:
-                raise self._error(
-                    line, f"no field tells the value, among {', '.join(told)}: say --map value=FIELD"
-                )
-            if str(ours.get("unknown")).lower() == "true" and (is_whole or not begins):
-                ours["type"] = "info"
-            if is_whole:
-                ended, last = ended or "end" in ours, line
-                yield from self._whole_operation(line, ours, single="result" not in names)
-            else:
-                yield Entry(line, self._event(line, ours))
+            try:
+                names = fields.of(line, told)
+            except NoHistoryError as error:
+                if not is_log:
+                    raise
+                skipped.append((error, set(told)))
+                continue
+            meaningful.update(names[own] for own in OF_OPERATIONS if own in names)
+            row = self._row(line, told, names, entry.spellings if isinstance(entry, Spelled) else {})
+            if "start" in row.fields:
+                unended, has_end = (line, told), has_end or "end" in row.fields
+            yield row
+        if skipped and not meaningful:
+            raise skipped[0][0]
+        if skipped:
+            self.remarks.append(_remark_on_skipped(skipped, meaningful))
         fields.refuse_unseen()
-        if self.whole and not ended:
-            raise self._error(last, f"no operation has an end, among {', '.join(told)}: say --map end=FIELD")
+        if unended and not has_end:
+            line, told = unended
+            raise self._error(line, f"no operation has an end, among {', '.join(told)}: say --map end=FIELD")
 
-    def with_times(self, history: History) -> History:
-        """Return the history with its time stamps, which were numbered until all were known."""
-        return self._times.in_order(history)
+    def _row(
+        self, line: int, told: Mapping[str, Any], names: Mapping[str, str], texts: Mapping[str, str]
+    ) -> Row:
+        ours = {name: told[name] for name in OF_OURS if told.get(name) is not None}
+        ours.update({own: told[name] for own, name in names.items() if name in told})
+        if "f" in ours:
+            ours["f"] = self._function(line, ours["f"])
+        self._read_times(line, ours, names)
+        spellings = {own: texts[name] for own, name in names.items() if name in texts}
+        row = Row(self._source, line, ours, spellings, plain(str(ours.get("f"))))
+        is_whole = "start" in ours
+        if not is_whole:
+            word, ours["type"] = ours["type"], row.status(ours["type"], self.names, OF_TYPES)
+            if ours["type"] == "ok" and word != "ok" and row.reported_error is not None:
+                ours["type"] = "info"  # a word such as "end" does not say that it succeeded
+        begins = is_whole or ours["type"] == "invoke"
+        if begins and row.function in PUTS and not ours.keys() & {"value", "result"}:
+            raise row.error(f"no field tells the value, among {', '.join(told)}: say --map value=FIELD")
+        if str(ours.get("unknown")).lower() == "true" and (is_whole or not begins):
+            ours["type"] = "info"
+        return row
 
-    def _event(self, line: int, ours: dict[str, Any]) -> dict[str, Any]:
-        ours["type"] = known = self._type(line, ours["type"], OF_TYPES)
-        ours["process"] = self._process(ours["process"])
+    def _event(self, row: Row) -> Entry:
+        ours = row.fields
         if "time" in ours:
             ours["time"] = self._times.place(ours["time"])
-        if known == "ok" and "result" in ours:
+        if "error" in ours:
+            ours["error"] = row.reported_error
+        if ours["type"] == "ok" and "result" in ours:
             ours["value"] = ours.pop("result")
-        return ours
-
-    def _whole_operation(self, line: int, ours: dict[str, Any], *, single: bool) -> Iterator[Entry]:
-        """Yield where the operation began and, if it did, where it ended."""
-        self.whole = True
-        outcome = ours.get("type")
-        if outcome is None and self._tells_outcome(ours):
-            outcome, single = ours["result"], True
-        if type(ours["start"]) not in _NUMBER:
-            start = "empty or not a number" if ours["start"] in (None, "") else show(ours["start"])
-            raise self._error(line, f"the start is {start}, {EXPECTED}")
-        process = self._process(ours["process"] if "process" in ours else (next(self._nameless), "nameless"))
-        value = ours.get("value")
-        end: Any = ours.get("end")
-        is_read = plain(str(ours.get("f"))) in READS
-        asked = None if single and is_read else value
-        common = {"process": process, "f": ours.get("f"), **({"key": ours["key"]} if "key" in ours else {})}
-        begin = self._times.place(ours["start"])
-        marks = {name: ours[name] for name in FINAL_MARKS if name in ours}
-        yield Entry(line, {**common, "type": "invoke", "value": asked, "time": begin, **marks})
-        error = ours.get("error") or None
-        status = "ok" if outcome in (None, "") else self._type(line, outcome, OF_OUTCOMES)
-        status = "info" if status == "ok" and error is not None else "ok" if status == "invoke" else status
-        told = value if single else ours.get("result")
-        was_answered = outcome not in (None, "") or (is_read and told not in (None, ""))
-        if "end" in ours and end in (None, "") and status == "ok" and was_answered:
-            # Taking it for an operation that never returned would drop what it observed.
-            raise self._error(
-                line, f"the operation was answered, but its end is empty or not a number, {EXPECTED}"
-            )
-        if type(end) not in _NUMBER or not 0 < end < LAST:
-            yield Entry(line, {**common, "type": "info", "error": error, "time": LAST})
-            return
-        if end < ours["start"]:
-            raise self._error(line, f"the operation ends at {end}, before it begins at {ours['start']}")
-        result = {"value": told} if status == "ok" else {"error": error}
-        result.update({name: ours[name] for name in OF_OURS if name in ours})
-        yield Entry(line, {**common, "type": status, **result, "time": self._times.place(end)})
-
-    def _tells_outcome(self, ours: Mapping[str, Any]) -> bool:
-        """Tell whether a result says what became of the operation, and not what it returned.
-
-        It does if it is such a word, unless that is a value of the history.
-        """
-        value, result = ours.get("value"), ours.get("result")
-        if isinstance(value, str) and first_word(value) in OF_TYPES:
-            self._words_asked.add(first_word(value))
-        return isinstance(result, str) and first_word(result) in OF_TYPES.keys() - self._words_asked
-
-    def _type(self, line: int, told: Any, known: Mapping[str, str]) -> str:
-        """Return our type for what an entry says of itself; what stands behind a colon is a reason.
-
-        Raises:
-            HistoryError: nobody knows what it means, and a guess could hide a violation, or make one up.
-        """
-        word = self.names.word(told)
-        found = known.get(first_word(str(word))) or OF_HTTP.get(str(word)[:-2])
-        if found is None:
-            text = told if isinstance(told, str) else show(told)
-            said = f"--rename {shlex.quote(f'{text}=ok')} says what it means"
-            raise self._error(
-                line, f"the entry is of the type {show(word)}, expected {', '.join(TYPES)}; {said}"
-            )
-        return found
+        return Entry(row.line, ours)
 
     def _function(self, line: int, name: Any) -> Any:
         """Return a function by our name.
 
         Raises:
-            HistoryError: it is a number, and nobody says what for.
+            HistoryError: it is a number, and no option says what for.
         """
         word = self.names.word(whole(name))
         if type(word) is int:
             said = "say what the numbers mean, such as --rename 0=read,1=write"
             raise self._error(line, f"the operation is called {word}: {said}")
         return word
-
-    def _process(self, name: Any) -> int | str:
-        """Return the number of a process: its own, or that at the end of its name if nobody else has it."""
-        name = whole(name)
-        if type(name) is int or name == "nemesis":
-            return name  # type: ignore[no-any-return]  # narrowed by the line above
-        known = self._processes.get(show(name))
-        if known is None:
-            digits = _LAST_DIGITS.search(name) if isinstance(name, str) else None
-            known = int(digits[0]) if digits else len(self._processes)
-            while known in self._processes.values():
-                known += 1
-            self._processes[show(name)] = known
-        return known
 
     def _read_times(self, line: int, ours: dict[str, Any], names: Mapping[str, str]) -> None:
         """Make numbers of an entry's time stamps, and two of one and a duration.
@@ -194,6 +153,9 @@ class Translator:
             try:
                 ours[name] = self._times.read(ours[name])
             except ValueError as error:
+                if name == "end" and is_infinite(ours[name]):
+                    ours[name] = inf
+                    continue
                 if name != "time":
                     raise self._error(line, f"the {name} is {show(ours[name])}, {error}") from error
                 ours[name] = None
@@ -203,7 +165,7 @@ class Translator:
         if duration is None or names.keys() >= {"start", "end"}:
             return
         for known, other, sign in (("start", "end", 1), ("end", "start", -1)):
-            if type(ours.get(known)) in _NUMBER and type(duration) in _NUMBER:
+            if type(ours.get(known)) in NUMBER and type(duration) in NUMBER:
                 try:
                     ours[other] = other_end(ours[known], sign * duration, names[known], names["duration"])
                 except ValueError as error:
@@ -213,3 +175,10 @@ class Translator:
 
     def _error(self, line: int, message: str) -> HistoryError:
         return HistoryError(self._source, line, message)
+
+
+def _remark_on_skipped(skipped: list[tuple[NoHistoryError, set[str]]], meaningful: set[str]) -> str:
+    alike = [error for error, names in skipped if len(names & meaningful) > 1]
+    if alike:
+        return Doubt(f"line {alike[0].line} looks like an operation, but was skipped: {alike[0].message}")
+    return f"{len(skipped):,} of the log's objects were no operations, and were skipped"

@@ -107,7 +107,10 @@ def null_word(history: History) -> str | None:
 
 
 def with_null(history: History, word: str) -> History:
-    """Return the history with null for each value that is spelled like this word."""
+    """Return the history with null for each value that is this word, and each read with it as its error."""
+    reads = {number for number, name in enumerate(history.functions) if name in ("read", "get")}
+    absent = [index for index, error in history.errors.items() if error == word and history.f[index] in reads]
+    history = as_reads_of_null(history, absent)
 
     def nulled(value: Any) -> Any:
         if _is_action(value):
@@ -118,6 +121,14 @@ def with_null(history: History, word: str) -> History:
 
     values, results = list(map(nulled, history.values)), list(map(nulled, history.results))
     return replace(history, values=values, results=results, actions=None)
+
+
+def as_reads_of_null(history: History, reads: Collection[int]) -> History:
+    """Return the history as if these reads, which ended with an error, had returned null."""
+    status = array("q", history.status)
+    for index in reads:
+        status[index] = OK
+    return replace(history, status=status)
 
 
 def _as_text(value: Any) -> str:

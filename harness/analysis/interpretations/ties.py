@@ -1,0 +1,110 @@
+"""Breaks ties between time stamps, so that a valid history also keeps each client's own order.
+
+A history is read with all operations of a tie overlapping (`histories/time_order.py`). A violation found that
+way is real. But the history is valid only if it is under some *tie break*: an order of each tie's handoffs.
+
+There are too many to try. So `tie_guess.py` suggests one, and the checker decides it. If that fails, two
+relaxations can prove that all fail: only one client's order is kept; or the ties that the witness touches are
+broken in every way, and the others overlap. Such a proof has no certificate, which knows one order of events.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from contextlib import suppress
+from dataclasses import replace
+from itertools import product
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.budget import BudgetExceeded
+from splitbrain.histories.time_order import by_time, ties
+
+from ..deciding import decide
+from .tie_guess import guess_ranks
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.checkers.result import CheckResult
+    from splitbrain.histories import History
+    from splitbrain.histories.time_order import Handoff
+
+    from ..deciding import Case
+
+MAX_CHECKED_OPERATIONS, MIN_CHECKS = 500_000, 3
+"""The limit on checks times the operations of the history, and the checks that any history may have."""
+CHECK_OVERHEAD_OPERATIONS = 100
+MAX_TIES, MAX_HANDOFFS = 12, 7
+"""The most ties whose orders are enumerated together, and the most handoffs in one of them."""
+UNDECIDED = (
+    "The history is valid if operations with equal time stamps overlap, but no linearization was found that"
+    " keeps each client's own order too. Log finer time stamps, or say --order time to accept the overlap."
+)
+
+
+def keep_client_order(valid: CheckResult, case: Case) -> tuple[CheckResult, History]:
+    """Return the verdict on a history that is valid while ties overlap, and the history that shows it."""
+    history, tied = case.history, ties(case.history)
+
+    checks_left = max(MIN_CHECKS, MAX_CHECKED_OPERATIONS // (len(history) + CHECK_OVERHEAD_OPERATIONS))
+
+    def under(tie_breaks: Mapping[int, Sequence[Handoff]]) -> tuple[CheckResult, History]:
+        nonlocal checks_left
+        if (checks_left := checks_left - 1) < 0:
+            raise BudgetExceeded("the limit on tie breaks")
+        case.budget.check()
+        broken = by_time(history, tie_breaks)
+        return decide(case._replace(history=broken)), broken
+
+    with suppress(BudgetExceeded):
+        rank = guess_ranks(case, valid.certificate or {})
+        guess = {time: sorted(each, key=lambda one: rank[one.operation]) for time, each in tied.items()}
+        result, broken = under(guess)
+        tried: set[int] = set()
+        while result.valid is False:
+            cited = _in_witness(result, broken)
+            for process in dict.fromkeys(broken.process[index] for index in reversed(cited)):
+                own = {
+                    time: [each for each in handoffs if each.process == process]
+                    for time, handoffs in tied.items()
+                }
+                if (alone := under({time: each for time, each in own.items() if each}))[0].valid is False:
+                    return replace(alone[0], certificate=None), alone[1]
+            suspects = {
+                time[index] for index in cited for time in (broken.time, broken.end_time)
+            } & tied.keys()
+            if suspects <= tried:  # changing a few ties at a time did not help
+                suspects = set(tied)
+            tried |= suspects
+            choices = _tie_breaks([(time, tied[time]) for time in sorted(suspects)])
+            possible = next((each for each in choices if under(each)[0].valid is not False), None)
+            if possible is None:
+                result, broken = under({time: guess[time] for time in suspects})
+                return replace(result, certificate=None), broken
+            result, broken = under(guess := guess | possible)
+        if result.valid is True:
+            return valid, history
+    return replace(valid, valid="unknown", reason=UNDECIDED, certificate=None), history
+
+
+def _in_witness(invalid: CheckResult, history: History) -> list[int]:
+    cited = (each for violation in invalid.violations for each in violation.evidence.get("operations", ()))
+    return [bisect_left(history.invoke, each["position"]) for each in cited]
+
+
+def _tie_breaks(tied: Sequence[tuple[int, Sequence[Handoff]]]) -> Iterator[dict[int, list[Handoff]]]:
+    """Yield each way to break some ties, or raise `BudgetExceeded` if they are far too many."""
+    if len(tied) > MAX_TIES or any(len(handoffs) > MAX_HANDOFFS for _, handoffs in tied):
+        raise BudgetExceeded("the limit on tie breaks")
+    for orders in product(*(_orders(handoffs) for _, handoffs in tied)):
+        yield {time: order for (time, _), order in zip(tied, orders, strict=True)}
+
+
+def _orders(handoffs: Sequence[Handoff]) -> Iterator[list[Handoff]]:
+    """Yield each order of the handoffs that keeps those of one client in theirs."""
+    if not handoffs:
+        yield []
+        return
+    for first in {each.process: each for each in reversed(handoffs)}.values():
+        for rest in _orders([each for each in handoffs if each != first]):
+            yield [first, *rest]

@@ -1,0 +1,57 @@
+"""Numbers the clients of a foreign history, one to one."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Any
+
+from ..builder import NEMESIS, READS
+from ..keys import COMPARE_AND_SET, identity, whole
+from .names import PUTS
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from .rows import Row
+
+_LAST_DIGITS = re.compile(r"\d{1,9}$")
+
+
+class Clients:
+    """A client keeps its own number, or the one that ends its name, unless another client has that."""
+
+    def __init__(self) -> None:
+        self._numbers: dict[Any, int] = {}
+        self._taken: set[int] = set()
+        self._free = 0
+
+    def number(self, rows: Sequence[Row]) -> None:
+        """Replace each row's client by its number. A whole operation without one gets a client of its own."""
+        names = [whole(row.fields.get("process")) for row in rows]
+        # A client of that name does what clients do.
+        has_nemesis = not any(
+            name == NEMESIS and row.function in READS | PUTS | COMPARE_AND_SET
+            for name, row in zip(names, rows, strict=True)
+        )
+        for name in dict.fromkeys(name for name in names if type(name) is int):
+            self._known(name, name)
+        for name, row in zip(names, rows, strict=True):
+            if "process" not in row.fields:
+                row.fields["process"] = self._new(None)
+            elif name != NEMESIS or not has_nemesis:
+                digits = _LAST_DIGITS.search(name) if isinstance(name, str) else None
+                row.fields["process"] = self._known(name, int(digits[0]) if digits else None)
+
+    def _known(self, name: Any, wanted: int | None) -> int:
+        if (key := identity(name)) not in self._numbers:
+            self._numbers[key] = self._new(wanted)
+        return self._numbers[key]
+
+    def _new(self, wanted: int | None) -> int:
+        if wanted is None or wanted in self._taken:
+            self._free = max(self._free, len(self._taken))
+            while self._free in self._taken:
+                self._free += 1
+            wanted = self._free
+        self._taken.add(wanted)
+        return wanted

@@ -1,0 +1,71 @@
+"""An entry of a foreign file with its fields under our names, before its values are interpreted."""
+
+from __future__ import annotations
+
+import shlex
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..builder import READS, show
+from ..errors import HistoryError
+from .names import OF_HTTP, TYPES, first_word
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from .names import Names
+
+NO_ERROR = ("", "<nil>", "nil", "null", "None")
+"""What programs print where there was no error."""
+
+
+class Row(NamedTuple):
+    """An event, or a whole operation if it has a `start`."""
+
+    source: str
+    line: int
+    fields: dict[str, Any]
+    spellings: Mapping[str, str]
+    """The text of the cells that may be strings; see `spellings.py`."""
+    function: str
+    """The name of the function without case and marks."""
+
+    @property
+    def is_read(self) -> bool:
+        return self.function in READS
+
+    @property
+    def may_answer(self) -> bool:
+        """False for an event other than a successful completion."""
+        return "start" in self.fields or self.fields["type"] == "ok"
+
+    @property
+    def answer_field(self) -> str:
+        return "result" if "result" in self.fields else "value"
+
+    @property
+    def reported_error(self) -> Any:
+        error = self.fields.get("error")
+        return error if error and error not in NO_ERROR else None
+
+    def status(self, told: Any, names: Names, known: Mapping[str, str]) -> str:
+        """Return our type for the word that the row has for its type or outcome.
+
+        Raises:
+            HistoryError: the word is unknown. A guess could hide a violation, or invent one.
+        """
+        word = names.word(told)
+        found = known.get(first_word(str(word))) or OF_HTTP.get(str(word)[:-2])
+        if found is None:
+            text = told if isinstance(told, str) else show(told)
+            said = f"--rename {shlex.quote(f'{text}=ok')} says what it means"
+            raise self.error(f"the entry is of the type {show(word)}, expected {', '.join(TYPES)}; {said}")
+        return found
+
+    def error(self, message: str) -> HistoryError:
+        return HistoryError(self.source, self.line, message)
+
+
+def counted(rows: list[Row], what: str) -> str:
+    """Return the beginning of a remark, such as "3 reads (first in line 7)"."""
+    line = min(row.line for row in rows)
+    return f"1 {what} (line {line})" if len(rows) == 1 else f"{len(rows):,} {what}s (first in line {line})"
