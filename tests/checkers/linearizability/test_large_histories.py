@@ -269,3 +269,25 @@ def test_a_long_chain_of_cas_is_refuted_with_few_of_its_calls(small):
     assert result.valid is False
     assert len(result.certificate["operations"]) <= 3
     assert verify(result.certificate, build_history(small.sequence(*calls, ("read", 200)))).holds is True
+
+
+@pytest.mark.parametrize("method", ["auto", "depth-first", "configurations"])
+@pytest.mark.parametrize("seed", range(6))
+def test_calls_in_arrays_get_the_verdict_of_calls_in_lists(seed, method, monkeypatch):
+    from splitbrain.checkers.linearizability import calls
+    from splitbrain.checkers.models import CasRegister
+
+    lines, state = [], [None, None]
+    for number in range(300):
+        key, value = number % (1 + seed % 2), number % (1000 if seed < 4 else 130)
+        stale = seed in (2, 3, 5) and number == 200
+        for f, asked, told in (("write", value, value), ("read", None, state[key] if stale else value)):
+            lines.append({"process": 0, "type": "invoke", "f": f, "key": key, "value": asked})
+            lines.append({"process": 0, "type": "ok", "f": f, "key": key, "value": told})
+        state[key] = value
+    history = build_history(lines)
+    in_lists = check_linearizable(history, CasRegister(), method=method)
+    monkeypatch.setattr(calls, "COLUMNS_MIN_CALLS", 0)
+    in_arrays = check_linearizable(history, CasRegister(), method=method)
+    assert in_arrays.valid is (seed not in (2, 3, 5))
+    assert (in_arrays.reason, in_arrays.certificate) == (in_lists.reason, in_lists.certificate)
