@@ -69,6 +69,8 @@ OK, FAIL, INFO = range(3)
 """Codes of the `status` column."""
 NEVER = -1
 """In the `complete` column: no line completes this operation."""
+LAST = (1 << 62) - 1
+"""In the `end_time` column: the operation never returned, or its end is unknown."""
 NO_TIME = -(2**63)
 """In the `time` and `end_time` columns: not recorded."""
 

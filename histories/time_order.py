@@ -21,7 +21,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
 
 from .errors import HistoryError
-from .history import INFO, NEVER, NO_TIME, Lines
+from .history import INFO, LAST, NEVER, NO_TIME, Lines
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from .history import History
 
 _NEMESIS = -1
-LAST = (1 << 62) - 1
-"""The end of an operation that never returned, or whose end is unknown."""
 TIED = "several clients complete one operation and invoke the next at the same time stamp"
 """The remark on a history with ties."""
 

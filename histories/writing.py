@@ -13,7 +13,7 @@ from dataclasses import replace
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
-from .time_order import LAST
+from .history import LAST
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -16,7 +16,6 @@ from splitbrain.histories.errors import MemoryLimitError
 from ..errors import UNKNOWN, UsageError
 from ..store.recognise import is_run
 from ..verdict import Verdict, conclude, failed
-from .confirming import confirm
 from .deciding import Case, answering_for, choose_model, decide
 from .interpretations.order import needs_time_order
 from .loading import load, path_of, with_remembered
@@ -105,7 +104,9 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         from .store_claims import check_claims  # noqa: PLC0415  only for files that say what was tested
 
         results = check_claims(case, decided)
-    if results[0].valid is True and not of_run:
+    if results[0].valid is True and (history.notes or history.errors) and not of_run:
+        from .confirming import confirm  # noqa: PLC0415  only for such files
+
         results[0], history = confirm(results[0], case)
     result = results[0]
     measured = options.sensitivity and result.valid is True

@@ -8,7 +8,6 @@ import sys
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..analysis.loading import load_history
-from ..compat.certificates import versioned
 from ..errors import UsageError
 from ..store.recognise import is_run
 
@@ -80,6 +79,8 @@ def write_files(files: Files, verdict: Verdict, path: Path) -> None:
             why = "unknown" if verdict.valid == "unknown" else "one that has no certificate"
             _say(f"the verdict is {why}, so {files.certificate} was not written.")
         else:
+            from ..compat.certificates import versioned  # noqa: PLC0415  only when asked for
+
             _write(files.certificate, json.dumps(versioned(verdict.certificate)) + "\n", "certificate")
             _say_what_is_not_proved(verdict)
     if files.dot is not None:

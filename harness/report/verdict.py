@@ -22,8 +22,6 @@ from ..verdict import kind_in_words
 from .measurements import measurement_lines, sensitivity_lines
 from .sanity_checks import availability_limit, observed_text
 from .text import GAP, colours_wanted, number, plural, shorten, terminal_width, wrap
-from .witness.text import render_witness
-from .witness.view import clearest_first, witness_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -58,6 +56,8 @@ def render_verdict(
         return joined([[*head, *indented(tested)], *after])
     if verbose:
         return joined([*every_violation(verdict, head, width), tested, *after])
+    from .witness.view import clearest_first  # noqa: PLC0415  a valid check does not pay for it
+
     first, violations = violations[0], clearest_first(violations)
     if violations[0] is not first:
         head = headline({**verdict, "reason": violations[0].get("summary")}, width, colour=colour)
@@ -84,6 +84,9 @@ def with_witness(
     width: int,
 ) -> str:
     """Return a headline, a violation's witness and further sections, in `MAX_LINES` if that can be done."""
+    from .witness.text import render_witness  # noqa: PLC0415  as above
+    from .witness.view import witness_of  # noqa: PLC0415  as above
+
     witness = witness_of(violation, context)
     told = "".join(witness.summary.split()) in "".join("".join(head).split())
     summary = (
@@ -121,6 +124,9 @@ def coloured(lines: Sequence[str], word: tuple[str, str], *, colour: bool) -> li
 
 def every_violation(verdict: Mapping[str, Any], head: Sequence[str], width: int) -> Iterator[list[str]]:
     """Yield the headline, the whole witness of the first violation of each kind, and a list of the others."""
+    from .witness.text import render_witness  # noqa: PLC0415  as above
+    from .witness.view import witness_of  # noqa: PLC0415  as above
+
     violations = verdict["violations"]
     firsts = list({each.get("kind"): each for each in reversed(violations)}.values())
     firsts.sort(key=violations.index)

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..errors import HistoryError
-from ..time_order import LAST
+from ..history import LAST
 from .source import Entry
 
 if TYPE_CHECKING:

@@ -12,8 +12,7 @@ from dataclasses import replace
 from math import inf
 from typing import TYPE_CHECKING, Any
 
-from ..history import NO_TIME
-from ..time_order import LAST
+from ..history import LAST, NO_TIME
 from .moments import Moments
 from .nested import plain
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..builder import FINAL_MARKS, show
 from ..errors import Doubt
-from ..time_order import LAST
+from ..history import LAST
 from .moments import EXPECTED
 from .names import OF_OURS, OF_OUTCOMES, OF_TYPES, first_word
 from .rows import counted

@@ -62,7 +62,6 @@ from ...values import show
 from ..calls import NONE
 from ..outcome import Linearization, Refutation, Undecided
 from . import zones
-from .observers import insert_observers
 from .zones import FINE, NOBODY, Accesses, Blocks, Clusters
 from .zones import observed_values as observed_values  # noqa: PLC0414 - exported
 
@@ -138,8 +137,10 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None =
     order = _link(accesses, clusters) or _in_order(accesses, clusters)
     if isinstance(order, Refutation):
         return order
-    complete: Sequence[int] | None = order
-    if observers or isinstance(calls.kinds, list):
+    complete: Sequence[int] | None = plain(order) if isinstance(calls.kinds, list) else order
+    if observers:
+        from .observers import insert_observers  # noqa: PLC0415 - only a failed cas needs it
+
         complete = insert_observers(calls, kinds, plain(order), observers, watch)
     if complete is None:
         return Undecided("a call that compared unequal finds no place in the linearization of the others")

@@ -20,8 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import freeze
 from splitbrain.histories.columns import is_rising
-from splitbrain.histories.history import NEVER, NO_TIME, OK
-from splitbrain.histories.time_order import LAST, by_time
+from splitbrain.histories.history import LAST, NEVER, NO_TIME, OK
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
@@ -183,6 +182,8 @@ def by_several_clocks(history: History) -> History:
     Raises:
         HistoryError: a time stamp is missing, or an operation ends before it begins.
     """
+    from splitbrain.histories.time_order import by_time  # noqa: PLC0415  most files are in order
+
     apart = 2 * max((early for _, early in _early_reads(history)), default=0)
     ends = (
         end + apart if status == OK and end < LAST - apart else end

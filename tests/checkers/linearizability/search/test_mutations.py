@@ -74,8 +74,8 @@ MUTANTS = {
     "zones: circles of cas": (zones, "not reached[cluster]", "False"),
     "zones: drop unequal cas for good": (
         registers,
-        "complete = insert_observers(calls, kinds, order, observers, watch)",
-        "complete = order",
+        "complete = insert_observers(calls, kinds, plain(order), observers, watch)",
+        "complete = plain(order)",
     ),
     "zones: an unequal cas without a place refutes": (
         registers,
