@@ -16,6 +16,7 @@
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Sequence
 from dataclasses import dataclass
 from heapq import heappop, heappush
@@ -355,7 +356,7 @@ def _by_key(rows: _Rows, keys: Sequence[Any], *, in_columns: bool) -> tuple[Call
 
 
 def _as_array(values: Column) -> Column:
-    return column(values) if isinstance(values, memoryview) else values
+    return values if isinstance(values, array) else column(values)
 
 
 @kernel
