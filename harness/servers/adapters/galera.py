@@ -38,7 +38,7 @@ class Galera(MariaDB):
         "wsrep_sync_wait": 0,
     }
     tolerates = ("partition", "kill", "pause", "power-cut")
-    startup = 120.0
+    startup = 180.0
     recovery = 15.0
     defaults = {"faults": ("partition",), "concurrency": 9, "operation_timeout": 3}
 

@@ -26,7 +26,7 @@ class Patroni(PostgreSQL):
     workloads = ("set", "list-append", "rw-register")
     settings = {"synchronous": False, "isolation": "serializable", "expect": "serializable"}
     tolerates = ("partition", "kill", "pause", "power-cut")
-    startup = 90.0
+    startup = 180.0
     recovery = 15.0
     defaults = {"faults": ("partition",), "rate": 50, "operation_timeout": 3}
 
