@@ -24,6 +24,7 @@ from .transactions import Transactions, act, fits
 if TYPE_CHECKING:
     from .library import Library
     from .lockstep import Lockstep
+    from .service import Service
 
 __all__ = [
     "ABORT",
@@ -49,6 +50,7 @@ __all__ = [
     "Requests",
     "Role",
     "Run",
+    "Service",
     "System",
     "Transactions",
     "Up",
@@ -64,7 +66,7 @@ def __dir__() -> list[str]:
 
 
 def __getattr__(name: str) -> Any:
-    """Import `Library` and `Lockstep` on first use: every node loads this module, and few need them."""
-    if name in ("Library", "Lockstep"):
+    """Import these classes on first use: every node loads this module, and few need them."""
+    if name in ("Library", "Lockstep", "Service"):
         return getattr(import_module(f"{__name__}.{name.lower()}"), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

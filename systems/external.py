@@ -42,6 +42,15 @@ class External(BaseNode):
             ExternalError: no node of this class can run.
         """
 
+    @classmethod
+    def complete_system(cls, system: type) -> None:
+        """Add defaults to a subclass of `System` that has this class in a role, as it is defined."""
+
+    @classmethod
+    def usual_size(cls) -> tuple[int | None, bool]:
+        """Return the number of nodes of this class as a system by itself, and whether it is fixed."""
+        return None, False
+
     def release_resources(self) -> None:
         """Give up what this node owns: it has crashed, or the simulated run is over."""
 

@@ -3,7 +3,8 @@
     class Store(Program):
         command = ("/opt/store/node", "--quorum", "2")
 
-The program works in the node's data folder, and its standard error is the node's log. It can't be simulated.
+The program works in the node's data folder, and its standard error is the node's log. One in Python can
+also be simulated (`maelstrom/simulated.py`).
 
 On one machine the supervisor runs it directly (`agent/programs`), and only `command` is used. On other hosts,
 or beside Python nodes, the class below carries its messages. The program is then a child of the node's
@@ -31,6 +32,14 @@ INITIATOR = "c-init"
 
 WRAPPED = "splitbrain-wrapped"
 """The type of a message that carries another one, which links between nodes would refuse as it is."""
+
+TOLERATED = ("partition", "pause", "slow", "lossy")
+"""The faults that a program must survive unless it claims more. Like Maelstrom, they ask for no disk."""
+
+SIMULATION_SETTINGS = {"preemption": 0.0, "time_scale": 0}
+"""The share of places at which a thread is held up; how much longer than usual faults last (0: measured)."""
+
+SIMULATION_VARIATIONS = {"preemption": (0.03, 0.1, 0.3)}
 
 EXPECTED = 'expected {"src": ..., "dest": ..., "body": {...}} on one line; write logs to standard error'
 

@@ -10,9 +10,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, ClassVar
 
+from .external import External
 from .key_value import REQUESTS, KeyValueRequests
 from .node import serves_clients
-from .program import Program
+from .program import TOLERATED, Program
 from .topology import Role, changed, members_of
 
 if TYPE_CHECKING:
@@ -115,6 +116,13 @@ class System:
     skipped_gates: ClassVar[tuple[str, ...]] = ()
     """The gates that say nothing about a run of this system."""
 
+    def __init_subclass__(cls) -> None:
+        roles = vars(cls).get("roles")
+        for role in roles.values() if isinstance(roles, dict) else ():
+            node = getattr(role, "node", None)
+            if isinstance(node, type) and issubclass(node, External):
+                node.complete_system(cls)
+
     @classmethod
     def for_run(cls, workload: type, settings: Mapping[str, Json]) -> type[System]:
         """Return the system as it is under a workload class and changed settings; most stay the same."""
@@ -200,7 +208,10 @@ def system_of(node: type[BaseNode], client: Requests | type[Client] | None = Non
 
     Of a program no more is asked than Maelstrom does: it needs no disk, and gets no request twice.
     """
-    program = issubclass(node, Program)
+    about: dict[str, object] = {} if client is None else {"client": client}
+    if issubclass(node, Program):
+        about = {"client": KeyValueRequests(unrepeatable=tuple(REQUESTS)), "tolerates": TOLERATED, **about}
+    count, fixed = node.usual_size() if issubclass(node, External) else (None, False)
     return type(
         node.__name__,
         (System,),
@@ -209,8 +220,7 @@ def system_of(node: type[BaseNode], client: Requests | type[Client] | None = Non
             "__doc__": node.__doc__,
             "name": node.__name__,
             "summary": (node.__doc__ or f"the node class {node.__name__}").strip().split("\n")[0],
-            "roles": {"server": Role(node, USUAL_NODES)},
-            "client": client or KeyValueRequests(unrepeatable=tuple(REQUESTS) if program else ()),
-            "tolerates": ("partition", "pause", "slow", "lossy") if program else System.tolerates,
+            "roles": {"server": Role(node, count or USUAL_NODES, fixed=fixed)},
+            **about,
         },
     )

@@ -23,6 +23,7 @@ from ..search.real.space import open_space
 from ..search.real.verdict import count_runs, verdict_of
 from ..servers import Servers
 from ..shrink.real import DEFAULT_TIME
+from ..simulation.programs import has_python_programs
 from ..store.directory import RunDirectory
 from ..verdict import exit_code
 from .options import emit
@@ -43,7 +44,7 @@ def usual_backend(system: type[System]) -> str:
     """Return where a system is explored unless `--on` says otherwise: in simulation, if it can be."""
     if issubclass(system, Servers):
         return NETNS
-    return LOCAL if issubclass(system, Executable) else SIM
+    return LOCAL if issubclass(system, Executable) and not has_python_programs(system) else SIM
 
 
 def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) -> int:

@@ -29,6 +29,8 @@ LOG_LINES = 4
 
 def why_not_direct(on: str, classes: Collection[type[BaseNode]], faults: Collection[str]) -> str:
     """Say what keeps the supervisor from running these nodes directly; "" if nothing does."""
+    if on == "sim":
+        return ""  # the simulator has all that the supervisor has
     if not all(_is_plain_program(each) for each in classes):
         return "needs nodes that are all programs, with no Python code of their own"
     if on != "local":

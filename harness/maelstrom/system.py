@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from splitbrain.checkers.isolation.level_names import BETWEEN, LevelError, level_named
 from splitbrain.checkers.isolation.levels import CAUSAL, DEFAULT, SESSIONS
-from splitbrain.systems.program import Program
+from splitbrain.systems.program import SIMULATION_SETTINGS, SIMULATION_VARIATIONS, Program
 from splitbrain.systems.system import System, system_of
 from splitbrain.systems.topology import Role
 
@@ -40,6 +40,7 @@ SETTINGS: Mapping[str, Json] = {
     "max_txn_length": 4,
     "settle": SETTLE,
     "init_timeout": 10,
+    **SIMULATION_SETTINGS,
 }
 """`latency` is in milliseconds, as in Maelstrom; `settle` and `init_timeout` are in seconds."""
 
@@ -51,6 +52,7 @@ class ProgramSystem(System):
     """Nodes that all run one program. Its client and its promises follow from the workload."""
 
     settings = SETTINGS
+    variations = SIMULATION_VARIATIONS
 
     @classmethod
     def for_run(cls, workload: type, settings: Mapping[str, Json]) -> type[System]:

@@ -38,7 +38,7 @@ REMEMBERED = "allowed-code"
 
 OPTION = "--allow"
 
-NAME_SYSTEMS = ("run", "ci", "maelstrom")
+NAME_SYSTEMS = ("run", "explore", "ci", "maelstrom")
 """The subcommands that take their system from the command line, but see `systems_come_from_a_file`."""
 
 IMAGE = re.compile(r"(?!.*\.(py|toml):)[^:]+:.+")

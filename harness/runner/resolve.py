@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.decide import check_history
@@ -33,6 +33,10 @@ LINEARIZABLE = ("linearizable", "strict-serializable")
 """The strongest consistency level, by both its names."""
 CONSISTENCY = tuple(dict.fromkeys((*LINEARIZABLE, SEQUENTIAL, *LEVELS)))
 """Promises that the workload's model decides over the clients' history."""
+
+TIME_SCALE = "time_scale"
+"""The setting that says how much slower than usual a program's timers are (`search/generate/programs.py`)."""
+RECOVERY_SECONDS_PER_SCALE = 2.0
 
 
 @dataclass(frozen=True)
@@ -89,7 +93,23 @@ def resolve(spec: RunSpec) -> Resolved:
     workload = registry.find("workloads", spec.workload, beside=system if own else None).value
     faults = {name: find_fault(system, name).make() for name in {each.fault for each in spec.plan.faults}}
     system = system.for_run(workload, spec.settings)
-    return resolve_parts(system, spec.bugs, workload, faults, spec.promises, settings=spec.settings)
+    resolved = resolve_parts(system, spec.bugs, workload, faults, spec.promises, settings=spec.settings)
+    return at_time_scale(resolved, spec)
+
+
+def scaled_recovery(system: type[System], scale: float) -> float:
+    """Return the seconds that a program with slow timers has to recover from a fault."""
+    return max(system.recovery, RECOVERY_SECONDS_PER_SCALE * scale) if scale > 1 else system.recovery
+
+
+def at_time_scale(resolved: Resolved, spec: RunSpec) -> Resolved:
+    """Give a system the recovery time that goes with the time scale of a run."""
+    system = resolved.system
+    scale = spec.settings.get(TIME_SCALE, 0) if "preemption" in system.variations else 0
+    if (recovery := scaled_recovery(system, scale)) == system.recovery:
+        return resolved
+    slower = type(system.__name__, (system,), {"__module__": system.__module__, "recovery": recovery})
+    return replace(resolved, system=slower)
 
 
 def resolve_parts(

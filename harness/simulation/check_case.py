@@ -67,4 +67,5 @@ def assess(resolved: Resolved, outcome: Outcome) -> Assessment:
         quick=outcome.quick,
         settled=outcome.settled,
     )
-    return Assessment(check_run(resolved, remains, timeout=CHECK_TIMEOUT))
+    aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
+    return Assessment([*aborted, *check_run(resolved, remains, timeout=CHECK_TIMEOUT)])

@@ -32,10 +32,12 @@ from splitbrain.systems.lockstep import Lockstep
 from ..errors import HarnessError, UsageError
 from ..runner.resolve import resolve
 from ..runner.spec import RunSpec
+from ..support.hash_seed import PINNED
 from ..support.terminal import PlainStream
 from ..support.typed_json import from_json, to_json
 from .global_state import Place, changed_by, changing_lines
 from .nondeterminism import watched
+from .programs import has_python_programs
 from .simulate import simulate
 
 if TYPE_CHECKING:
@@ -95,6 +97,8 @@ def compare_traces(
         HarnessError: a node raised before it was first ready, or the other process failed.
     """
     resolved = resolved or resolve(case)
+    if has_python_programs(resolved.system):
+        hash_seeds = [PINNED for _ in hash_seeds[:1]]
     others = [_Other(case, seed, "digests") for seed in hash_seeds]
     try:
         trace = simulate(case, resolved, trace=True, keep="lines").trace if here is None else here()

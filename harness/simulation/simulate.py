@@ -10,13 +10,11 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.histories.gc_pause import collection_rare
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.external import External
-from splitbrain.systems.program import Program
 
 from ..backends.external_nodes import prepare_nodes
 from ..backends.sim.cluster import SimulatedCluster
 from ..backends.sim.trace import Trace, waits
 from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
-from ..errors import UsageError
 from ..faults.nemesis import Nemesis
 from ..generators import Answer, Context, Event, Generator, Invocation, Pending, stagger
 from ..runner.healthy_spans import Reach
@@ -24,11 +22,12 @@ from ..runner.interpreter import Interpreter
 from ..runner.loop import drive
 from ..runner.spec import is_quick, settled_at
 from ..servers.checks import check_simulable
+from .programs import refusals_as_usage_errors, simulated_classes
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
-    from splitbrain.systems.contract import Member
+    from splitbrain.systems.contract import BaseNode, Member
     from splitbrain.systems.promise import NodeNote
     from splitbrain.systems.system import System
 
@@ -59,6 +58,8 @@ class Outcome:
     healed: int
     steps: int
     cut_short: bool = False
+    aborted: str = ""
+    """Why the simulator stopped the run, if it did: a message storm, say."""
     trace: Trace | None = None
     recorded: Sequence[Override] | None = None
     census: Mapping[tuple[str, str], int] | None = None
@@ -108,19 +109,15 @@ def simulate(
     Raises:
         HarnessError: a node raised before it was first ready, or the harness failed.
         StuckError: a step did not end.
-        UsageError: a node is a Maelstrom program, or its library or lockstep program can't run.
+        UsageError: a node's program or library can't be simulated.
     """
-    if any(issubclass(each, Program) for each in resolved.classes.values()):
-        raise UsageError(
-            f"{resolved.system.name} is a program, which can't be simulated: run it --on local. If it "
-            "speaks the lockstep protocol and not Maelstrom's, name it as PATH:lockstep."
-        )
+    classes = simulated_classes(case, resolved)
     check_simulable(resolved.system)
     system, members = resolved.system, resolved.members(case)
     served, settings = system.served_by(members), {**system.settings, **case.settings}
     world = SimulatedCluster(
         members,
-        resolved.classes,
+        classes,
         seed=case.seed,
         environment=case.environment,
         overrides=case.overrides,
@@ -131,7 +128,7 @@ def simulate(
         census=census,
     )
     history, faults = Lines(), Lines()
-    with _supervised(world, resolved):
+    with _supervised(world, classes.values()):
         if prepare is not None:
             prepare(world)
         world.open()
@@ -184,6 +181,7 @@ def simulate(
         reach=[Reach(*each) for each in world.reach],
         ended=course.ended,
         cut_short=course.interrupted,
+        aborted=course.lost,
         healed=seen_served.since,
         steps=world.processes.steps,
         trace=world.trace,
@@ -197,11 +195,12 @@ def simulate(
 
 
 @contextmanager
-def _supervised(world: SimulatedCluster, resolved: Resolved) -> Iterator[None]:
+def _supervised(world: SimulatedCluster, classes: Collection[type[BaseNode]]) -> Iterator[None]:
     """Stop a step that does not end, and clean up after the nodes however the run ends."""
-    prepare_nodes(resolved.classes.values())
-    external = any(issubclass(each, External) for each in resolved.classes.values())
-    with unwinding_on_termination() if external else nullcontext(), closing(world), watching_steps():
+    prepare_nodes(classes)
+    external = any(issubclass(each, External) for each in classes)
+    unwinding = unwinding_on_termination() if external else nullcontext()
+    with refusals_as_usage_errors(), unwinding, closing(world), watching_steps():
         yield
 
 

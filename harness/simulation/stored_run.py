@@ -24,6 +24,7 @@ from ..runner.record import finish
 from ..runner.run import begin_record, interrupts
 from .check_case import CHECK_TIMEOUT
 from .determinism import HASH_SEEDS, compare_traces
+from .programs import check_simulable_programs
 from .simulate import simulate
 
 if TYPE_CHECKING:
@@ -66,6 +67,7 @@ def execute_simulated(
     """
     resolved = prepared.resolved
     case = prepared.spec
+    check_simulable_programs(resolved.system, case.settings)
     if case.environment == EVEN and case.operations is None:
         case = replace(case, environment=USUAL)
     directory, written = begin_record(dataclasses.replace(prepared, spec=case), store, started)
@@ -158,6 +160,7 @@ def as_recorded(outcome: Outcome, *, stopped: str | None, divergence: Divergence
         ended=outcome.ended,
         interrupted=outcome.cut_short,
         stopped=stopped,
+        lost=outcome.aborted,
         faults=tuple(outcome.records),
         exits=tuple(outcome.exits),
         crashes=tuple(outcome.struck.items()),

@@ -12,7 +12,10 @@ from ..plugins import registry
 from ..replay.file import read_replay
 from ..replay.regression import retest
 from ..report.narrative.render import render_narrative
+from ..simulation.programs import has_python_programs
+from ..support.hash_seed import is_pinned
 from .failures import Inconclusive, ViolationFound
+from .pinned import call_pinned
 from .simulating import subject_of
 
 if TYPE_CHECKING:
@@ -57,8 +60,13 @@ def replay(
     path = Path(path)
     replayed = read_replay(path)
     lent = {}
+    subject = subject_of(
+        replayed.case.system if tested is None else tested, None if tested is None else client
+    )
+    if subject.findable and has_python_programs(subject.system) and not is_pinned():
+        result: Replayed = call_pinned(replay, path, subject.name, bugs=bugs, seconds=seconds)
+        return result
     if tested is not None:
-        subject = subject_of(tested, client)
         replayed = replace(replayed, case=replace(replayed.case, system=subject.name))
         lent = dict(subject.lent)
     with registry.lending(lent):

@@ -37,7 +37,10 @@ from ..search.task import Task, repeats
 from ..search.verdict import doubts
 from ..shrink.shrinker import shrink
 from ..simulation.determinism import HASH_SEEDS
+from ..simulation.programs import has_python_programs
+from ..support.hash_seed import is_pinned
 from .failures import Inconclusive, NotDeterministic, ViolationFound
+from .pinned import call_pinned
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -129,6 +132,22 @@ def simulate(
         next(iter(workloads), None),
         None if faults is None else allowed,
     )
+    if subject.findable and has_python_programs(subject.system) and not is_pinned():
+        result: Simulation = call_pinned(
+            simulate,
+            subject.name,
+            workload=limits.workload,
+            nodes=nodes,
+            seeds=numbers,
+            faults=limits.faults,
+            bugs=bugs,
+            settings=settings,
+            seconds=seconds,
+            check_determinism=check_determinism,
+            shrink_seconds=shrink_seconds,
+            directory=directory,
+        )
+        return result
     with registry.lending({**subject.lent, **lent_workloads, **lent_faults}):
         vocabulary = survey(subject.name, tuple(bugs), limits).vocabulary
         task = Task(subject.name, tuple(bugs), limits, vocabulary, sample=0, settings=settings or {})

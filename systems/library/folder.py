@@ -105,7 +105,7 @@ class Folder:
 
     def compare(self) -> Change | None:
         """Return the record that brings the log up to date, or None if it is."""
-        if self.path is None:
+        if self.path is None or not (self._logged or os.listdir(self.path)):  # noqa: PTH208  at every step
             return None
         found = sorted(_read(str(self.path), ""))
         contents = {name: data for name, _, data in found}

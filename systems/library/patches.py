@@ -46,6 +46,9 @@ class Patches:
         self._lock = threading.Lock()
         self._adopted: dict[str, ModuleType] = {}
 
+    def stand_in(self, module: ModuleType, name: str) -> Any:
+        return self._in_modules[module][name]
+
     def install(self) -> None:
         """Put the stand-ins in place, until `uninstall` has been called as often as this."""
         with self._lock:

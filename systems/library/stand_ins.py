@@ -185,7 +185,7 @@ PATCHES = Patches(
             if hasattr(module, name)
         ),
     ],
-    stdlib=("bz2", "tarfile"),  # they hold a copy of `open`
+    stdlib=("bz2", "sched", "socketserver", "tarfile"),
 )
 
 

@@ -7,6 +7,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.external import External
+from splitbrain.systems.service import Service
 
 from ...errors import HarnessError
 from ...support.random_streams import below, stream
@@ -19,6 +20,7 @@ from .host import Host, SimulatedClock
 from .latency import Schedule
 from .network import Network
 from .processes import SPIN, Processes
+from .programs import ProgramNetwork, ProgramProcesses
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -85,13 +87,18 @@ class SimulatedCluster:
             hosts[name] = Host(name, clock, build, stream(own, "life", name))
         self.notes = {name: host.notes for name, host in hosts.items()}
         self.queue = queue = EventQueue(trace)
-        self._network = network = Network(queue, self.schedule, hosts)
+        has_programs = any(issubclass(each, Service) for each in classes.values())
+        self._network = network = (
+            ProgramNetwork(queue, self.schedule, hosts, seed)
+            if has_programs
+            else Network(queue, self.schedule, hosts)
+        )
         if isinstance(environment.settles, int):
             queue.at(environment.settles, self.schedule.settle)
         if adversary := environment.network.adversary:
             network.interceptor = Interceptor(adversary, seed, queue, self.schedule, members)
             queue.at(adversary.until, network.update)
-        self.processes = processes = Processes(
+        self.processes = processes = (ProgramProcesses if has_programs else Processes)(
             queue, network, self.schedule, hosts, watch=watch, crash_points=crash_points, census=self.census
         )
         clients = Clients(queue, network, processes)

@@ -33,12 +33,14 @@ from .distributions import CROWD, RUN, TIMEOUTS, Draws, Seed, draws
 from .faults import draw_plan
 from .kinds import kind_of
 from .outages import has_blackouts
+from .programs import PILOT_STEPS, fit, measure_time_scales
 from .scenarios import draw_scenario
-from .space import LARGE, Limits, Space, learn, open_space
+from .space import LARGE, Limits, Space, Vocabulary, learn, open_space
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
+    from ...simulation.simulate import Outcome
     from .kinds import CaseKind
 
 MILLISECOND = 1_000_000
@@ -99,11 +101,22 @@ def survey(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
         UsageError: something that it names does not exist.
     """
     space = open_space(system, bugs, limits)
-    pilots = open_space(system, (), Limits())
-    cases = [draw(pilots, seed) for seed in range(PILOTS)]
-    return space.with_vocabulary(
-        learn(simulate(case, pilots.resolve(case), census=True, trace=True, keep="entries") for case in cases)
-    )
+    # A program runs only as the user said: with its workload, its arguments and its faults.
+    pilots = open_space(system, (), limits if space.has_programs else Limits())
+    scales = measure_time_scales(pilots, draw(pilots, 0)) if space.has_programs else (1,)
+    outcomes = _pilot_runs(pilots.with_vocabulary(Vocabulary(time_scales=scales)))
+    return space.with_vocabulary(learn(outcomes)._replace(time_scales=scales))
+
+
+def _pilot_runs(space: Space) -> Iterator[Outcome]:
+    steps = 0
+    for seed in range(PILOTS):
+        case = draw(space, seed)
+        outcome = simulate(case, space.resolve(case), census=True, trace=True, keep="entries")
+        yield outcome
+        steps += outcome.steps
+        if space.has_programs and steps > PILOT_STEPS:
+            return
 
 
 def draw(space: Space, seed: Seed) -> RunSpec:
@@ -153,7 +166,8 @@ def draw(space: Space, seed: Seed) -> RunSpec:
         overrides=() if calm else draw_overrides(space, seed, names),
         crash_points=() if calm else draw_crash_points(space, seed, names),
     )
-    return case if lasting or pilot else _settling(aim(space, seed, case, cluster))
+    case = case if lasting or pilot else _settling(aim(space, seed, case, cluster))
+    return fit(space, case, lasting=lasting) if space.has_programs else case
 
 
 def _sizes(space: Space, seed: Seed, shape: Draws, kind: CaseKind | None) -> dict[str, int]:

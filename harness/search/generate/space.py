@@ -13,14 +13,18 @@ from collections import Counter
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from splitbrain.systems.program import TOLERATED
+
 from ...backends.sim.trace import PROBE, performed
 from ...errors import UsageError
 from ...faults.base import check_usable
+from ...maelstrom.system import Executable, ProgramSystem
 from ...plugins import registry
 from ...runner.members import read_members, read_settings, read_sizes
 from ...runner.prepare import named_bugs, plan_of
-from ...runner.resolve import Resolved, resolve_parts
+from ...runner.resolve import Resolved, at_time_scale, resolve_parts
 from ...servers.checks import check_simulable
+from ...simulation.programs import check_simulable_programs, has_python_programs
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -64,6 +68,8 @@ class Vocabulary(NamedTuple):
     labels: tuple[tuple[str, int], ...] = ()
     phases: tuple[tuple[tuple[str, str], int], ...] = ()
     """Pairs of types that a node began to broadcast one right after the other, and in how many runs."""
+    time_scales: tuple[int, ...] = (1,)
+    """How much slower than usual the timers of a whole program are (`programs.py`)."""
 
     @property
     def messages(self) -> tuple[tuple[str, int], ...]:
@@ -184,16 +190,19 @@ class Space:
     resolved: Mapping[str, Resolved]
     settings: Mapping[str, Any]
     vocabulary: Vocabulary = field(default_factory=Vocabulary)
+    has_programs: bool = False
+    """Whether nodes are whole Python programs."""
 
     def sizes(self) -> dict[str, tuple[int, ...]]:
         """The numbers of members that may be drawn, by role: up to the system's usual one."""
         fixed = read_sizes(self.described, self.limits.nodes or "")
+        least = 3 if self.has_programs else 1  # few programs are written for one node, or two
         return {
             name: (fixed[name],)
             if name in fixed
             else (role.count,)
             if role.fixed
-            else tuple(range(role.least, max(role.least, role.count) + 1))
+            else tuple(range(max(role.least, min(least, role.count)), max(role.least, role.count) + 1))
             for name, role in self.described.roles.items()
         }
 
@@ -215,7 +224,7 @@ class Space:
 
     def resolve(self, case: RunSpec) -> Resolved:
         """Return what the names in a case of this space stand for."""
-        return self.resolved[case.workload]
+        return at_time_scale(self.resolved[case.workload], case)
 
     def with_vocabulary(self, vocabulary: Vocabulary) -> Space:
         """Return the space with what pilot runs taught."""
@@ -236,16 +245,29 @@ def open_space(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
     check_simulable(described)
     read_members(described, limits.nodes or "")
     settings = read_settings(described, limits.settings, limits.nodes or "")
-    names = described.workloads if limits.workload is None else (limits.workload,)
+    check_simulable_programs(described, settings)
+    # A Maelstrom program is written for one workload.
+    usual = described.workloads[:1] if issubclass(described, ProgramSystem) else described.workloads
+    names = usual if limits.workload is None else (limits.workload,)
     own = limits.workload is None or limits.workload in described.workloads
     found = {name: registry.find("workloads", name, beside=described if own else None) for name in names}
     workloads = {each.reference if each.file else name: each.value for name, each in found.items()}
     faults = _faults(described, bugs, limits)
     resolved = {
-        name: resolve_parts(described, bugs, workload, faults, limits.promises)
+        name: resolve_parts(described.for_run(workload, settings), bugs, workload, faults, limits.promises)
         for name, workload in workloads.items()
     }
-    return Space(system, bugs, limits, described, workloads, faults, resolved, settings)
+    return Space(
+        system,
+        bugs,
+        limits,
+        described,
+        workloads,
+        faults,
+        resolved,
+        settings,
+        has_programs=has_python_programs(described),
+    )
 
 
 def _faults(described: type[System], bugs: Sequence[str], limits: Limits) -> Mapping[str, Fault]:
@@ -257,7 +279,8 @@ def _faults(described: type[System], bugs: Sequence[str], limits: Limits) -> Map
     Raises:
         UsageError: a fault does not exist, or the simulator, the system or its size can't have it.
     """
-    names = set(described.tolerates if limits.faults is None else limits.faults)
+    tolerated = TOLERATED if issubclass(described, Executable) else described.tolerates
+    names = set(tolerated if limits.faults is None else limits.faults)
     for bug in named_bugs(described, bugs) if limits.faults is None else ():
         if bug.plan:
             names.update(each.fault for each in plan_of(described, bug).faults)

@@ -1,0 +1,22 @@
+"""Tests server.py as it is."""
+
+import httpx
+
+from splitbrain.systems import Service
+
+
+class Store(Service):
+    """A primary and its backups, on aiohttp."""
+
+    workloads = ("read-write",)
+
+    def main(self):
+        backups = [self.hosts[name] for name in self.peers] if self.name == "n1" else []
+        self.run_script("server.py", self.hosts["n1"], *backups)
+
+    def request(self, operation):
+        url = f"http://{self.host}:8000/kv/{operation['key']}"
+        if operation["type"] == "read":
+            return {"value": httpx.get(url).raise_for_status().json()}
+        httpx.put(url, json=operation["value"]).raise_for_status()
+        return {}

@@ -1,0 +1,183 @@
+"""TCP between simulated programs: the part that their kernels would do.
+
+Nodes send segments (`systems/service/network.py` has their form). Each one crosses the network like any
+message, so every fault applies to it. The simulator sees which ones arrived, so there are no
+acknowledgements: it repeats the oldest missing segment after a timeout, and delivers all in order.
+
+A kernel outlives its process. It accepts connections while the process is paused, sends what a killed one had
+written and then closes its connections, and answers with a reset where nothing listens. After a power cut
+the machine is silent until it boots, and then it resets.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.contract import MILLISECOND, SECOND
+from splitbrain.systems.library.connections import HEADER
+
+from .json_copy import json_copy
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from .event_queue import EventQueue
+    from .host import Host
+    from .network import Network
+
+FIRST_RETRY_NS = 200 * MILLISECOND
+LONGEST_RETRY_NS = 1_600 * MILLISECOND
+"""Linux backs off to two minutes. A program would then be blamed for being silent long after a fault."""
+
+GIVE_UP_NS = 127 * SECOND
+"""How long Linux tries to connect."""
+
+
+@dataclass(eq=False)
+class _End:
+    """One end of a connection."""
+
+    node: str
+    peer: str
+    name: str
+    port: int
+    closed: bool = False
+    """Whether its process has let go of it."""
+    sent: int = 0
+    delivered: int = 0
+    missing: dict[int, Any] = field(default_factory=dict)
+    """The segments that it sent and that have not arrived, by sequence number."""
+    early: dict[int, tuple[Any, int]] = field(default_factory=dict)
+    retry_at: int | None = None
+    retries: int = 0
+    waiting_since: int = 0
+
+
+class Tcp:
+    """All connections of a cluster."""
+
+    def __init__(self, queue: EventQueue, network: Network, hosts: Mapping[str, Host]) -> None:
+        self._queue, self._network, self._hosts = queue, network, hosts
+        self._ends: dict[str, dict[str, _End]] = {name: {} for name in hosts}
+        """By node and connection."""
+        self._powered_off: dict[str, int] = {}
+        """The incarnation of each node that its last power cut ended."""
+
+    def send(self, source: str, destination: str, body: Any) -> None:
+        """Take a segment from a process."""
+        name, port, _, kind = body[HEADER]
+        if kind == "connect":
+            self._ends[source][name] = _End(source, destination, name, port)
+        end = self._ends[source].get(name)
+        if end is None:
+            return
+        end.closed = kind in ("close", "reset")
+        if kind == "close" and 0 in end.missing and end.missing[0][HEADER][3] == "connect":
+            self._forget(end)  # it gave up connecting
+        else:
+            self._enqueue(end, body)
+
+    def process_ended(self, node: str, *, power_cut: bool) -> None:
+        if power_cut:
+            self._powered_off[node] = self._hosts[node].incarnation
+        for end in list(self._ends[node].values()):
+            if power_cut:
+                self._forget(end)
+            elif not end.closed:
+                self.send(node, end.peer, _control(end.name, end.port, "close"))
+
+    def _enqueue(self, end: _End, body: Any) -> None:
+        body[HEADER][2] = number = end.sent
+        end.sent += 1
+        end.missing[number] = body
+        if end.retry_at is None:
+            end.waiting_since = self._queue.time
+            self._set_retry(end)
+        self._transmit(end, body)
+
+    def _transmit(self, end: _End, body: Any) -> None:
+        self._network.carry(end.node, end.peer, json_copy(body), lambda *arrival: self._arrive(end, *arrival))
+
+    def _set_retry(self, end: _End) -> None:
+        end.retry_at = self._queue.time + min(FIRST_RETRY_NS << min(end.retries, 8), LONGEST_RETRY_NS)
+        self._queue.at(end.retry_at, self._retry, end, end.retry_at)
+
+    def _retry(self, end: _End, due: int) -> None:
+        if end.retry_at != due:
+            return
+        if due - end.waiting_since > GIVE_UP_NS:
+            self._abort(end, "timeout", self._queue.count())
+            return
+        end.retries += 1
+        self._set_retry(end)
+        self._transmit(end, next(iter(end.missing.values())))
+
+    def _arrive(self, sender: _End, source: str, destination: str, body: Any, message: int) -> None:
+        if not self._is_reachable(source, destination, message):
+            return
+        name, port, number, kind = body[HEADER]
+        end = self._ends[destination].get(name)
+        is_new = end is None and kind == "connect" and number in sender.missing
+        if is_new and self._is_listening(destination, port):
+            end = self._ends[destination][name] = _End(destination, source, name, port)
+            self._enqueue(end, _control(name, port, "accept"))
+        if end is None or (end.closed and kind == "data" and number >= end.delivered):
+            if kind in ("close", "reset"):
+                self._forget(sender)
+            else:
+                self._queue.tell("lost", source, destination, message, fields="refused")
+                self._network.carry(destination, source, _control(name, port, "reset"), self._arrive_reset)
+            return
+        self._acknowledge(sender, number)
+        if number >= end.delivered:
+            end.early.setdefault(number, (body, message))
+        while end.delivered in end.early:
+            end.delivered += 1
+            if not end.closed:
+                self._network.to_node(source, destination, *end.early.pop(end.delivered - 1))
+
+    def _acknowledge(self, sender: _End, number: int) -> None:
+        was_oldest = next(iter(sender.missing), None) == number
+        sender.missing.pop(number, None)
+        if not sender.missing:
+            sender.retry_at, sender.retries = None, 0
+            if sender.closed:
+                self._forget(sender)
+        elif was_oldest:
+            # After a loss, everything behind the repeated segment follows at once.
+            for body in list(sender.missing.values()) if sender.retries else ():
+                self._transmit(sender, body)
+            sender.retries, sender.waiting_since = 0, self._queue.time
+            self._set_retry(sender)
+
+    def _arrive_reset(self, source: str, destination: str, body: Any, message: int) -> None:
+        end = self._ends[destination].get(body[HEADER][0])
+        if self._is_reachable(source, destination, message) and end is not None:
+            self._abort(end, "reset", message)
+
+    def _abort(self, end: _End, kind: str, message: int) -> None:
+        self._forget(end)
+        if not end.closed:
+            self._network.to_node(end.peer, end.node, _control(end.name, end.port, kind), message)
+
+    def _forget(self, end: _End) -> None:
+        self._ends[end.node].pop(end.name, None)
+        end.missing.clear()
+        end.retry_at = None
+
+    def _is_reachable(self, source: str, destination: str, message: int) -> bool:
+        if self._network.drops(source, destination, message):
+            return False
+        if self._powered_off.get(destination) == self._hosts[destination].incarnation:
+            self._queue.tell("lost", source, destination, message, fields="down")
+            return False
+        return True
+
+    def _is_listening(self, node: str, port: int) -> bool:
+        process = getattr(self._hosts[node].node, "process", None)
+        return process is not None and bool(process.network.is_listening(port))
+
+
+def _control(name: str, port: int, kind: str) -> dict[str, Any]:
+    return {"type": HEADER, HEADER: [name, port, 0, kind]}

@@ -1,0 +1,140 @@
+"""Fits generated cases to a whole program, whose timers may be seconds long.
+
+Cases are drawn for timeouts of about 0.3 s. A quiet run shows how much slower a program is, and all times in
+its cases are multiplied by that: the setting `time_scale`.
+"""
+
+from __future__ import annotations
+
+import math
+from statistics import median
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from splitbrain.systems.client import ATTEMPT_TIMEOUT
+from splitbrain.systems.contract import MILLISECOND, SECOND
+
+from ...backends.sim.environment import EVEN
+from ...faults.plan import Plan
+from ...maelstrom.workloads import Converging
+from ...runner.resolve import TIME_SCALE, scaled_recovery
+from ...simulation.simulate import simulate
+from .distributions import draws
+
+if TYPE_CHECKING:
+    from ...backends.sim.environment import Environment
+    from ...runner.spec import RunSpec
+    from .space import Space
+
+USUAL_START_SECONDS, USUAL_TIMER_SECONDS = 0.5, 0.25
+"""How long a system of scale 1 takes to serve its first operation, and its median timer."""
+
+TIMER_RANGE_NS = range(20 * MILLISECOND, 10 * SECOND + MILLISECOND)
+"""Shorter timers poll, and longer ones keep a program alive."""
+
+MAX_TIME_SCALE = 32
+LONGEST_START_SECONDS = 40.0
+
+PILOT_STEPS = 2_000
+"""No further pilot run begins after this many steps. Steps, unlike seconds, are the same on every machine."""
+
+
+def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, int]:
+    """Run a case without faults until it has served; return the scale of its start, and the largest.
+
+    The largest may only be that of timeouts, so some cases keep the smaller one, and a denser load.
+    """
+    quiet = replace(
+        case,
+        plan=Plan(case.seed, duration=0.3, recovery=0.0),
+        environment=EVEN,
+        overrides=(),
+        crash_points=(),
+        settings=space.settings,
+        rate=10.0,
+        operation_timeout=2.0,
+        patience=LONGEST_START_SECONDS,
+    )
+    outcome = simulate(
+        quiet,
+        space.resolve(quiet),
+        trace=True,
+        keep="entries",
+        enough=lambda history, _notes: _first_write(history.lines) is not None,
+    )
+    assert outcome.trace is not None
+    delays = [
+        each.fields[1]
+        for each in outcome.trace.entries
+        if each.kind == "set-timer" and each.fields[0] == "wake"
+    ]
+    timers = [each / SECOND for each in delays if each in TIMER_RANGE_NS]
+    start = (_first_write(outcome.lines) or 0) / SECOND
+    least = _power_of_two(start / USUAL_START_SECONDS)
+    return least, max(least, _power_of_two(median(timers or [0]) / USUAL_TIMER_SECONDS))
+
+
+def _power_of_two(slowness: float) -> int:
+    return min(MAX_TIME_SCALE, 1 << round(math.log2(max(1, slowness))))
+
+
+def _first_write(lines: Any) -> int | None:
+    """Return when an operation first succeeded. Reads don't count: many programs serve them locally."""
+    done = (each for each in lines if each["type"] == "ok" and each.get("applied", True))
+    return next((each["time"] for each in done if each["f"] not in ("read", "get")), None)
+
+
+def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
+    """Return a case with the program's times, and with what its workload needs."""
+    resolved = space.resolved[case.workload]
+    given = space.settings.get(TIME_SCALE, 0)
+    scales = (given,) if given else space.vocabulary.time_scales
+    scale, recovery = draws(case.seed, "scale").choice(scales), scaled_recovery(space.described, max(scales))
+    factor = recovery / space.described.recovery if lasting else scale
+    settings = {**case.settings, TIME_SCALE: max(scales)}
+    if "attempt_timeout" in space.described.settings and "attempt_timeout" not in space.settings:
+        settings["attempt_timeout"] = space.described.settings.get("attempt_timeout", ATTEMPT_TIMEOUT) * scale
+    every_node_reads = issubclass(resolved.workload, Converging)
+    return replace(
+        case,
+        settings=settings,
+        workload_options={**case.workload_options, **resolved.system.defaults.get("workload_options", {})},
+        concurrency=max(case.concurrency, len(case.members) if every_node_reads else 1),
+        rate=round(case.rate / factor, 2),
+        operation_timeout=round(case.operation_timeout * scale, 3),
+        patience=3 * recovery,
+        plan=_stretch_plan(case.plan, factor),
+        environment=_stretch_environment(case.environment, factor),
+        crash_points=tuple(replace(each, lasts=round(each.lasts * scale)) for each in case.crash_points),
+    )
+
+
+def _stretch_plan(plan: Plan, factor: float) -> Plan:
+    def stretched(seconds: float) -> float:
+        return round(seconds * factor, 6)
+
+    faults = tuple(
+        replace(
+            each,
+            lasts=stretched(each.lasts),
+            at=each.at and stretched(each.at),
+            when=each.when and replace(each.when, after=stretched(each.when.after)),
+        )
+        for each in plan.faults
+    )
+    return replace(plan, duration=stretched(plan.duration), recovery=stretched(plan.recovery), faults=faults)
+
+
+def _stretch_environment(environment: Environment, factor: float) -> Environment:
+    if isinstance(environment.settles, int):
+        environment = replace(environment, settles=round(environment.settles * factor))
+    if adversary := environment.network.adversary:
+        adversary = replace(
+            adversary,
+            rules=tuple(replace(each, longest=round(each.longest * factor)) for each in adversary.rules),
+            pause=round(adversary.pause * factor),
+            until=round(adversary.until * factor),
+        )
+        environment = replace(environment, network=replace(environment.network, adversary=adversary))
+    return environment

@@ -1,0 +1,122 @@
+"""What simulating a whole Python program takes, beyond an ordinary node."""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.program import Program
+from splitbrain.systems.service import Service
+from splitbrain.systems.service.errors import Unsupported
+
+from ..errors import UsageError
+from ..maelstrom.system import Executable, ProgramSystem
+from ..maelstrom.workloads import MaelstromWorkload
+from ..plugins.allowed_code import admit_program
+from ..support.hash_seed import pin_hash_seed
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.systems.contract import BaseNode
+    from splitbrain.systems.system import System
+
+    from ..runner.resolve import Resolved
+    from ..runner.spec import RunSpec
+
+PYTHON = re.compile(r"python[\d.]*")
+
+
+def _python_script(command: Sequence[object]) -> tuple[Path, tuple[str, ...], bool] | None:
+    """Return the script of a command, its arguments, and whether `-u` is on; None if it is not Python."""
+    program, *arguments = map(str, command)
+    if PYTHON.fullmatch(Path(program).name) or program == sys.executable:
+        at = next((at for at, each in enumerate(arguments) if not each.startswith("-")), None)
+        if at is None or not Path(arguments[at]).is_file():
+            return None
+        return Path(arguments[at]).absolute(), tuple(arguments[at + 1 :]), "-u" in arguments[:at]
+    try:
+        with Path(program).open("rb") as file:
+            first = file.readline(256)
+    except OSError:
+        return None
+    words = os.fsdecode(first[2:]).split() if first.startswith(b"#!") else []
+    if not any(PYTHON.fullmatch(Path(each).name) for each in words):
+        return None
+    return Path(program).absolute(), tuple(arguments), "-u" in words
+
+
+def has_python_programs(system: type[System]) -> bool:
+    """Tell whether some nodes are services, or Maelstrom programs in Python."""
+    return any(issubclass(role.node, Service) or _script_of(role.node) for role in system.roles.values())
+
+
+def _script_of(node: type[BaseNode]) -> Any:
+    command = getattr(node, "command", None) if issubclass(node, Program) else None
+    return _python_script(command) if isinstance(command, tuple | list) and command else None
+
+
+def check_simulable_programs(system: type[System], settings: Mapping[str, Any]) -> None:
+    """Check that a system's programs can be simulated, and pin the hash seed for them.
+
+    Raises:
+        UsageError: one is not in Python, or was never allowed.
+    """
+    if issubclass(system, Executable):
+        admit_program(system.path, settings.get("args", ()))
+    if any(issubclass(role.node, Program) and not _script_of(role.node) for role in system.roles.values()):
+        raise UsageError(
+            f"{system.name} is a program that is not in Python, which can't be simulated: run it --on local. "
+            "If it speaks the lockstep protocol and not Maelstrom's, name it as PATH:lockstep."
+        )
+    if has_python_programs(system):
+        pin_hash_seed()
+
+
+def simulated_classes(case: RunSpec, resolved: Resolved) -> Mapping[str, type[BaseNode]]:
+    """Return the node class of each role, with a simulated one in place of each Maelstrom program.
+
+    Raises:
+        UsageError: a program can't be simulated.
+    """
+    if not any(issubclass(each, Program | Service) for each in resolved.classes.values()):
+        return resolved.classes
+    check_simulable_programs(resolved.system, case.settings)
+    return {
+        role: _maelstrom_node(node, case, resolved) if issubclass(node, Program) else node
+        for role, node in resolved.classes.items()
+    }
+
+
+def _maelstrom_node(node: type[BaseNode], case: RunSpec, resolved: Resolved) -> type[BaseNode]:
+    from ..maelstrom.simulated import MaelstromNode  # noqa: PLC0415  other simulations need no greenlet
+
+    script, arguments, unbuffered = _script_of(node)
+    workload, system = resolved.workload, resolved.system
+    options = workload().settle(case.workload_options)
+    attributes = {
+        "__module__": MaelstromNode.__module__,
+        "source": script.parent,
+        "script": script,
+        "arguments": (
+            *arguments,
+            *(case.settings.get("args", ()) if issubclass(system, ProgramSystem) else ()),
+        ),
+        "unbuffered": unbuffered,
+        "setup_requests": workload.setup(case.names, options)
+        if issubclass(workload, MaelstromWorkload)
+        else (),
+    }
+    return type(node.__name__, (MaelstromNode,), attributes)
+
+
+@contextmanager
+def refusals_as_usage_errors() -> Iterator[None]:
+    try:
+        yield
+    except Unsupported as refusal:
+        raise UsageError(f"{refusal}.") from None

@@ -1,0 +1,231 @@
+"""A process's file descriptors that are not real files: sockets, pipes and the standard streams.
+
+Also `select`, `poll` and the selectors on them. asyncio's own event loop runs on those.
+"""
+
+from __future__ import annotations
+
+import errno
+import io
+import os
+import select
+import selectors
+import stat
+from typing import TYPE_CHECKING, Any, Self
+
+from .network import Endpoint, connected_pair, os_error
+from .threads import current, wait
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from .process import Process
+
+FIRST_DESCRIPTOR = 1 << 24
+"""Above every real descriptor."""
+
+READ, WRITE = selectors.EVENT_READ, selectors.EVENT_WRITE
+
+
+class Files:
+    """The table of descriptors. `printed` and `logged` get the lines of standard output and error."""
+
+    def __init__(
+        self, process: Process, printed: Callable[[bytes], None], logged: Callable[[bytes], None]
+    ) -> None:
+        self._process = process
+        self.stdin, stdout, stderr = Endpoint(), Endpoint(), Endpoint()
+        self.endpoints = dict(enumerate((self.stdin, stdout, stderr)))
+        for each in self.endpoints.values():
+            each.connected, each.descriptors = True, 1
+        self._sinks = {stdout: (printed, bytearray()), stderr: (logged, bytearray())}
+        self._nonblocking: set[Endpoint] = set()
+
+    def add(self, endpoint: Endpoint) -> int:
+        number = FIRST_DESCRIPTOR + self._process.scheduler.next_number()
+        self.endpoints[number] = endpoint
+        endpoint.descriptors += 1
+        endpoint.serial = endpoint.serial or number
+        return number
+
+    # The functions of `os` with the same names.
+
+    def close(self, number: int) -> None:
+        endpoint = self.endpoints.pop(number)
+        endpoint.descriptors -= 1
+        if not endpoint.descriptors:
+            self._process.network.close(endpoint)
+
+    def dup(self, number: int) -> int:
+        return self.add(self.endpoints[number])
+
+    def pipe(self) -> tuple[int, ...]:
+        return tuple(map(self.add, connected_pair()))
+
+    def fstat(self, number: int) -> os.stat_result:
+        return os.stat_result((stat.S_IFIFO | 0o600, number, *[0] * 8))
+
+    def isatty(self, _number: int) -> bool:
+        return False
+
+    def get_blocking(self, number: int) -> bool:
+        return self.endpoints[number] not in self._nonblocking
+
+    def set_blocking(self, number: int, blocking: bool) -> None:
+        (self._nonblocking.discard if blocking else self._nonblocking.add)(self.endpoints[number])
+
+    def read(self, number: int, size: int) -> bytes:
+        endpoint = self.endpoints[number]
+        self._wait(number, endpoint.readable)
+        return self._process.network.read(endpoint, size)
+
+    def write(self, number: int, data: Any) -> int:
+        endpoint = self.endpoints[number]
+        if endpoint not in self._sinks:
+            self._wait(number, endpoint.writable)
+            self._process.network.write(endpoint, bytes(data))
+            return len(data)
+        sink, unfinished = self._sinks[endpoint]
+        *lines, unfinished[:] = (unfinished + data).split(b"\n")
+        for line in lines:
+            sink(bytes(line))
+        return len(data)
+
+    def fcntl(self, number: int, command: int, argument: int = 0) -> int:
+        if command == 4:  # F_SETFL
+            self.set_blocking(number, not argument & os.O_NONBLOCK)
+        return 0
+
+    def _wait(self, number: int, until: Callable[[], bool]) -> None:
+        if not wait(until, None if self.get_blocking(number) else 0):
+            self._process.scheduler.count_poll(until)
+            raise os_error(errno.EAGAIN)
+
+    def open(self, number: int, mode: str = "r", buffering: int = -1, *_rest: Any, **_options: Any) -> Any:
+        """Return a file object, buffered as one on a pipe is."""
+        raw = _RawFile(self, number)
+        if "b" in mode and not buffering:
+            return raw
+        buffer: Any = io.BufferedReader(raw) if "r" in mode else io.BufferedWriter(raw) if buffering else raw
+        if "b" in mode:
+            return buffer
+        return io.TextIOWrapper(buffer, "utf-8", line_buffering=buffering == 1, write_through=not buffering)
+
+
+class _RawFile(io.RawIOBase):
+    def __init__(self, files: Files, number: int) -> None:
+        self._files, self.name = files, number
+
+    def fileno(self) -> int:
+        return self.name
+
+    def readable(self) -> bool:
+        return True
+
+    def writable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int | None:
+        try:
+            data = self._files.read(self.name, len(buffer))
+        except BlockingIOError:
+            return None
+        buffer[: len(data)] = data
+        return len(data)
+
+    def write(self, data: Any) -> int:
+        return self._files.write(self.name, data)
+
+
+def _number(file: Any) -> int:
+    return file if isinstance(file, int) else int(file.fileno())
+
+
+def _wait_for_events(wanted: Iterable[tuple[int, int, Any]], timeout: float | None) -> list[tuple[Any, int]]:
+    """Wait for any of (descriptor, events, token); return (token, events) of those that are ready."""
+    files = current().process.files
+    watched = [
+        (files.endpoints[number], events, token)
+        for number, events, token in wanted
+        if number in files.endpoints
+    ]
+
+    def ready() -> list[tuple[Any, int]]:
+        return [
+            (token, found)
+            for end, events, token in watched
+            if (
+                found := (events & READ and end.readable() * READ)
+                | (events & WRITE and end.writable() * WRITE)
+            )
+        ]
+
+    if found := ready():
+        return found
+    if timeout is not None and timeout <= 0:
+        current().scheduler.count_poll(ready)
+    else:
+        wait(ready, timeout)
+    return ready()
+
+
+class Selector(selectors._BaseSelectorImpl):
+    """Any of the standard selectors."""
+
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        keys = self._fd_to_key.values()  # type: ignore[attr-defined]  # of the base class
+        return _wait_for_events([(key.fd, key.events, key) for key in keys], timeout)
+
+
+def select_select(reading: Any, writing: Any, _exceptional: Any, timeout: float | None = None) -> Any:
+    wanted = [(each, READ) for each in reading] + [(each, WRITE) for each in writing]
+    found = _wait_for_events([(_number(each), events, each) for each, events in wanted], timeout)
+    return (
+        [each for each, events in found if events == READ],
+        [each for each, events in found if events == WRITE],
+        [],
+    )
+
+
+class Poll:
+    """`select.poll`, whose timeouts are milliseconds."""
+
+    timeout_unit_seconds = 0.001
+
+    def __init__(self, *_size_hint: int) -> None:
+        self._events: dict[int, int] = {}
+
+    def register(self, file: Any, events: int = select.POLLIN | select.POLLOUT) -> None:
+        self._events[_number(file)] = (
+            bool(events & select.POLLIN) * READ | bool(events & select.POLLOUT) * WRITE
+        )
+
+    modify = register
+
+    def unregister(self, file: Any) -> None:
+        del self._events[_number(file)]
+
+    def poll(self, timeout: float | None = None, *_most: int) -> list[tuple[int, int]]:
+        seconds = None if timeout is None or timeout < 0 else timeout * self.timeout_unit_seconds
+        found = _wait_for_events(
+            [(number, events, number) for number, events in self._events.items()], seconds
+        )
+        return [
+            (number, bool(events & READ) * select.POLLIN | bool(events & WRITE) * select.POLLOUT)
+            for number, events in found
+        ]
+
+
+class Epoll(Poll):
+    """`select.epoll`, always level-triggered."""
+
+    timeout_unit_seconds = 1.0
+
+    def close(self) -> None:
+        self._events.clear()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_exception: object) -> None:
+        self.close()

@@ -1,0 +1,161 @@
+"""Gives each process its own copy of the program's modules, so that their globals die with it.
+
+A module is the program's own unless it is installed (the standard library, site-packages) and not named in
+`packages`. Installed modules are imported once, outside the simulation, and all processes share them.
+"""
+
+from __future__ import annotations
+
+import builtins
+import importlib
+import site
+import sys
+import sysconfig
+from functools import cache
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from types import ModuleType
+from typing import TYPE_CHECKING, Any
+
+from .instrument import compile_file
+from .refusals import UNSUPPORTED_PACKAGES, UnsupportedImportError
+from .threads import running
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping, Sequence
+    from pathlib import Path
+
+BOOTSTRAP: Any = importlib._bootstrap
+_find_and_load = BOOTSTRAP._find_and_load
+
+
+@cache
+def _installed_folders() -> tuple[str, ...]:
+    paths = sysconfig.get_paths()
+    folders = [paths["stdlib"], paths["platstdlib"], *site.getsitepackages(), site.getusersitepackages()]
+    return tuple(f"{each}/" for each in folders)
+
+
+def _is_installed(file: str) -> bool:
+    return file.startswith(_installed_folders()) or "/site-packages/" in file or "/dist-packages/" in file
+
+
+class Modules:
+    """The own modules of one process. `hooks` go into the globals of each."""
+
+    def __init__(self, packages: Collection[str], hooks: Mapping[str, Any]) -> None:
+        self._packages, self._hooks = packages, hooks
+        self._names = {"__main__"}
+        """The names in `sys.modules` that mean something else, or nothing, in this process."""
+        self._own: dict[str, ModuleType] = {"__main__": ModuleType("__main__")}
+        self._hidden: dict[str, ModuleType] = {}
+        self._shadow({*packages, *UNSUPPORTED_PACKAGES})
+
+    def swap_in(self) -> None:
+        modules = sys.modules
+        self._hidden = {name: modules.pop(name) for name in self._names if name in modules}
+        modules.update(self._own)
+
+    def swap_out(self) -> None:
+        modules = sys.modules
+        self._own = {name: modules.pop(name) for name in self._names if name in modules}
+        modules.update(self._hidden)
+
+    def forget(self) -> None:
+        """Drop the modules, while they are swapped in."""
+        for name in self._names - {"__main__"}:
+            sys.modules.pop(name, None)
+        sys.modules["__main__"] = ModuleType("__main__")
+        self._own = {}
+
+    def add_folder(self, folder: Path) -> None:
+        """Put a folder first on `sys.path`. Its modules hide those of the same names that the harness has."""
+        sys.path.insert(0, str(folder))
+        names = {each.stem for each in folder.iterdir() if each.suffix == ".py" or each.name in sys.modules}
+        names -= {"splitbrain", *sys.stdlib_module_names}
+        for name in self._shadow({each for each in names if _is_importable(folder / each)}):
+            self._hidden[name] = sys.modules.pop(name)
+
+    def _shadow(self, packages: set[str]) -> list[str]:
+        loaded = packages & sys.modules.keys()
+        found = [name for name in sys.modules if name.partition(".")[0] in loaded] if loaded else []
+        found = [name for name in found if name not in self._names]
+        self._names.update(found)
+        return found
+
+    def run_as_main(self, file: str, spec: ModuleSpec | None = None) -> None:
+        module = sys.modules["__main__"]
+        module.__file__, module.__spec__, module.__package__ = file, spec, spec.parent if spec else None
+        self.execute(file, module)
+
+    def execute(self, file: str, module: ModuleType) -> None:
+        vars(module).update(self._hooks, __builtins__=builtins)
+        exec(compile_file(file), vars(module))  # noqa: S102  the program that the user named
+
+    def claim(self, name: str) -> ModuleSpec | None:
+        """Return how to load a module if it is the program's own, and remember its name."""
+        package, parent = name.partition(".")[0], name.rpartition(".")[0]
+        if package == "splitbrain" or (parent and package not in self._names):
+            return None
+        spec = _find_spec(name, getattr(sys.modules.get(parent), "__path__", None))
+        if spec is None or not (spec.origin is None or isinstance(spec.loader, SourceFileLoader)):
+            return None
+        place = spec.origin or next(iter(spec.submodule_search_locations or ()), "")
+        if _is_installed(place) and package not in self._packages:
+            return None
+        if spec.origin is not None:
+            spec.loader = _Loader(name, spec.origin, self)
+        self._names.add(name)
+        return spec
+
+
+def _is_importable(path: Path) -> bool:
+    """Tell whether Python would prefer this module or package to an installed one."""
+    loaded = getattr(sys.modules.get(path.name), "__path__", ())
+    return (
+        path.with_name(f"{path.name}.py").is_file() or (path / "__init__.py").is_file() or str(path) in loaded
+    )
+
+
+def _find_spec(name: str, path: Sequence[str] | None) -> ModuleSpec | None:
+    return next(filter(None, (finder.find_spec(name, path) for finder in sys.meta_path)), None)
+
+
+class _Loader(SourceFileLoader):
+    def __init__(self, name: str, file: str, modules: Modules) -> None:
+        super().__init__(name, file)
+        self._modules = modules
+
+    def exec_module(self, module: ModuleType) -> None:
+        self._modules.execute(self.path, module)
+
+
+def find_and_load(name: str, import_: Any) -> Any:
+    """Import a module that is not in `sys.modules`, in place of the import system's own function."""
+    package, (parent, _, child) = name.partition(".")[0], name.rpartition(".")
+    thread = running.thread
+    if thread is None or name in sys.modules:
+        if _importing_outside and package in UNSUPPORTED_PACKAGES:
+            raise UnsupportedImportError(package)
+        return _find_and_load(name, import_)
+    if package in UNSUPPORTED_PACKAGES:
+        raise UnsupportedImportError(package)
+    if parent:
+        importlib.import_module(parent)
+        if name in sys.modules:
+            return sys.modules[name]
+    process = thread.process
+    with process.outside():
+        spec = process.modules.claim(name)
+        if spec is None:
+            _importing_outside.append(name)
+            try:
+                return _find_and_load(name, import_)
+            finally:
+                _importing_outside.pop()
+    module = BOOTSTRAP._load_unlocked(spec)  # without the lock: the thread may never return from the import
+    if parent:
+        setattr(sys.modules[parent], child, module)
+    return module
+
+
+_importing_outside: list[str] = []

@@ -1,0 +1,120 @@
+"""Decides where a thread loses the processor in the middle of the program's code, and for how long.
+
+A share of the sites in the program is *hot*. Whether a site is, and how long it holds a thread, is a hash of
+the seed and the site. So removing operations from a run leaves the same switches, and a race can be shrunk.
+Holds are rationed: a program that is held all the time would be blamed for being slow.
+"""
+
+from __future__ import annotations
+
+import weakref
+from contextlib import suppress
+from random import Random
+from types import FunctionType, MethodType
+from typing import TYPE_CHECKING, Any
+
+from ..contract import MILLISECOND
+from .errors import Killed
+from .instrument import CALL_HOOK, CLASS_HOOK, STEP_HOOK
+from .threads import running
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from .threads import Scheduler
+
+SHORTEST_HOLD_NS, LONGEST_HOLD_NS = MILLISECOND, 50 * MILLISECOND
+SITE_REST_FACTOR = 3
+"""After a hold, its site holds no thread for this many times as long."""
+HELD_SHARE = 0.4
+"""The holds of a process add up to at most this share of the time."""
+
+
+class Preemption:
+    """The hooks that `instrument.py` puts into a program. `share` of all sites are hot."""
+
+    def __init__(self, scheduler: Scheduler, seed: int, share: float) -> None:
+        self._scheduler, self._seed, self._share = scheduler, seed, share
+        self._cold: set[str] = set()
+        self._holds: dict[str, int] = {}
+        self._resting_until: dict[str, int] = {}
+        self._spent_until = 0
+        self._hashes: dict[int, int] = {}
+        self.hooks = {CALL_HOOK: self._call, STEP_HOOK: self._step, CLASS_HOOK: self._hash_by_number}
+
+    def _call(self, function: Any, site: str) -> Any:
+        scheduler = self._scheduler
+        scheduler.ticks += 1
+        if scheduler.ticks < scheduler.tick_limit and site in self._cold:
+            return function
+        switch = self._switch_at(site)
+        if switch is None:
+            return function
+        if type(function) in (FunctionType, MethodType):
+            return lambda *arguments, **options: (switch(), function(*arguments, **options))[1]
+        return lambda *arguments, **options: (function(*arguments, **options), switch())[0]
+
+    def _step(self, site: str) -> None:
+        scheduler = self._scheduler
+        scheduler.ticks += 1
+        if scheduler.ticks >= scheduler.tick_limit or site not in self._cold:
+            switch = self._switch_at(site)
+            if switch is not None:
+                switch()
+
+    def _switch_at(self, site: str) -> Callable[[], object] | None:
+        """Return what takes the processor from the thread, or None if it goes on."""
+        scheduler = self._scheduler
+        if scheduler.killed:
+            raise Killed  # a killed process runs no `finally` block and no finalizer
+        if running.thread is None or running.thread.scheduler is not scheduler:
+            return None
+        if scheduler.ticks >= scheduler.tick_limit:
+            return lambda: self._switch(site, None)
+        hold, now = self._hold_at(site), scheduler.now()
+        if not hold or len(scheduler.threads) < 2 or now < self._resting_until.get(site, 0):
+            return None
+        if self._spent_until > now + LONGEST_HOLD_NS / HELD_SHARE:
+            return None
+        self._resting_until[site] = now + (1 + SITE_REST_FACTOR) * hold
+        self._spent_until = max(self._spent_until, now) + int(hold / HELD_SHARE)
+        return lambda: self._switch(site, hold)
+
+    def _hold_at(self, site: str) -> int:
+        if site not in self._holds:
+            random = Random(f"{self._seed} {site}") if self._share else None
+            if random is None or random.random() >= self._share:
+                self._cold.add(site)
+                return 0
+            self._holds[site] = int(
+                SHORTEST_HOLD_NS * (LONGEST_HOLD_NS / SHORTEST_HOLD_NS) ** random.random()
+            )
+        return self._holds[site]
+
+    def _switch(self, site: str, hold: int | None) -> None:
+        scheduler, thread = self._scheduler, self._scheduler.active
+        assert thread is not None
+        ticks, began = scheduler.ticks, scheduler.now()
+        if hold is None:
+            scheduler.end_slice(thread)
+            return
+        scheduler.block(thread, None, began + hold)
+        if scheduler.ticks != ticks:  # other threads ran meanwhile, so the switch may matter
+            place, milliseconds = site.rpartition(":")[0], round(hold / MILLISECOND)
+            scheduler.process.note("preempted", thread=thread.handle.name, at=place, ms=milliseconds)
+
+    def _hash_by_number(self, cls: Any) -> Any:
+        """Let instances hash by a serial number and not by address, so that sets of them keep one order."""
+        if issubclass(type(cls), type) and cls.__hash__ is object.__hash__ and cls.__weakrefoffset__:
+            hashes, scheduler = self._hashes, self._scheduler
+
+            def serial_hash(instance: object) -> int:
+                key = id(instance)
+                if key not in hashes:
+                    hashes[key] = scheduler.next_number()
+                    weakref.finalize(instance, hashes.pop, key).atexit = False
+                return hashes[key]
+
+            with suppress(AttributeError, TypeError):  # its metaclass forbids it
+                cls.__hash__ = serial_hash
+        return cls

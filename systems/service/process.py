@@ -1,0 +1,246 @@
+"""One incarnation of a simulated program: everything that a real process would have to itself."""
+
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures.thread
+import fileinput
+import gc
+import os
+import sys
+import threading
+from contextlib import contextmanager, suppress
+from itertools import count
+from random import Random
+from typing import TYPE_CHECKING, Any, NoReturn
+from weakref import WeakValueDictionary
+
+from ..contract import SECOND, Send
+from ..library import stand_ins as of_libraries
+from ..library.connections import HEADER
+from ..library.node import BYTES
+from . import interpreter, stand_ins
+from .descriptors import Files
+from .errors import DeadlockError, Killed, Unsupported
+from .imports import Modules
+from .locks import DEADLOCK_SECONDS, describe_cycle, describe_stack, find_cycle
+from .network import Network
+from .output import Output
+from .preemption import Preemption
+from .threads import Scheduler, Thread, call_outside, suspended
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from ..contract import Json
+    from .node import Service
+
+CLOSE_ATTEMPTS = 10
+"""A coroutine that awaits in its `finally` blocks has to be closed once for each."""
+
+INHERITED_VARIABLES = (b"PATH", b"HOME", b"LANG")
+"""The rest of the real environment, such as a proxy, must not change a run."""
+
+
+class Process:
+    """Runs `main` in its main thread. The node calls `run` at the end of each step."""
+
+    def __init__(self, node: Service, main: Callable[[], None]) -> None:
+        self.node = node
+        self.scheduler = Scheduler(self, Random(node.random.random()))
+        self.network = Network(self, Random(node.random.random()), node.settings.get("split_reads", 0))
+        preemption = Preemption(
+            self.scheduler, node.random.getrandbits(32), node.settings.get("preemption", 0)
+        )
+        self.modules = Modules(node.packages, preemption.hooks)
+        self.output = Output(self)
+        self.files = Files(self, node.printed, self.output.log_line)
+        self.tasks: WeakValueDictionary[int, Any] = WeakValueDictionary()
+        self.default_timeout: float | None = None
+        self.next_thread_number = count(1).__next__
+        self._directory = str(node.folder)
+        self._deadlock_check: int | None = None
+        self._cycle: tuple[Thread, ...] = ()
+        streams = self.files.open(0), self.files.open(1, "w"), self.files.open(2, "w", 1)
+        environment: Any = os.environ
+        self._globals: list[tuple[dict[str, Any], dict[str, Any]]] = [
+            (vars(sys), dict(zip(("stdin", "stdout", "stderr"), streams, strict=True))),
+            (vars(sys), dict(zip(("__stdin__", "__stdout__", "__stderr__"), streams, strict=True))),
+            (vars(sys), {"argv": ["python"], "path": list(sys.path), "excepthook": sys.__excepthook__}),
+            (
+                vars(environment),
+                {"_data": {k: v for k, v in environment._data.items() if k in INHERITED_VARIABLES}},
+            ),
+            (vars(threading), {"excepthook": threading.__excepthook__}),
+            (vars(fileinput), {"_state": None}),
+            (vars(concurrent.futures.thread), {"_threads_queues": {}}),  # else they are joined at exit
+        ]
+        self.main_thread = threading.Thread(name="MainThread", daemon=False)
+        self._spawn(self.main_thread, lambda: self._run_main(main))
+        interpreter.acquire(self)
+
+    def run(self, now: int) -> int | None:
+        """Run the threads until all wait. Return when to run again at the latest.
+
+        Raises:
+            DeadlockError: threads wait for each other.
+        """
+        home = os.getcwd()  # noqa: PTH109  thousands of times a run
+        os.chdir(self._directory)
+        self._swap_globals()
+        self.modules.swap_in()
+        try:
+            due = self.scheduler.run(now)
+        finally:
+            self.modules.swap_out()
+            self._swap_globals()
+            os.chdir(home)
+        if self._deadlock_check is not None and self._deadlock_check <= now:
+            self._look_for_deadlock()
+        return min(filter(None, (due, self._deadlock_check)), default=None)
+
+    def kill(self, forget: Callable[[], None]) -> None:
+        """End the process. `forget` drops the node's references to the program's objects."""
+
+        def drop_objects() -> None:
+            # Finalizers run here, where all that they could touch is simulated.
+            self._close_tasks()
+            forget()
+            self._cycle = ()
+            self.modules.forget()
+            if interpreter.is_last(self):
+                _collect_young(0)
+
+        home = os.getcwd()  # noqa: PTH109  as above
+        of_libraries.enter(self.node)
+        os.chdir(self.node.folder)
+        self._swap_globals()
+        self.modules.swap_in()
+        try:
+            self.scheduler.kill(drop_objects)
+        finally:
+            self.modules.swap_out()
+            self._swap_globals()
+            os.chdir(home)
+            of_libraries.leave()
+            interpreter.release(self)
+
+    def _close_tasks(self) -> None:
+        """Unwind the coroutines now. A library's cache may keep them until a later run."""
+        tasks = list(self.tasks.values())
+        for task in tasks:
+            task._log_destroy_pending = False
+            for _ in range(CLOSE_ATTEMPTS):
+                with suppress(Exception, Killed, asyncio.CancelledError, BaseExceptionGroup):
+                    task.get_coro().close()
+                    break
+        for loop in {task.get_loop() for task in tasks}:
+            with suppress(Exception, Killed):
+                loop.close()
+
+    def _swap_globals(self) -> None:
+        for namespace, values in self._globals:
+            for name, value in values.items():
+                values[name], namespace[name] = namespace[name], value
+
+    @contextmanager
+    def outside(self) -> Iterator[None]:
+        """Leave the simulation to import a library, which all processes and all later runs will share."""
+        streams, loaded = self._globals[0][1], len(sys.modules)
+        own = {name: getattr(sys, name) for name in streams}
+        vars(sys).update(streams)
+        self.node.launching = True
+        try:
+            with suspended():
+                yield
+        finally:
+            self.node.launching = False
+            vars(sys).update(own)
+            if len(sys.modules) != loaded:
+                of_libraries.PATCHES.adopt()
+                stand_ins.PATCHES.adopt()
+
+    def change_directory(self, path: Any, change: Callable[[Any], None]) -> None:
+        change(path)
+        self._directory = os.getcwd()  # noqa: PTH109  as above
+
+    # Threads
+
+    def start_thread(self, handle: threading.Thread) -> None:
+        if hasattr(handle, "_simulated"):
+            raise RuntimeError("threads can only be started once")
+
+        def run() -> None:
+            try:
+                handle.run()
+            except SystemExit:
+                pass
+            except Exception as error:  # noqa: BLE001  it ends this thread only
+                self.output.survived(error)
+
+        self._spawn(handle, run)
+
+    def _spawn(self, handle: Any, run: Callable[[], object]) -> None:
+        handle._simulated = self.scheduler.spawn(run, handle)
+        handle._ident = handle._simulated.ident
+
+    def _run_main(self, main: Callable[[], None]) -> None:
+        try:
+            main()
+        except (ImportError, SyntaxError) as error:
+            raise Unsupported(self.node.explain_load_failure(error)) from None
+
+    def exit(self, error: BaseException) -> NoReturn:
+        """Crash the node at once, from any thread."""
+
+        def fail() -> NoReturn:
+            raise error
+
+        call_outside(fail)
+        fail()
+
+    def suspect_deadlock(self) -> None:
+        if self._deadlock_check is None:
+            self._deadlock_check = self.scheduler.now() + int(DEADLOCK_SECONDS * SECOND)
+
+    def _look_for_deadlock(self) -> None:
+        cycle = find_cycle(self.scheduler.threads)
+        if cycle and cycle == self._cycle:
+            raise DeadlockError(describe_cycle(cycle))
+        self._cycle, self._deadlock_check = cycle, None
+        if cycle:
+            self.suspect_deadlock()
+
+    def active_stack(self) -> str:
+        thread = self.scheduler.active
+        return "" if thread is None else describe_stack(thread)
+
+    # Effects
+
+    def note(self, kind: str, **fields: Json) -> None:
+        if not self.scheduler.killed:
+            self.node.note(kind, after=None, **fields)
+
+    def describe(self, data: bytes) -> dict[str, Json]:
+        described = self.node.describe(data)
+        return {"type": described} if isinstance(described, str) else dict(described)
+
+    def send(self, peer: str, body: dict[str, Json]) -> None:
+        if not self.scheduler.killed:
+            self.node.effects.append(Send(peer, body, self.node.awaited_record()))
+
+    def send_data(self, peer: str, header: list[Json], data: bytes) -> None:
+        """Send bytes on a connection. Writes in a row become one segment, such as HTTP's head and body."""
+        if self.scheduler.killed:
+            return
+        after, effects = self.node.awaited_record(), self.node.effects
+        last = effects[-1] if effects else None
+        if type(last) is Send and last.after == after and last.body.get(HEADER) == header:
+            data = effects.pop().body[BYTES].encode("latin-1") + data  # type: ignore[union-attr]  # it is `last`
+        effects.append(
+            Send(peer, {**self.describe(data), HEADER: header, BYTES: data.decode("latin-1")}, after)
+        )
+
+
+_collect_young = gc.collect
+"""The original. Nothing was collected during the run, so all its objects are in generation 0."""

@@ -1,0 +1,52 @@
+"""What a system says about itself when some of its nodes are services."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ..client import ATTEMPT_TIMEOUT
+from ..key_value import REQUESTS, KeyValueRequests
+from ..program import SIMULATION_SETTINGS, SIMULATION_VARIATIONS
+from ..system import System
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from .node import Service
+
+FIREWALL_ABILITIES = frozenset({"cut", "loss"})
+DEFAULT_RATE = 50.0
+
+
+def complete_system(system: Any, node: type[Service]) -> None:
+    """Give a system the defaults that suit a service, where it has none of its own."""
+    system.settings = {
+        **SIMULATION_SETTINGS,
+        "split_reads": 0.0,
+        "attempt_timeout": ATTEMPT_TIMEOUT,
+        **system.settings,
+    }
+    system.variations = {**SIMULATION_VARIATIONS, "split_reads": (0.0, 0.02, 0.2), **system.variations}
+    system.defaults = {"rate": DEFAULT_RATE, **system.defaults}
+    if system.client is System.client:
+        # A program can't be expected to recognise a write that another node was asked for.
+        system.client = KeyValueRequests(
+            unrepeatable=[name for name, kind in REQUESTS.items() if kind != "read"]
+        )
+    for name in ("workloads", "tolerates"):
+        if getattr(system, name) is getattr(System, name):
+            setattr(system, name, getattr(node, name))
+    if system.obstacle.__func__ is System.obstacle.__func__:  # type: ignore[attr-defined]  # a class method
+        system.obstacle = classmethod(_obstacle)
+
+
+def _obstacle(_system: type[System], fault: str, abilities: Collection[str], on: str) -> str:
+    if fault == "hostile-clients":
+        return "its clients are its own"
+    if on == "sim":
+        return ""
+    if on == "local" and FIREWALL_ABILITIES.intersection(abilities):
+        return "its own sockets bypass the links of --on local; use --on netns"
+    if fault in ("power-cut", "blackout") or not FIREWALL_ABILITIES.issuperset(abilities):
+        return "on processes it can have partition, lossy, kill and pause; for more, run it as a server"
+    return ""
