@@ -15,7 +15,6 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from .errors import HARNESS, UNKNOWN, USAGE, VALID
-from .support.hash_seed import allow_restart
 from .support.terminal import filtered_output
 
 if TYPE_CHECKING:
@@ -32,11 +31,13 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Run `splitbrain` with these arguments (the process's own by default); return its exit code."""
     words = sys.argv[1:] if arguments is None else [*arguments]
     _prepare_process()
-    if arguments is None:
-        allow_restart()
     is_brief = arguments is None and bool(words) and words[0] in OF_FILES
     if is_brief:
         gc.set_threshold(ALLOCATIONS)
+    elif arguments is None:
+        from .support.hash_seed import allow_restart  # noqa: PLC0415  a check simulates nothing
+
+        allow_restart()
     with filtered_output():
         code = _main(words)
     if is_brief:

@@ -8,19 +8,20 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..external import ExternalError
-from .node import Service
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from types import CodeType
 
+    from .node import Service
 
-def check_service(cls: type[Service]) -> None:
+
+def check_service(cls: type[Service], base: type[Service]) -> None:
     """Raise `ExternalError` if no node of the class can run."""
     name = cls.__name__
-    if cls.main is Service.main:
+    if cls.main is base.main:
         raise ExternalError(f"{name} needs a method main(self) that runs the program")
-    if cls.request is Service.request and cls.serve_any is Service.serve_any:
+    if cls.request is base.request and cls.serve_any is base.serve_any:
         raise ExternalError(f"{name} needs a method request(self, operation)")
     if not cls.source_folder().is_dir():
         raise ExternalError(f"`source` of {name} is {cls.source_folder()}, which is no folder")

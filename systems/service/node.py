@@ -17,7 +17,9 @@ from ..errors import CRASH, error_body
 from ..library import Library, stand_ins
 from ..node import NEWEST, Node
 from ..program import TOLERATED
+from .checks import check_service
 from .describe import describe_bytes
+from .system import complete_system
 
 if TYPE_CHECKING:
     import asyncio
@@ -131,14 +133,10 @@ class Service(Library):
         Raises:
             ExternalError: no node of this class can run.
         """
-        from .checks import check_service  # noqa: PLC0415  only the controller needs it
-
-        check_service(cls)
+        check_service(cls, Service)
 
     @classmethod
     def complete_system(cls, system: Any) -> None:
-        from .system import complete_system  # noqa: PLC0415  it imports this module's importers
-
         complete_system(system, cls)
 
     @classmethod

@@ -1,0 +1,93 @@
+"""Maelstrom programs in Python run in the simulator as they are."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from splitbrain.maelstrom.system import WORKLOADS
+from splitbrain.search.generate.cases import draw, survey
+from splitbrain.search.generate.space import Limits, open_space
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
+from splitbrain.testing import ViolationFound, replay
+from splitbrain.testing import simulate as search
+
+ID_NODE = Path(__file__).parents[2] / "docs" / "examples" / "id_node.py"
+
+
+def verdicts(path, workload, seeds, *settings):
+    space = open_space(str(Path(path).absolute()), (), Limits("3", workload, settings=settings))
+    for seed in seeds:
+        case = draw(space, seed)
+        outcome = simulate(case, space.resolve(case))
+        assert any(line["type"] == "ok" for line in outcome.lines)
+        yield assess(space.resolve(case), outcome).valid
+
+
+@pytest.mark.parametrize("workload", WORKLOADS)
+def test_each_workload_passes_a_correct_program_and_fails_a_broken_one(program, workload):
+    node = program("all_workloads.py")
+    arguments = ["sum"] if "counter" in workload else []
+    assert list(verdicts(node, workload, [0], f"args={json.dumps(arguments)}")) == [True]
+    if workload != "echo":
+        assert False in verdicts(node, workload, range(3), f"args={json.dumps([*arguments, 'alone'])}")
+
+
+@pytest.mark.parametrize(
+    ("source", "sentence"),
+    [
+        ("print('hello', flush=True)", "printed 'hello', which is not JSON"),
+        ("print('{}'); sys.stdin.read()", "did not answer `init`. Flush standard output"),
+        ("import no_such_package", "can't load its program"),
+        ("os.system('true')", "uses a subprocess (node, line 21)"),
+    ],
+)
+def test_a_program_that_cannot_be_simulated_gets_a_sentence(program, splitbrain, source, sentence):
+    ended = splitbrain("explore", program(source), "--workload", "echo", "--seeds", 1)
+    assert ended.code == 64
+    assert sentence in ended.reason
+
+
+def test_faults_are_stretched_to_a_slow_programs_timers(program):
+    slow = """
+    import time
+    for message, body in messages():
+        time.sleep(max(0, globals().setdefault("ready", time.time() + 4) - time.time()))
+        reply(message, echo=body["echo"])
+    """
+    quick = "for message, body in messages(): reply(message, echo=body['echo'])"
+    spaces = [
+        survey(str(Path(program(each)).absolute()), (), Limits(workload="echo")) for each in (quick, slow)
+    ]
+    usual, stretched = (draw(space, 2) for space in spaces)
+    assert (usual.settings["time_scale"], min(spaces[1].vocabulary.time_scales)) == (1, 8)
+    assert stretched.plan.duration >= 7 * usual.plan.duration
+    assert spaces[1].resolve(stretched).system.recovery > spaces[0].resolve(usual).system.recovery
+
+
+@pytest.mark.slow
+def test_a_race_is_found_shrunk_and_shown_in_a_test(tmp_path):
+    with pytest.raises(ViolationFound, match=r"preempted.*id_node.py:16") as found:
+        search(str(ID_NODE), workload="unique-ids", faults=(), shrink_seconds=2, directory=tmp_path)
+    with pytest.raises(ViolationFound, match="duplicate-id"):
+        replay(found.value.path)
+
+
+@pytest.mark.slow
+def test_the_order_of_a_set_of_strings_is_the_same_in_every_process(program):
+    node = program("""
+    for message, body in messages():
+        if "echo" in body:
+            send(message["dest"], {"type": "words", "words": list(set("abcdefgh"))})
+            reply(message, echo=body["echo"])
+    """)
+    command = [sys.executable, "-m", "splitbrain.main", "run", node, "--on", "sim", "--workload", "echo"]
+    environment = {**os.environ, "PYTHONHASHSEED": "7"}
+    ended = subprocess.run(
+        [*command, "--time-limit", "1", "--json"], env=environment, capture_output=True, check=False
+    )
+    assert json.loads(ended.stdout)["valid"] is True
