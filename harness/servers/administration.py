@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 RETRY_SECONDS = 0.2
 MEMBERSHIP_SECONDS = 25.0
 """How long one step of a membership change is tried. The nemesis gives up an action after 30 s."""
-GRACE_SECONDS = 8.0
-"""How long after its window a maintenance task is still tried: other faults may have been in its way."""
+GRACE_SECONDS = 10.0
+"""How long at most a task is still tried after its window: other faults may have been in its way."""
 RESULT_CHARACTERS = 200
 
 
@@ -82,7 +82,7 @@ class Administrator:
         def is_late() -> bool:
             nonlocal deadline
             if stop.is_set():
-                grace = 0 if fault in self._succeeded else GRACE_SECONDS
+                grace = 0 if fault in self._succeeded else min(2 * self._adapter.recovery, GRACE_SECONDS)
                 deadline = min(deadline, time.monotonic() + grace)
             return time.monotonic() >= deadline
 

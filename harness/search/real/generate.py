@@ -40,7 +40,8 @@ SHORTEST_SECONDS, LONGEST_SECONDS = 0.25, 40.0
 CASE_LENGTH = 2.0
 """A case gets episodes until they last this many times the recovery time, or there are `MOST_EPISODES`."""
 MOST_EPISODES = 4
-CANDIDATES = 6
+CANDIDATES = 20
+LONG_BONUS = 0.5
 BLOCK_SEEDS = 100
 ALONE_SECONDS = 0.6
 """A fault is on for this long before the next one begins."""
@@ -135,7 +136,10 @@ class Generator:
     def _least_tried(self, case: Case, tasks: Sequence[str], seconds: float) -> Episode:
         def novelty(episode: Episode) -> tuple[bool, float]:
             scores = [1 / (1 + self.tried[each]) for each in combinations(case, episode)]
-            return episode.seconds <= seconds, sum(scores) / len(scores)
+            # A long fault has the effects of a short one and more, so its combinations come first.
+            return episode.seconds <= seconds, sum(scores) + LONG_BONUS * (episode.length == "long") * scores[
+                1
+            ]
 
         best = max((self._random_episode(case, tasks) for _ in range(CANDIDATES)), key=novelty)
         self.tried.update(combinations(case, best))
@@ -191,9 +195,9 @@ class Generator:
         if isinstance(fault, Maintenance):
             if isinstance(target, str) and random.random() < 0.5:
                 target = target.replace("one", "all", 1)  # so that it also meets the node that a fault hits
-        elif target in ("one", "minority") and not fault.stops_nodes and random.random() < 0.5:
+        elif target in ("one", "minority") and not fault.stops_nodes and random.random() < 0.6:
             target = next(iter(room.cluster.leaders), target) if not parameters.get("shape") else target
-        if fault.name in STALLS and not wild and random.random() < 0.6:
+        if fault.name in STALLS and not wild and random.random() < 0.8:
             parameters[STALLS[fault.name]] = round(lasts, 3)
         return PlannedFault("", name, round(lasts, 3), round(at, 3), target=target, parameters=parameters)
 
