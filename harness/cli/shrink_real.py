@@ -18,12 +18,13 @@ from splitbrain.histories import HistoryError, read_history
 from ..backends.capabilities import NETNS
 from ..backends.netns.network import become_root
 from ..errors import INVALID, UNKNOWN, UndecidedError, UsageError
+from ..faults.crash_points import at_one_point
 from ..report.real_search import render_shrunk, size_in_words
-from ..report.run_page import violation_time, with_stored_context
 from ..runner.judge import judge_and_keep
 from ..runner.prepare import prepare_again
 from ..runner.record import read_record
 from ..runner.run import execute
+from ..runner.strikes import point_of, suspects
 from ..search.reproduce_run import violated
 from ..shrink.real import DEFAULT_TIME, PlanShrinker
 from ..store.directory import RunDirectory
@@ -33,8 +34,11 @@ from .options import emit
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
-    from ..faults.plan import Plan
+    from ..faults.occurrence import FaultRecord
+    from ..faults.plan import Plan, PlannedFault
     from ..runner.spec import RunSpec
+
+MAX_POINTS_TRIED = 6
 
 
 class _Trials:
@@ -100,11 +104,13 @@ def shrink_run(
     if spec.on == NETNS:
         become_root()
     violations = [each for each in directory.read("verdict.json")["violations"] if each["kind"] == kind]
+    records = _suspects(directory, violations)
     with tempfile.TemporaryDirectory(prefix="splitbrain-shrink-") as store:
         trials = _Trials(spec, kind, {*map(_anomaly, violations)}, Path(store))
         shrunk = PlanShrinker(
             trials,
-            suspects=_suspects(directory, violations),
+            suspects=list(dict.fromkeys(each.series or each.id for each in records)),
+            points=_points(spec.plan, records),
             recovery=recovery,
             seconds=seconds,
             runs=runs,
@@ -131,18 +137,26 @@ def shrink_run(
     }
 
 
-def _suspects(directory: RunDirectory, violations: Sequence[Mapping[str, Any]]) -> list[str]:
-    """Return the ids of a run's faults: first those that began before its violation, the latest first."""
-    record = read_record(directory)
+def _suspects(directory: RunDirectory, violations: Sequence[Mapping[str, Any]]) -> list[FaultRecord]:
+    """Return a run's faults, the likeliest cause of its violation first."""
+    outcome = read_record(directory).outcome
     try:
         history = read_history(directory.history, format="jsonl", tolerate_torn=True)
     except HistoryError as error:
         raise UsageError(str(error)) from error
-    seen = violation_time(with_stored_context({"violations": violations}, history))
-    if seen is None or record.outcome is None:
+    if outcome is None or not violations:
         return []
-    began = {each.id: each.began for each in record.outcome.faults if each.began is not None}
-    return sorted(began, key=lambda name: (began[name] > seen, abs(seen - began[name])))
+    return suspects(outcome.faults, violations[0].get("evidence") or {}, history)
+
+
+def _points(plan: Plan, records: Sequence[FaultRecord]) -> list[PlannedFault]:
+    """Return a series for each of the first few crash points at which these faults struck."""
+    entries = {each.id: each for each in plan.faults}
+    found = [
+        at_one_point(entries[each.series], by) for each in records if each.series and (by := point_of(each))
+    ]
+    distinct = {repr((each.fault, each.when and (each.when.effect, each.when.where))): each for each in found}
+    return list(distinct.values())[:MAX_POINTS_TRIED]
 
 
 def _anomaly(violation: Mapping[str, Any]) -> str:

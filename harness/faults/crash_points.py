@@ -91,6 +91,13 @@ def as_series(entry: PlannedFault, fault: Fault, cluster: Cluster, until: float)
     return replace(entry, at=None, when=when, target=target, lasts=lasts)
 
 
+def at_one_point(entry: PlannedFault, triggered_by: Mapping[str, Any]) -> PlannedFault:
+    """Return a series that strikes only at the point where one of its strikes did."""
+    assert entry.when is not None
+    where = {**entry.when.where, **triggered_by["where"]}
+    return replace(entry, when=replace(entry.when, effect=triggered_by["effect"], where=where))
+
+
 class Series:
     """Decides when the strikes of one entry are due, and what they are. Times are nanoseconds.
 
@@ -136,7 +143,7 @@ class Series:
         if now >= self._until:
             self.close()
         elif self._recovery_is_due():
-            return self._strike(now, down, recovering=last.nodes[0])
+            return self._strike(now, down, recovering=last.triggered or last.nodes[0])
         elif last.phase is Phase.OVER or self._awaits_recovery_in_vain(down):
             if self._served_goal is None:
                 self._served_goal = served + self._random.randint(2, 8)
@@ -156,29 +163,33 @@ class Series:
         return self._is_armed() and when is not None and "recovery" in when.where and when.node not in down
 
     def _strike(self, now: int, down: Collection[str], recovering: str | None = None) -> PlannedFault:
-        random, when = self._random, self._when
         self._strikes += not self._is_armed()
         self._served_goal = None
-        failing, chosen = when.where.get("failing"), when.effect != ANY_POINT
-        self._hit_recovery = not failing and random.random() < RECOVERY_SHARE and not chosen
-        lasts = round(self.entry.lasts * SHORTEST_SHARE ** random.random(), 3)
+        lasts = round(self.entry.lasts * SHORTEST_SHARE ** self._random.random(), 3)
         entry = replace(self.entry, id=f"{self.entry.id}.{self._strikes}", lasts=lasts)
-        node = recovering or self._node(down)
-        where: dict[str, Any] = {}
-        if chosen:
-            # A point of the recovery is reached only by a restart, so every other strike is a blind one.
-            self._hit_recovery = bool(when.where.get("recovery")) and not recovering
-            blind = self._hit_recovery
-        else:
-            where = {"recovery": True} if recovering else {"within": self._seconds_left(now)}
-            where |= {"phase": "after"} if not failing and random.random() < AFTER_SHARE else {}
-            blind = not failing and not recovering and random.random() < BLIND_SHARE
-        if blind and node in self._cluster.nodes:
+        node, where = recovering or self._node(down), self._conditions(now, recovering=bool(recovering))
+        if where is None and node in self._cluster.nodes:
             target = (node,) if entry.target == TRIGGERED else entry.target
             return replace(entry, when=None, at=now / SECOND, target=target)
-        return replace(
-            entry, when=replace(when, node=node, where={**where, **when.where}, after=now / SECOND)
-        )
+        where = {**(where or {}), **self._when.where}
+        return replace(entry, when=replace(self._when, node=node, where=where, after=now / SECOND))
+
+    def _conditions(self, now: int, *, recovering: bool) -> dict[str, Any] | None:
+        """Draw what a strike waits for, None for a blind one, and whether the next one hits its recovery."""
+        random, given = self._random, self._when.where
+        if given.get("recovery"):
+            # Only a restart reaches such a point, so a blind strike comes before each.
+            self._hit_recovery = not recovering
+            return {} if recovering else None
+        if self._when.effect != ANY_POINT:
+            return {}
+        where = {"recovery": True} if recovering else {"within": self._seconds_left(now)}
+        if given.get("failing"):
+            return where
+        self._hit_recovery = "recovery" not in given and random.random() < RECOVERY_SHARE
+        if not recovering and random.random() < BLIND_SHARE:
+            return None
+        return {**where, "phase": "after"} if random.random() < AFTER_SHARE else where
 
     def _seconds_left(self, now: int) -> float:
         return round(max(0.0, (self._until - now) / SECOND - 2 * IDLE_SECONDS), 3)

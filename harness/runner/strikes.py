@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from math import inf
 from typing import TYPE_CHECKING, Any
 
 from ..backends.base import DiskPoint
@@ -46,15 +47,18 @@ def suspects(
     """Order the faults that began by how likely each caused a violation with this evidence.
 
     A crash lost what the witness's operations had just written, so the fault that follows one of them most
-    closely comes first. Without operations it is the fault after which a node did not start, or the last one.
+    closely comes first. Without operations it is the fault after which a node did not start, or the last before.
     """
     positions = {each.get("position") for each in evidence.get("operations") or ()}
     times = [each.time for each in history if each.invoke in positions and each.time is not None]
 
-    def distance(record: FaultRecord) -> tuple[float, bool, int]:
+    seen = max(times, default=evidence.get("time") or inf)
+    last = max((each.began or 0 for each in records), default=0)
+
+    def distance(record: FaultRecord) -> tuple[float, bool, bool, float]:
         began = record.began or 0
-        gaps = [began - time for time in times if time <= began <= max(times)]
-        return min(gaps, default=float("inf")), record.error is None, -began
+        gaps = [began - time for time in times if time <= began <= seen]
+        return min(gaps, default=inf), record.error is None, began > seen, abs(min(seen, last) - began)
 
     return sorted((each for each in records if each.began is not None), key=distance)
 

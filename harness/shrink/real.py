@@ -13,7 +13,10 @@ from collections import Counter
 from time import monotonic
 from typing import TYPE_CHECKING
 
+from msgspec import UNSET
 from msgspec.structs import replace
+
+from ..agent.disk.crash_points import ANY_POINT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -50,7 +53,8 @@ class PlanShrinker:
     """One search, within `seconds` or `runs`.
 
     `fails(plan)` runs a plan and tells whether it showed the violation. `suspects` are the ids of the faults,
-    the likeliest cause first. `recovery` is how long the system may need after a fault, in seconds.
+    the likeliest cause first. `points` are series at one crash point each, in the same order, to take the place
+    of series at any point. `recovery` is how long the system may need after a fault, in seconds.
     """
 
     def __init__(
@@ -58,6 +62,7 @@ class PlanShrinker:
         fails: Callable[[Plan], bool],
         *,
         suspects: Sequence[str] = (),
+        points: Sequence[PlannedFault] = (),
         recovery: float = 0.0,
         seconds: float | None = None,
         runs: int | None = None,
@@ -66,6 +71,7 @@ class PlanShrinker:
     ) -> None:
         self._fails = fails
         self._suspects = list(suspects)
+        self._points = points
         self._recovery = recovery
         self._seconds, self._most_runs = seconds, runs
         self._interrupted = interrupted
@@ -129,6 +135,8 @@ class PlanShrinker:
         faults = sorted(plan.faults, key=lambda each: rank.get(each.id, len(rank)))
         if not faults:
             return
+        if any(each.when is not None and each.when.effect == ANY_POINT for each in faults):
+            yield from (compact(plan, [each], self._recovery) for each in self._points)
         choices = [faults[:1], [], _overlapping(faults), faults[:2], faults[: (len(faults) + 1) // 2]]
         choices += [[each] for each in faults[1:]]
         choices += [[other for other in faults if other is not each] for each in reversed(faults)]
@@ -164,14 +172,18 @@ def compact(plan: Plan, kept: Sequence[PlannedFault], gap: float) -> Plan:
     """Return a plan with these faults only, which begins soon and idles for `gap` seconds at most."""
     if not kept:
         return replace(plan, faults=(), duration=min(plan.duration, WITHOUT_FAULTS), recovery=0.0)
-    if any(each.at is None for each in kept):
+    if any(each.at is None and _until(each) is None for each in kept):
         return replace(plan, faults=tuple(kept))  # nobody knows when a trigger will fire
     moved: list[PlannedFault] = []
     saved = end = 0.0
     for fault in sorted(kept, key=lambda each: each.instant):
         saved += max(0.0, fault.instant - saved - end - (gap if moved else LEAD_IN))
-        moved.append(replace(fault, at=round(fault.instant - saved, 3)))
-        end = max(end, moved[-1].instant + fault.lasts)
+        start, until = round(fault.instant - saved, 3), _until(fault)
+        if fault.when is None or until is None:
+            moved.append(replace(fault, at=start))
+        else:
+            moved.append(replace(fault, when=replace(fault.when, after=start, until=round(until - saved, 3))))
+        end = max(end, _until(moved[-1]) or start + fault.lasts)
     return replace(plan, faults=tuple(moved), duration=min(plan.duration, round(end + TAIL, 3)))
 
 
@@ -179,6 +191,11 @@ def _overlapping(faults: Sequence[PlannedFault]) -> list[PlannedFault]:
     """Return the first fault and those that are on at the same time."""
     start, end = faults[0].instant, faults[0].instant + faults[0].lasts
     return [each for each in faults if each.instant < end and start < each.instant + each.lasts]
+
+
+def _until(fault: PlannedFault) -> float | None:
+    """Return when a series of strikes ends; None for any other fault."""
+    return None if fault.when is None or fault.when.until is UNSET else fault.when.until
 
 
 def _milder(plan: Plan) -> Iterator[Plan]:
@@ -193,7 +210,11 @@ def _milder(plan: Plan) -> Iterator[Plan]:
             quantity, of, whom = fault.target.partition(" of ")
             if quantity in ("all", "majority", "minority"):
                 changed.append(replace(fault, target=f"one{of}{whom}"))
-        if fault.lasts >= 2 * SHORTEST:
+        if fault.when is not None and (until := _until(fault)) is not None:
+            if until - fault.instant >= 2 * LEAD_IN:
+                halfway = round((fault.instant + until) / 2, 3)
+                changed.append(replace(fault, when=replace(fault.when, until=halfway)))
+        elif fault.lasts >= 2 * SHORTEST:
             changed.append(replace(fault, lasts=round(fault.lasts / 2, 3)))
         for each in changed:
             yield compact(plan, [each if other is fault else other for other in plan.faults], plan.duration)

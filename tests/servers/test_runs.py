@@ -160,12 +160,14 @@ def test_a_server_that_refuses_a_damaged_disk_is_no_violation(tmp_path):
         splitbrain("run", f"{TOY}:Toy", "--on=local", "--plan", rot, "--json", folder=tmp_path).stdout
     )
     assert verdict["valid"] is True, verdict["reason"]
-    assert "n1 refused to run on its damaged disk (exit status 1) and stayed down." in verdict["remarks"]
+    assert (
+        "n1 stopped on its damaged disk, which is excused (exit status 1): the log is damaged."
+        in verdict["remarks"]
+    )
 
 
 @pytest.mark.slow
 def test_the_fixture_catches_a_server_that_does_not_sync(deployer, fuse):
-    # With this seed both cuts lose all that was not synced. Under others they may keep nearly all of it.
     with pytest.raises(ViolationFound, match="not linearizable"):
         deployer(f"{TOY}:Toy", faults=["power-cut"], settings={"mode": "lazy"}, seconds=6, seed=2)
 

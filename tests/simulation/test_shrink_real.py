@@ -2,7 +2,7 @@
 
 import itertools
 
-from splitbrain.faults.plan import Plan, PlannedFault
+from splitbrain.faults.plan import Plan, PlannedFault, Trigger
 from splitbrain.shrink.real import PlanShrinker, compact
 
 KINDS = ("kill", "pause", "partition", "slow", "lossy")
@@ -58,6 +58,19 @@ def test_the_budget_is_kept_and_part_of_it_measures_the_result():
     shrunk = PlanShrinker(fails, seconds=90, clock=lambda: now[0]).shrink(PLAN)
     assert now[0] <= 90
     assert (len(shrunk.plan.faults), shrunk.failed, shrunk.complete) == (1, 5, False)
+
+
+def test_a_series_at_any_crash_point_ends_as_a_short_one_at_the_point_that_matters():
+    def series(effect, after=3.0, until=19.0):
+        return PlannedFault("cut", "power-cut", 0.1, when=Trigger(effect, after=after, until=until))
+
+    def fails(plan):
+        waits = [each.when for each in plan.faults if each.when.effect != "write log"]
+        return any(each.until - each.after > 3 for each in waits)
+
+    shrinker = PlanShrinker(fails, points=[series("write log"), series("fsync log")])
+    shrunk = shrinker.shrink(Plan(1, 20.0, faults=(series("crash-point"),))).plan
+    assert (shrunk.faults, shrunk.duration) == ((series("fsync log", 1.0, 5.0),), 5.5)
 
 
 def test_compacting_keeps_overlaps_and_time_to_recover():

@@ -74,9 +74,10 @@ class Patterns:
 
     def __init__(self) -> None:
         self._names: dict[tuple[str, int], set[str]] = defaultdict(set)
+        self.of = lru_cache(maxsize=4096)(self._of)
+        """Returns the pattern of a path."""
 
-    def of(self, path: str) -> str:
-        """Return the pattern of a path."""
+    def _of(self, path: str) -> str:
         pattern = ""
         for name in path.split("/"):
             general = _without_numbers(name)
@@ -95,7 +96,6 @@ def _common_pattern(names: list[str]) -> str:
     return re.sub(r"\*+", "*", f"{start}*{end}")
 
 
-@lru_cache(maxsize=4096)
 def _without_numbers(name: str) -> str:
     def general(word: re.Match[str]) -> str:
         if not any(character.isdigit() for character in word[0]):

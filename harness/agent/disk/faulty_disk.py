@@ -206,7 +206,8 @@ class FaultyDisk:
     def _begin(self, request: Request, call: Call) -> None:
         point = self._points.observe(call, unsynced_data=bool(self._files.dirty))
         now = time.monotonic()
-        trigger = next((t for t in self._triggers.values() if self._points.fires(t, call, point, now)), None)
+        fired = (each for each in self._triggers.values() if self._points.fires(each, call, point, now))
+        trigger = next(fired, None)
         if trigger is None:
             self._attempt(request, call)
         elif trigger.where.get("phase") == "after":

@@ -65,6 +65,7 @@ class FileSystem:
         files = sorted(self.dirty | self._names.removed, key=lambda inode: inode.node)
         cuts = [inode.contents.cut_power(random, tear) for inode in files]
         lost = {"names_lost": self._names.cut_power(Random(f"{seed}/names"))} if names else {}
+        self.inodes.renamed()
         self.sync_all()
         return {"unsynced": sum(cut.unsynced for cut in cuts), "kept": sum(cut.kept for cut in cuts), **lost}
 
@@ -223,6 +224,7 @@ class FileSystem:
         with suppress(FileNotFoundError):
             replaced = self.inodes.find(target, new)
         volatile_names.rename(*paths, flags)
+        self.inodes.renamed()
         self._names.renamed(*paths, (source, target), replaced, flags)
         return b""
 

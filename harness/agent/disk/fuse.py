@@ -14,7 +14,7 @@ import errno
 import os
 import stat
 from contextlib import suppress
-from struct import Struct
+from struct import Struct, iter_unpack, pack
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..libc import call
@@ -158,7 +158,7 @@ def _negotiate(readahead: int, offered: int) -> bytes:
     features = offered & (BIG_WRITES | PARALLEL_DIROPS)
     # With no limit on background requests, they reach us in the order in which they were made.
     unlimited = 0xFFFF
-    return Struct("=4I2H2I36x").pack(*VERSION, readahead, features, unlimited, unlimited, MAX_WRITE_BYTES, 1)
+    return pack("=4I2H2I36x", *VERSION, readahead, features, unlimited, unlimited, MAX_WRITE_BYTES, 1)
 
 
 # The bodies of replies. A power cut changes files without telling the kernel, so names are never cached: each
@@ -175,27 +175,27 @@ def _attributes(found: os.stat_result) -> bytes:
 
 def attributes(found: os.stat_result) -> bytes:
     """Return a `fuse_attr_out`."""
-    return Struct("=Q8x").pack(ATTRIBUTE_CACHE_SECONDS) + _attributes(found)
+    return pack("=Q8x", ATTRIBUTE_CACHE_SECONDS) + _attributes(found)
 
 
 def entry(node: int, found: os.stat_result) -> bytes:
     """Return a `fuse_entry_out`."""
-    return Struct("=Q16xQ8x").pack(node, ATTRIBUTE_CACHE_SECONDS) + _attributes(found)
+    return pack("=Q16xQ8x", node, ATTRIBUTE_CACHE_SECONDS) + _attributes(found)
 
 
 def opened(handle: int = 0) -> bytes:
     """Return a `fuse_open_out`."""
-    return Struct("=Q8x").pack(handle)
+    return pack("=Q8x", handle)
 
 
 def written(count: int) -> bytes:
     """Return a `fuse_write_out`."""
-    return Struct("=I4x").pack(count)
+    return pack("=I4x", count)
 
 
 def position(offset: int) -> bytes:
     """Return a `fuse_lseek_out`."""
-    return Struct("=Q").pack(offset)
+    return pack("=Q", offset)
 
 
 def directory_entry(name: str, found: os.stat_result, following: int) -> bytes:
@@ -209,9 +209,9 @@ def statistics(found: os.statvfs_result, *, full: bool) -> bytes:
     """Return a `fuse_statfs_out`."""
     free = (0, 0) if full else (found.f_bfree, found.f_bavail)
     counts = (found.f_blocks, *free, found.f_files, found.f_ffree)
-    return Struct("=5Q3I28x").pack(*counts, found.f_bsize, found.f_namemax, found.f_frsize)
+    return pack("=5Q3I28x", *counts, found.f_bsize, found.f_namemax, found.f_frsize)
 
 
 def forgotten(request: Request) -> list[tuple[int, int]]:
     """Return the nodes of a `batch_forget`, each with the number of its lookups to forget."""
-    return list(Struct("=QQ").iter_unpack(request.data))
+    return list(iter_unpack("=QQ", request.data))

@@ -6,6 +6,7 @@ import itertools
 import os
 import stat
 import weakref
+from pathlib import Path
 
 from .fuse import ROOT_NODE
 from .volatile_file import VolatileFile
@@ -36,7 +37,8 @@ class Inodes:
         self._nodes = itertools.count(ROOT_NODE + 1)
         self._by_node = {ROOT_NODE: self._root}
         self._by_number: weakref.WeakValueDictionary[int, Inode] = weakref.WeakValueDictionary()
-        self._prefix = os.readlink(self._root.link) + "/"  # noqa: PTH115  Path is several times slower
+        self._paths: weakref.WeakKeyDictionary[Inode, str] = weakref.WeakKeyDictionary()
+        self._prefix = f"{Path(self._root.link).readlink()}/"
 
     def __getitem__(self, node: int) -> Inode:
         return self._by_node[node]
@@ -67,9 +69,16 @@ class Inodes:
         if inode.lookups <= 0 and inode is not self._root:
             del self._by_node[inode.node]
 
+    def renamed(self) -> None:
+        """Take note that paths have changed."""
+        self._paths.clear()
+
     def path(self, inode: Inode, name: str = "") -> str:
         """Return the path of an inode, or of a name in it, relative to the root. The root itself is "."."""
         if inode is self._root:
             return name or "."
-        path = os.readlink(inode.link).removeprefix(self._prefix).removesuffix(" (deleted)")  # noqa: PTH115  as above
+        path = self._paths.get(inode)
+        if path is None:
+            absolute = str(Path(inode.link).readlink())
+            path = self._paths[inode] = absolute.removeprefix(self._prefix).removesuffix(" (deleted)")
         return f"{path}/{name}" if name else path

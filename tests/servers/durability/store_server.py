@@ -111,6 +111,14 @@ class IgnoresErrors(Log):
             answer()
 
 
+class FaultsOnError(Log):
+    def add(self, value, answer):
+        try:
+            super().add(value, answer)
+        except OSError:
+            ctypes.string_at(0)
+
+
 class Compacted(Log):
     """A log that is folded into a snapshot after every 20 records."""
 
@@ -263,6 +271,7 @@ BROKEN = {
     "sqlite-off": (lambda: Sqlite("delete", "off"), "power-cut"),
     "no-folder-sync": (NoFolderSync, "strict-power-cut"),
     "ignores-errors": (IgnoresErrors, "disk-error"),
+    "faults-on-error": (FaultsOnError, "disk-error"),
 }
 """Each with the fault that exposes it."""
 

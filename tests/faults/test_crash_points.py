@@ -1,0 +1,85 @@
+"""Series of strikes: which faults of a drawn plan become one, and how the nemesis carries one out."""
+
+import itertools
+
+import pytest
+
+from splitbrain.backends.base import Arm
+from splitbrain.errors import UsageError
+from splitbrain.faults.crash_points import aim_at_crash_points
+from splitbrain.faults.plan import Plan, PlannedFault, Trigger, validate_plan
+from splitbrain.faults.random_plan import draw_plan
+from splitbrain.faults.targets import Cluster
+from splitbrain.plugins.registry import find
+from splitbrain.systems.node import Node
+from splitbrain.systems.topology import Role, members_of
+
+
+def cluster_of(size):
+    return Cluster(members_of({"server": Role(Node, size)}, {}))
+
+
+def drawn(size, *names):
+    faults = {name: find("faults", name).value() for name in names}
+    plan = draw_plan(faults, cluster_of(size), duration=60, recovery=2, seed=1)
+    plan = aim_at_crash_points(plan, faults, cluster_of(size))
+    validate_plan(plan, faults, cluster_of(size))
+    return plan
+
+
+def test_on_a_single_node_strikes_go_on_for_the_whole_run():
+    plan = drawn(1, "power-cut", "kill", "disk-error")
+    assert sum(each.when.until - each.when.after for each in plan.faults) > 50
+
+
+def test_in_a_cluster_every_other_power_cut_stays_a_long_outage():
+    cuts = [each for each in drawn(3, "power-cut", "pause").faults if each.fault == "power-cut"]
+    assert [each.when is None for each in cuts[:4]] == [True, False, True, False]
+
+
+def test_kills_stay_blind_where_no_disk_is_mounted():
+    assert all(each.when is None for each in drawn(1, "kill", "pause").faults)
+
+
+def series(stage, effect, *, served):
+    entry = PlannedFault("cut", "power-cut", 0.1, when=Trigger(effect, after=1, until=9), target="triggered")
+    staged = stage(Plan(1, 12.0, faults=(entry,)), size=1)
+    staged.nemesis._served = served
+    for tenth in range(120):
+        staged.run(tenth / 10).cluster.act("n1", "fsync log")
+    return staged.heal()
+
+
+def test_a_series_strikes_whenever_clients_are_served_again_until_its_end(stage):
+    staged = series(stage, "fsync log", served=itertools.count().__next__)
+    records = staged.nemesis.records
+    assert [each.id for each in records[:3]] == ["cut.1", "cut.2", "cut.3"]
+    assert all(each.series == "cut" and each.took_effect and each.has_ended for each in records)
+    assert 7e9 < records[-1].began < 9.1e9
+    assert staged.whole
+
+
+def test_a_series_waits_while_no_client_is_served(stage):
+    assert len(series(stage, "fsync log", served=lambda: 0).did(Arm)) == 1
+
+
+def test_a_series_whose_point_never_comes_stays_on_record_as_not_fired(stage):
+    (record,) = series(stage, "fsync other", served=itertools.count().__next__).nemesis.records
+    assert (record.triggered, record.triggered_by) == (True, None)
+
+
+@pytest.mark.parametrize(
+    ("fault", "when", "words"),
+    [
+        ("kill", Trigger("fsync log", {"phase": "during"}), "phase"),
+        ("kill", Trigger("fsync log", {"granted": True}), "granted"),
+        ("kill", Trigger("fsync /var/log"), "relative to the node's data folder"),
+        ("kill", Trigger("sync log"), "the calls are write, truncate, fsync"),
+        ("kill", Trigger("send vote", until=3), "`until` needs a trigger on the disk"),
+        ("disk-error", Trigger("fsync log", {"phase": "after"}), "can't fail after it was made"),
+    ],
+)
+def test_a_trigger_on_the_disk_that_makes_no_sense_is_refused(fault, when, words):
+    plan = Plan(1, 5.0, faults=(PlannedFault("f", fault, 1, when=when),))
+    with pytest.raises(UsageError, match=words):
+        validate_plan(plan, {fault: find("faults", fault).value()}, cluster_of(1))
