@@ -1,14 +1,15 @@
 """Calibrates the disk faults on servers whose answer is known, with default options and no plan.
 
-    python benchmarks/durability.py [correct] [broken] [etcd] [redis] [STYLE...] [--seeds 10] [--side-by-side 4]
+    python benchmarks/durability.py [correct] [broken] [strict] [etcd] [redis] [STYLE...] [--seeds 10]
     python benchmarks/durability.py --speed PYTHON_OF_RELEASE_01F1AFB
 
-`correct` and `broken` are the stores of tests/servers/durability. `etcd` and `redis` run the servers on the
-PATH; conda-forge has etcd 3.4.16. What is done is kept in --results, so the next call goes on.
+`correct` and `broken` are the stores of tests/servers/durability; `strict` is the correct ones under
+strict-power-cut and disk-error. `etcd` and `redis` run the servers on the PATH; conda-forge has etcd 3.4.16.
+What is done is kept in --results, so the next call goes on.
 
 To be reached: a correct store is never INVALID, and UNKNOWN in at most 5 % of runs. A broken one is found in
-9 of 10 runs of 20 s, which have 15 strikes or more. etcd 3.4.16 is INVALID in 4 of 5 runs, and 3.4.23 in none.
-Redis fails to restart. A write and fsync take at most 1.5 times as long as with release 01f1afb.
+9 of 10 runs of 20 s, which have 15 strikes or more. etcd 3.4.16 is INVALID in 4 of 5 runs, and 3.4.23 in
+none. Redis fails to restart. A write and fsync take at most 1.5 times as long as with release 01f1afb.
 """
 
 from __future__ import annotations
@@ -57,15 +58,12 @@ def cases() -> dict[str, tuple[str, list[str]]]:
     def store(style: str, faults: str) -> list[str]:
         return [f"{STORES}/store.py:Store", "--setting", f"style={style}", "--faults", faults]
 
-    def server(name: str, faults: str) -> list[str]:
+    def server(name: str, faults: str, seconds: int) -> list[str]:
         return [
             f"{ADAPTERS}:{name}",
-            "--on",
-            "local",
-            "--faults",
-            faults,
-            "--time-limit",
-            "60",
+            "--on=local",
+            f"--faults={faults}",
+            f"--time-limit={seconds}",
             "--fail-fast",
         ]
 
@@ -76,8 +74,8 @@ def cases() -> dict[str, tuple[str, list[str]]]:
             f"{name}-strict": ("strict", store(name, "strict-power-cut,disk-error"))
             for name in styles["CORRECT"]
         },
-        "etcd": ("etcd", server("OneEtcd", "power-cut")),
-        "redis": ("redis", server("RedisAof", "disk-error,kill")),
+        "etcd": ("etcd", server("OneEtcd", "power-cut", 60)),
+        "redis": ("redis", server("RedisAof", "disk-error,kill", 180)),
     }
 
 

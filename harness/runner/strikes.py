@@ -47,7 +47,7 @@ def suspects(
     """Order the faults that began by how likely each caused a violation with this evidence.
 
     A crash lost what the witness's operations had just written, so the fault that follows one of them most
-    closely comes first. Without operations it is the fault after which a node did not start, or the last before.
+    closely comes first. Without operations it is the one after which a node did not start, or the latest.
     """
     positions = {each.get("position") for each in evidence.get("operations") or ()}
     times = [each.time for each in history if each.invoke in positions and each.time is not None]

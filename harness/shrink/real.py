@@ -53,8 +53,8 @@ class PlanShrinker:
     """One search, within `seconds` or `runs`.
 
     `fails(plan)` runs a plan and tells whether it showed the violation. `suspects` are the ids of the faults,
-    the likeliest cause first. `points` are series at one crash point each, in the same order, to take the place
-    of series at any point. `recovery` is how long the system may need after a fault, in seconds.
+    the likeliest cause first. `points` are series at one crash point each, in the same order, to replace
+    series at any point. `recovery` is how long the system may need after a fault, in seconds.
     """
 
     def __init__(

@@ -16,7 +16,7 @@ STACKS = "".join(f"goroutine {number} [running]:\nmain.run()\n" for number in ra
         ("LOG:  server process (PID 7) was terminated by signal 11: Segmentation fault", True),
         ("panic: cannot create log: no space left on device", False),
         (
-            "2024-01-01 10:00:00.1 C | etcdserver: raft save state and entries error: input/output error",
+            "2024-01-01 10:00:00.1 C | etcdserver: raft save state error: input/output error",
             False,
         ),
         ('PANIC:  could not fdatasync file "000000010000000000000001": Input/output error', False),
