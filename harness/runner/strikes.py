@@ -77,10 +77,22 @@ def remarks_on_strikes(
     hit = sum(point.hit > 0 for point in points)
     remarks = [f"Faults struck {times}, and hit {hit:,} of the {len(points):,} crash points that were seen."]
     if violations and (suspect := suspects(records, violations[0].evidence, history)[0]) in strikes:
-        by = point_of(suspect)
-        place = f"{by['node']} {describe_point(by['effect'], by['where'])}" if by else "at a blind time"
-        remarks.append(f"The likeliest cause is {suspect.id}, which struck {place}.")
+        # No client sees the server between a strike and one in its recovery, so either may be the cause.
+        following = strikes[strikes.index(suspect) + 1 :][:1]
+        causes = [suspect, *(each for each in following if _hit_recovery(each))]
+        remarks.append(f"The likeliest cause is {', or '.join(map(_describe_strike, causes))}.")
     return remarks
+
+
+def _hit_recovery(record: FaultRecord) -> bool:
+    by = point_of(record)
+    return by is not None and "recovery" in by["where"]
+
+
+def _describe_strike(record: FaultRecord) -> str:
+    by = point_of(record)
+    place = f"{by['node']} {describe_point(by['effect'], by['where'])}" if by else "at a blind time"
+    return f"{record.id}, which struck {place}"
 
 
 def remarks_on_exits(excused: Sequence[NodeGaveUp]) -> list[str]:
