@@ -76,14 +76,14 @@ def _run(words: Sequence[str]) -> tuple[str, int]:
     from .errors import HarnessError, UndecidedError, UsageError  # noqa: PLC0415  as above
     from .plugins.allowed_code import guard  # noqa: PLC0415  as above
 
-    if not words:
-        return "Give a subcommand, as in `splitbrain run raft`; `splitbrain --help` lists them.", USAGE
     try:
         with guard(words), warnings_shown():
             code = command.main(args=current_words(words), prog_name="splitbrain", standalone_mode=False)
     except click.Abort:
         return "Interrupted.", UNKNOWN
     except click.ClickException as error:
+        if not words:
+            return "Give a subcommand, as in `splitbrain run raft`; `splitbrain --help` lists them.", USAGE
         context = getattr(error, "ctx", None)
         command_path = context.command_path if context else "splitbrain"
         said = " ".join(error.format_message().split()).removesuffix(".")

@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
     from ..plugins.registry import Plugin
 
-FOR_REAL_FAULTS = ("fuse3", "iproute2", "iptables", "nftables")
-"""Debian packages for network namespaces, partitions, delays and faulty disks."""
+FOR_REAL_FAULTS = ("iproute2", "iptables", "nftables")
+"""Debian packages for network namespaces, partitions and delays."""
 
 INTERPRETERS = {"node": "nodejs", "nodejs": "nodejs", "ruby": "ruby", "php": "php-cli", "lua": "lua5.4"}
 """The Debian package for the program in a script's first line."""

@@ -103,7 +103,9 @@ def _print_completion(context: click.Context, _parameter: click.Parameter, shell
 
 
 @click.group(
-    cls=VerbGroup, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100}
+    cls=VerbGroup,
+    no_args_is_help=False,
+    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
 @click.version_option(package_name="splitbrain", message="%(prog)s %(version)s")
 @click.option(

@@ -15,6 +15,7 @@ from ..errors import HarnessError, UsageError
 from ..plugins import registry
 from ..store.directory import RunDirectory
 from ..verdict import exit_code
+from .builds import build_options
 from .help import OptionsByTopic
 from .options import JOBS, SECONDS, completing, emit, is_verbose, verbose_option
 from .run import fault_names, json_option, promise_option, setting_option, store_option
@@ -59,6 +60,7 @@ HOUR = 3600 * 1_000_000_000
 )
 @click.option("--nodes", metavar="N|ROLE=N,...", help="How many nodes [default: random].")
 @setting_option
+@build_options
 @click.option("--workload", help="Which operations [default: any of the system's].")
 @click.option(
     "--faults",

@@ -91,9 +91,13 @@ _HISTORIES = (
         "history.edn --witness witness.html",
     ),
 )
+_BUILDS = Topic(
+    "A server's version", "--program --image --upgrade-to", "etcd --program old/bin --upgrade-to /usr/bin"
+)
 TOPICS = {
     "run": (
         Topic("The cluster", "--on --host --hosts --nodes --setting --bug", "raft --on sim --nodes 3"),
+        _BUILDS,
         Topic(
             "The load",
             "--workload --time-limit --rate --concurrency --operation-timeout",
@@ -109,6 +113,7 @@ TOPICS = {
             "--nodes --setting --workload --faults --promise --bug",
             "raft --faults partition",
         ),
+        _BUILDS,
         Topic("How long", "--time --seeds --seed --jobs --keep-going", "raft --seeds 1000 --keep-going"),
         Topic("Other ways to search", "--every-crash --case --guided", "kv --every-crash"),
         Topic("Output", "--coverage --store --verbose --json", "raft --coverage"),

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from .builds import build_options
 from .help import OptionsByTopic
 from .options import COUNT, POSITIVE, RATE, SECONDS, completing, emit, is_verbose, verbose_option
 
@@ -91,6 +92,7 @@ hosts_option = click.option(
     help="How many nodes to deploy; of a role that has groups, in each [default: the system's usual number].",
 )
 @setting_option
+@build_options
 @click.option(
     "--workload",
     shell_complete=completing("workloads"),

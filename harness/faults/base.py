@@ -164,7 +164,7 @@ def capabilities_for(plan: Plan, faults: Mapping[str, Fault]) -> frozenset[str]:
     return frozenset().union(*asked)
 
 
-BY_ALL = ("hostile-clients",)
+BY_ALL = ("hostile-clients", "upgrade")
 """Faults that every system promises to survive, without saying so."""
 
 

@@ -38,7 +38,7 @@ from .members import read_members, read_settings
 from .programs import check_programs
 from .record import read_record
 from .resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
-from .servers import check_servers, check_system, usual_backend
+from .servers import check_servers, check_system, implied_faults, usual_backend, with_builds
 from .spec import RunSpec, check_limits, places
 
 if TYPE_CHECKING:
@@ -159,6 +159,7 @@ def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:
     """
     check_limits(spec)
     resolved = resolve(spec)
+    spec = with_builds(resolved, spec)
     programs = check_servers(resolved, spec)
     check_programs(spec, resolved)
     _usable(resolved.faults, spec.on, resolved.system)
@@ -347,6 +348,7 @@ def _plan(
             _check_fits(plan, bugs[0], spec)
         return replace(plan, duration=_first(options.time_limit, plan.duration))
     faults = _faults(options, system, spec.on, len(spec.members))
+    faults |= _named(system, implied_faults(system, spec.settings))
     if not faults:
         return Plan(seed=spec.seed, duration=time_limit, recovery=0.0)
     _usable(faults, spec.on, system)

@@ -33,6 +33,8 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from splitbrain.systems.contract import SECOND
 
+from ..faults.kinds.clock import too_small
+from ..servers import Servers
 from ..verdict import Gate
 from .timeline import FOREVER, attempts, stretches, unseen
 
@@ -82,7 +84,7 @@ def evaluate_gates(
         _completed(history, kinds),
         _overlapped(history),
         _moved(notes, system),
-        _took_effect(records),
+        _took_effect(records, too_small(records) if issubclass(system, Servers) else {}),
         _ended(records),
         _fired(records),
         _attempted(records, kinds),
@@ -123,7 +125,7 @@ def _moved(notes: Mapping[str, Sequence[NodeNote]], system: type[System]) -> Gat
     return Gate("protocol-moved", all(seen.values()), seen)
 
 
-def _took_effect(records: Sequence[FaultRecord]) -> Gate:
+def _took_effect(records: Sequence[FaultRecord], negligible: Mapping[str, str]) -> Gate:
     # A trigger that never fired has its own gate; one that fired owes a fault.
     expected = [
         record
@@ -134,6 +136,7 @@ def _took_effect(records: Sequence[FaultRecord]) -> Gate:
     effective = {record.series for record in records if record.series and record.took_effect}
     expected = [each for each in expected if each.took_effect or each.error or each.series not in effective]
     missing = {record.id: _why_not(record) for record in expected if record.took_effect is not True}
+    missing = {**negligible, **missing}
     return Gate("faults-took-effect", not missing, _counted("took effect", len(expected), missing))
 
 

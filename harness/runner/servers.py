@@ -6,11 +6,15 @@ import secrets
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from msgspec import structs
+
 from ..backends.capabilities import LOCAL, NETNS
 from ..errors import UsageError
 from ..faults.kinds.process import PowerCut
+from ..faults.kinds.upgrade import Upgrade
 from ..plugins.allowed_code import admit_beside
 from ..servers import Servers
+from ..servers.builds import UPGRADE_TO, fetch_builds
 from ..servers.checks import check_attributes, check_backend, check_methods
 from ..servers.launch import Deployment, describe
 from ..servers.local_files import adapter_files, files_beside, texts_of
@@ -42,6 +46,25 @@ def check_system(system: type[System]) -> None:
     """
     if issubclass(system, Servers):
         check_attributes(system)
+
+
+def with_builds(resolved: Resolved, spec: RunSpec) -> RunSpec:
+    """Fetch the images of a run of servers, and return it with their digests. Other runs are unchanged.
+
+    Raises:
+        UsageError: a build was not allowed or can't be had, or an upgrade has none to move to.
+    """
+    if not issubclass(resolved.system, Servers):
+        return spec
+    builds = fetch_builds(resolved.system, spec.settings, over_ssh=bool(spec.hosts))
+    if UPGRADE_TO not in builds and any(isinstance(each, Upgrade) for each in resolved.faults.values()):
+        raise UsageError("The fault upgrade needs --upgrade-to, with a program, its folder or an image.")
+    return structs.replace(spec, settings={**spec.settings, **builds})
+
+
+def implied_faults(system: type[System], settings: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return the faults that a run's settings ask for."""
+    return (Upgrade.name,) if UPGRADE_TO in settings and issubclass(system, Servers) else ()
 
 
 def check_servers(resolved: Resolved, spec: RunSpec) -> tuple[Path, ...]:

@@ -1,10 +1,11 @@
 """Which program a server's command runs, and its version."""
 
+import glob
 import shutil
 
 import pytest
 
-from splitbrain.agent.servers.program import search_path
+from splitbrain.agent.servers.builds import search_path
 
 
 @pytest.mark.parametrize(
@@ -16,5 +17,4 @@ def test_folders_are_searched_in_order_and_the_newest_match_is_first(tmp_path, m
         (tmp_path / folder).mkdir(parents=True)
         (tmp_path / folder / "db").touch(0o755)
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("PATH", "own")
-    assert shutil.which("db", path=search_path(patterns)) == f"{found}/db"
+    assert shutil.which("db", path=search_path(patterns, "own", glob.glob)) == f"{found}/db"

@@ -125,10 +125,16 @@ def test_only_a_system_that_can_be_simulated_is_explored(written, service, syste
 def test_a_server_gets_its_packages_its_libraries_and_privileges(written, service):
     text, warnings = written(service, "./db.py:Db")
     apt, pip, *_ = commands_of(service, text)
-    assert apt.endswith(" db-server fuse3 iproute2 iptables nftables")
+    assert apt.endswith(" db-server iproute2 iptables nftables")
     assert pip.endswith(f"{URL} click=={metadata.version('click')}")
     assert "privileged" in text
     assert "The job needs other from conda-forge; install or build it with --setup COMMAND.\n" in warnings
+
+
+def test_a_job_for_an_image_gets_the_tools_and_nothing_is_fetched_to_write_it(written):
+    text, warnings = written("gitlab", "./db.py:Db", "--", "--image", "oci:no-such-folder:1")
+    assert commands_of("gitlab", text)[0].endswith(" bubblewrap iproute2 iptables nftables skopeo umoci")
+    assert warnings == ""
 
 
 def test_a_program_gets_its_interpreter_or_is_built(written):

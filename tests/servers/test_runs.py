@@ -134,6 +134,16 @@ def test_clock_faults_are_refused_for_a_server_that_does_not_see_them(tmp_path):
 
 
 @pytest.mark.slow
+def test_a_clock_jump_too_small_to_matter_is_not_a_pass(tmp_path):
+    jump = plan(
+        tmp_path, {"fault": "clock-jump", "at": 0.2, "for": 0.5, "parameters": {"by": 0.002}}, duration=1.0
+    )
+    ran = splitbrain("run", f"{TOY}:Toy", "--on", "local", "--plan", jump, "--json", folder=tmp_path)
+    [gate] = [each for each in json.loads(ran.stdout)["gates"] if each["gate"] == "faults-took-effect"]
+    assert gate["observed"]["missing"] == {"f0": "no clock-jump moved a clock by 0.125 s or more"}
+
+
+@pytest.mark.slow
 def test_a_partition_that_hits_no_packet_of_a_server_is_not_a_pass(tmp_path, namespaces):
     body = "nodes = 2\n    def start(self, node): return super().start(node)[:5]"
     cut = plan(tmp_path, {"fault": "partition", "at": 0.2, "for": 1}, duration=1.5)

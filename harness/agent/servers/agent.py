@@ -13,15 +13,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from .. import host
-from ..bootstrap import MARK
 from ..devices import HostDevices
 from ..leftovers import OUTSIDE
 from ..process_tree import adopt_orphans
 from .account import Account
+from .builds import configure_builds
 from .devices import ServerDevices
 from .links import ServerLinks
 from .process import ServerProcess
-from .program import check_installed, search_path
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -43,8 +42,9 @@ class ServerAgent(host.HostAgent):
         (name,) = what["nodes"]
         server = what["config"]["servers"][name]
         try:
-            environment = _environment(server, self._directory)
-            folder = self._make_folders(server)
+            builds = configure_builds(server, self._directory)
+            account = Account(builds[0]["user"], keeps_owner=builds[0]["keeps_owner"])
+            folder = self._make_folders(server, account)
         except OSError as error:
             self._refuse(f"{error}")
             return {}
@@ -54,28 +54,37 @@ class ServerAgent(host.HostAgent):
         )
         devices = self._devices.prepare_devices({name: folder}, what["seed"])[name]
         assert isinstance(devices, ServerDevices)
-        account = Account(server["user"])
         for path in folder.parent.glob("clock*"):
             account.give(path)
-        config = {**server, **self.links.config(name), "environment": environment}
         self._server = ServerProcess(
             name,
             Path(what["directory"], name),
             [*what["command"], "launch"],
-            {**config, "token": what["config"]["token"]},
+            [{**each, **self.links.config(name), "token": what["config"]["token"]} for each in builds],
             seed=what["seed"],
             devices=devices,
         )
         return {name: self._server}
 
-    def _make_folders(self, server: Mapping[str, Any]) -> Path:
-        account, folder = Account(server["user"]), Path(server["folder"])
+    def _make_folders(self, server: Mapping[str, Any], account: Account) -> Path:
+        folder = Path(server["folder"])
         folder.parent.mkdir()  # fails if it exists, so what is deleted at the end is ours
         (self._directory / OUTSIDE).symlink_to(folder.parent)
         folder.parent.chmod(0o711)
         account.make_folder(folder)
         account.make_folder(Path(server["home"]))
         return folder
+
+    def _command(self, message: dict[str, Any]) -> None:
+        order = message.get("do", {})
+        if order.get("action") != "ChangeBuild":
+            super()._command(message)
+            return
+
+        def done(outcome: dict[str, Any]) -> None:
+            self.pipe.write({"done": {"ticket": order["ticket"], "outcome": outcome, "error": None}})
+
+        self._server.change_build(self.loop, done, upgraded=order["upgraded"])
 
     def _refuse(self, sentence: str, **more: str) -> None:
         self.pipe.write({"refused": {"sentence": sentence, "final": True, **more}})
@@ -85,8 +94,9 @@ class ServerAgent(host.HostAgent):
         clock = node.devices.clock
         if not self._opened and clock is not None and not clock.was_read:
             self._refuse(
-                "Clock faults can't reach this server: it doesn't read the time through the C library (Go "
-                "programs and static binaries don't). Leave out clock-skew and clock-jump."
+                "Clock faults can't reach this server: it was not seen to read the clock that they set. They "
+                "reach dynamically linked programs, and Go programs on x86-64 (static ones need ptrace). "
+                "Leave out clock-skew and clock-jump."
             )
             return
         self._server.devices.came_up(time.time_ns())
@@ -110,19 +120,6 @@ class ServerAgent(host.HostAgent):
         if not self._excused(node, status, log):
             # A SIGBUS on a damaged disk is the server's own, not a sign that this machine is short of room.
             super()._exited(node, status, log, "" if node.devices.excuse else error)
-
-
-def _environment(server: Mapping[str, Any], run: Path) -> dict[str, str]:
-    """Return a server's whole environment: our own may hold ETCD_* or proxy variables.
-
-    Raises:
-        OSError: a program or file that it needs is missing; the text is a sentence.
-    """
-    path = search_path(server["path"])
-    environment = {"PATH": path, "LANG": "C.UTF-8", "HOME": server["home"], "TMPDIR": server["home"]}
-    environment |= {**server["environment"], MARK: str(run)}
-    check_installed(server, environment["PATH"])
-    return environment
 
 
 def main() -> None:

@@ -12,6 +12,7 @@ It also answers probes, as UDP packets between the addresses of the nodes.
 from __future__ import annotations
 
 import os
+import re
 import resource
 import selectors
 import shlex
@@ -19,19 +20,25 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import IO, Any, NoReturn
 
 from .. import process_tree
+from ..bootstrap import MARK
 from ..event_loop import MISSED, Loop, changed_children
 from ..json_pipe import JsonPipe
 from .account import Account
-from .program import identify
+from .sandbox import in_sandbox
+from .static_clocks import Tracer
 
 POLL = 0.02
 """Seconds between attempts to connect to a starting server."""
+
+VERSION_TIMEOUT_SECONDS = 5.0
+MAX_VERSION_CHARACTERS = 200
 
 STOP_SIGNALS = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM)
 
@@ -46,6 +53,8 @@ class Launcher:
         self._config: dict[str, Any] = {}
         self._commands: list[list[str]] = []
         self._child: subprocess.Popen[bytes] | None = None
+        self._tracer: Tracer | None = None
+        self._is_terminating = False
 
     def run(self) -> NoReturn:
         """Serve until the server exits or the agent ends it."""
@@ -70,6 +79,8 @@ class Launcher:
             packet = f"{self._config['token']} {self._config['name']} {message['probe']['id']}"
             with suppress(OSError):
                 self._probes.sendto(packet.encode(), tuple(self._config["peers"][message["probe"]["dest"]]))
+        elif "terminate" in message:
+            self._terminate()
         elif "stop" in message:
             self._exit(0)
 
@@ -80,7 +91,7 @@ class Launcher:
             self._fail(f"another program already listens on {config['address']}:{config['port']}")
         self._probes.bind((config["host"], config["ports"][1]))
         self._loop.selector.register(self._probes, selectors.EVENT_READ, self._probed)
-        self._account = Account(config["user"])
+        self._account = Account(config["user"], keeps_owner=config["keeps_owner"])
         if config["set_up"]:
             for name, text in config["files"].items():
                 self._account.write(Path(config["home"], name), text)
@@ -93,32 +104,81 @@ class Launcher:
         is_server = not self._commands
         if is_server and config["set_up"]:
             self._pipe.write({"set_up": True})
-        if is_server and config["identify"]:
-            self._pipe.write({"program": identify(config, self._enter)})
+        if is_server and config["ask_version"] and config["version_command"]:
+            self._pipe.write({"version": self._version()})
         self._pipe.write({"running": shlex.join(command)})
-        try:
-            self._child = subprocess.Popen(  # noqa: S603  the adapter's own command
-                command,
-                stdin=subprocess.DEVNULL,
-                stdout=sys.stderr,
-                cwd=config["folder"],
-                env=config["environment"] | (config["clock"] if is_server else {}),
-                preexec_fn=self._enter,  # noqa: PLW1509  this process has one thread
+        environment = dict(config["environment"])
+        if is_server and config["clock"]:
+            preloaded = (
+                f"{config['clock']['LD_PRELOAD']} {config['libdl']} {environment.get('LD_PRELOAD', '')}"
             )
+            environment |= {**config["clock"], "LD_PRELOAD": preloaded.strip()}
+            if "SPLITBRAIN_CLOCK_VDSO" in environment:
+                self._tracer = Tracer(environment)
+        try:
+            self._child = self._start(command, environment, config["folder"], sys.stderr)
         except (OSError, subprocess.SubprocessError) as error:
             self._fail(f"{command[0]} can't be started: {getattr(error, 'strerror', error)}")
         if is_server:
             self._await_port()
 
+    def _start(
+        self, command: list[str], environment: dict[str, str], folder: str, output: IO[Any]
+    ) -> subprocess.Popen[bytes]:
+        sandbox = self._config["sandbox"]
+        return subprocess.Popen(  # noqa: S603  the adapter's own command
+            in_sandbox(sandbox, command, environment, folder) if sandbox else command,
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=output,
+            cwd=folder,
+            env={name: os.environ[name] for name in ("PATH", MARK) if name in os.environ}
+            if sandbox
+            else environment,
+            preexec_fn=self._enter,  # noqa: PLW1509  this process has one thread
+        )
+
     def _enter(self) -> None:
+        if self._tracer is not None:
+            self._tracer.attach()
         self._account.become()
         process_tree.die_with_parent()
 
+    def _version(self) -> str:
+        """Return the first line with a digit that the version command prints, or "" if it fails."""
+        config = self._config
+        with tempfile.TemporaryFile() as output, suppress(OSError, subprocess.SubprocessError):
+            with self._start(
+                config["version_command"], config["environment"], config["home"], output
+            ) as child:
+                try:
+                    child.wait(VERSION_TIMEOUT_SECONDS)
+                finally:
+                    process_tree.kill(os.getpid())  # whatever it started
+            output.seek(0)
+            found = re.search(r".*\d.*", output.read(1 << 16).decode(errors="replace"))
+            if found and not child.returncode:
+                return found[0].strip()[:MAX_VERSION_CHARACTERS]
+        return ""
+
     def _await_port(self) -> None:
-        if self._port_is_open():
-            self._pipe.write({"ready": {"client": self._config["port"], "peer": self._config["ports"][1]}})
-        else:
+        if not self._port_is_open():
             self._loop.after(POLL, self._await_port)
+            return
+        if self._tracer is not None:
+            self._tracer.detach()
+        self._pipe.write({"ready": {"client": self._config["port"], "peer": self._config["ports"][1]}})
+
+    def _terminate(self) -> None:
+        """Send the server SIGTERM. Its exit is then reported, and this process waits to be killed."""
+        assert self._child is not None
+        self._is_terminating = True
+        server = (
+            process_tree.descendants(self._child.pid)[:1] if self._config["sandbox"] else [self._child.pid]
+        )
+        for pid in server:
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGTERM)
 
     def _port_is_open(self) -> bool:
         try:
@@ -133,7 +193,11 @@ class Launcher:
                 self._pipe.write({"probed": {"id": int(number), "src": source}})
 
     def _exited(self, code: int) -> None:
-        if code == 0 and self._commands:
+        if self._config["sandbox"] and code - 128 in signal.valid_signals():
+            code = 128 - code  # bubblewrap reports a signal as a shell does
+        if self._is_terminating:
+            self._pipe.write({"terminated": f"exit status {code}" if code >= 0 else f"signal {-code}"})
+        elif code == 0 and self._commands:
             self._next()
         else:
             self._exit(code)

@@ -10,18 +10,26 @@ from typing import TYPE_CHECKING, Any
 
 from .. import process_tree
 from ..node_process import NodeProcess
+from .builds import name_of
 
 if TYPE_CHECKING:
     import selectors
     from collections.abc import Callable, Mapping, Sequence
     from pathlib import Path
 
+    from ..event_loop import Loop
     from ..node_process import Incarnation
     from .devices import ServerDevices
 
+SHUTDOWN_TIMEOUT_SECONDS = 10.0
+"""How long a server may take to stop before an upgrade, as under `docker stop`."""
+
 
 class ServerProcess(NodeProcess):
-    """The incarnations of one server. Each is a launcher (`launcher.py`) and its descendants."""
+    """The incarnations of one server. Each is a launcher (`launcher.py`) and its descendants.
+
+    `builds` has the launcher's configuration for each build (`builds.py`).
+    """
 
     devices: ServerDevices
 
@@ -30,17 +38,19 @@ class ServerProcess(NodeProcess):
         name: str,
         directory: Path,
         command: Sequence[str],
-        config: Mapping[str, Any],
+        builds: Sequence[Mapping[str, Any]],
         *,
         seed: int,
         devices: ServerDevices,
     ) -> None:
-        super().__init__(name, directory, command, config, seed=seed, devices=devices)
-        self.start_seconds = config["startup"]
+        super().__init__(name, directory, command, builds[0], seed=seed, devices=devices)
+        self.start_seconds = builds[0]["startup"]
+        self._builds = builds
+        self._build = self._started_build = 0
+        self._versions: dict[int, str] = {}
+        self._terminated: Callable[[str], None] | None = None
         self.running = ""
         """The command that the launcher started last: one of the set-up, or the server."""
-        self.program: dict[str, str] = {}
-        """The path and version of the server, once a launcher has reported them."""
         self._was_up = False
         self._evidence: dict[str, Any] = {}
 
@@ -48,24 +58,51 @@ class ServerProcess(NodeProcess):
         self, selector: selectors.BaseSelector, on_message: Callable[[dict[str, Any]], None]
     ) -> Incarnation:
         """Start the next incarnation; the node is set up first if its disk is new."""
+        build = self._started_build = self._build
 
         def heard(message: dict[str, Any]) -> None:
             self.running = message.get("running", self.running)
-            self.program = message.get("program", self.program)
+            if "version" in message:
+                self._versions[build] = message["version"]
+            if "terminated" in message and self._terminated is not None:
+                self._terminated(message["terminated"])
             if "set_up" in message:
                 self.devices.blank = False
                 self.devices.tell_disk("sync")  # or a power cut would take the installation with it
             self._was_up |= "ready" in message
             on_message(message)
 
+        self._config |= self._builds[build]
         self._config |= {
-            "identify": not self.program,
+            "ask_version": build not in self._versions,
             "set_up": self.devices.blank,
             "command": self._config["restart" if self._was_up else "start"],
             "clock": self.devices.clock_environment,
         }
         self.running = shlex.join(self._config["command"])
         return super().start(selector, heard)
+
+    @property
+    def program(self) -> dict[str, str]:
+        """The path, image and version of the server that was started last."""
+        return {**self._config["program"], "version": self._versions.get(self._started_build, "")}
+
+    def change_build(self, loop: Loop, done: Callable[[dict[str, Any]], None], *, upgraded: bool) -> None:
+        """Choose the build of the next start. Ask a running server to stop, and call `done` when it has."""
+        self._build = int(upgraded)
+        outcome = {"build": name_of(self._builds[self._build])}
+        life = self.incarnation
+        if life is None or life.stopped or life.ready is None or not self.tell({"terminate": True}):
+            done(outcome)
+            return
+
+        def terminated(how: str) -> None:
+            if self._terminated is terminated:
+                self._terminated = None
+                done({**outcome, "stopped": how})
+
+        self._terminated = terminated
+        loop.after(SHUTDOWN_TIMEOUT_SECONDS, lambda: terminated(f"not within {SHUTDOWN_TIMEOUT_SECONDS:g} s"))
 
     def signal(self, number: signal.Signals) -> None:
         """Stop, resume or kill every process of the server, and then its launcher."""

@@ -11,6 +11,7 @@ from ...faults.lookup import find_fault
 from ...faults.random_plan import rooms_of
 from ...maelstrom.system import ProgramSystem
 from ...runner.prepare import prepare
+from ...runner.servers import implied_faults
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -80,7 +81,7 @@ def open_space(options: RunOptions) -> Space:
 def _faults(asked: Sequence[str] | None, run: Prepared) -> dict[str, Fault]:
     """Return the faults that were asked for, or else those that the system tolerates and that can work."""
     system, faults = run.resolved.system, {}
-    for name in _claimed(system) if asked is None else asked:
+    for name in (*(_claimed(system) if asked is None else asked), *implied_faults(system, run.spec.settings)):
         found = find_fault(system, name, beside=system if asked is None else None)
         fault: Fault = found.make()
         try:

@@ -7,6 +7,8 @@ import pytest
 from splitbrain.backends.base import SetClock
 from splitbrain.errors import UsageError
 from splitbrain.faults.base import Room
+from splitbrain.faults.kinds.clock import too_small
+from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.faults.targets import Cluster, ClusterView
 from splitbrain.systems.clock import Clocks
@@ -167,3 +169,17 @@ def test_a_true_clock_is_never_hit(faults):
             faults[kind].check(fault(kind, ("reference",)), cluster)
         room = Room(cluster, "reference", ("reference",), 1, 0, 0.01)
         assert "reference" not in faults[kind].draw(random.Random(1), room).target
+
+
+@pytest.mark.parametrize(
+    ("settings", "negligible"),
+    [([(1.0, 0.001), (1.0, -0.1)], 2), ([(1.0, 0.001), (1.0, -60.0)], 0), ([(1.01, 0.001)], 0), ([], 0)],
+)
+def test_clock_faults_are_no_evidence_for_a_server_if_all_of_a_kind_are_tiny(settings, negligible):
+    records = [
+        FaultRecord(
+            f"f{number}", "clock-skew", took_effect=True, evidence=({"rate": rate, "offset": offset},)
+        )
+        for number, (rate, offset) in enumerate(settings)
+    ]
+    assert len(too_small(records)) == negligible
