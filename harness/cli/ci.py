@@ -67,8 +67,9 @@ def ci(
 
     # A mistake shows here, and not in the first job.
     command, kind = (campaign, CampaignJob) if is_plan(system) else (run, Job)
-    asked = command.make_context(f"splitbrain {command.name}", [system, *options]).params
-    asked = as_settings(asked)
+    names = click.get_current_context().help_option_names  # click keeps the first that a command is given
+    parsed = command.make_context(f"splitbrain {command.name}", [system, *options], help_option_names=names)
+    asked = as_settings(parsed.params)
     if command is campaign:
         needs, seconds = needs_of_plan(Path(system))
     else:
