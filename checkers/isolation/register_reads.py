@@ -181,7 +181,7 @@ def _look_reads_up(
             matter[action] = AMBIGUOUS
         elif status[owner[found]] == FAIL:
             if value == initial[each]:
-                source[action] = INITIAL
+                source[action], writer[action] = INITIAL, -1
             else:
                 matter[action] = ABORTED
         elif owner[found] == transaction:

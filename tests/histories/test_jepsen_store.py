@@ -118,6 +118,7 @@ def at_once(*transactions):
 
 WRITE_SKEW = at_once("[[:r 1 nil] [:w 2 1]]", "[[:r 2 nil] [:w 1 1]]")
 SERIAL = at_once("[[:w 1 1]]", "[[:r 1 1]]")
+FROM_THE_FUTURE = at_once("[[:r 1 1]]") + at_once("[[:w 1 1]]")
 
 
 @pytest.mark.parametrize(
@@ -135,6 +136,7 @@ SERIAL = at_once("[[:w 1 1]]", "[[:r 1 1]]")
         (WRITE_SKEW, "[:view-serializable :serializable]", False, "serializable view-serializable"),
         (SERIAL, "[:serializable :view-serializable]", "unknown", "view-serializable serializable"),
         (SERIAL, "[:serializable :never-heard-of]", "unknown", "never-heard-of serializable"),
+        (FROM_THE_FUTURE, "[:read-committed :strong-session-PL-2]", False, "strong-session-read-committed"),
         (SERIAL, "[:session-guarantees]", "unknown", "session-guarantees"),
     ],
 )

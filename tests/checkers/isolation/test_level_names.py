@@ -99,3 +99,11 @@ def test_update_atomic_does_not_pass_writers_of_one_key_that_miss_each_other():
     )
     with pytest.raises(splitbrain.UsageError, match="read-atomic, which holds"):
         splitbrain.check(lines, consistency="update-atomic")
+
+
+def test_a_failed_write_of_the_initial_value_hides_no_write_skew():
+    failed = {"process": 9, "f": "txn", "value": [["w", "x", None], ["w", "y", None]]}
+    reads = [["r", "x", None], ["r", "y", None]]
+    lines = [{**failed, "type": kind} for kind in ("invoke", "fail")]
+    lines += at_once([*reads, ["w", "x", 1]], [*reads, ["w", "y", 1]])
+    assert splitbrain.check(lines, consistency="serializable").valid is False
