@@ -4,6 +4,7 @@ import importlib
 import inspect
 import pkgutil
 import re
+import runpy
 import subprocess
 import sys
 from pathlib import Path
@@ -13,7 +14,7 @@ import pytest
 import splitbrain
 
 DOCS = Path(__file__).parents[2] / "docs"
-LISTED = re.findall(r"^\.\. automodule:: (\S+)$", (DOCS / "api.md").read_text(), re.MULTILINE)
+LISTED = re.findall(r"^## .*: `(\S+)`$", (DOCS / "api.md").read_text(), re.MULTILINE)
 
 
 def test_each_package_with_public_names_is_listed():
@@ -37,6 +38,12 @@ def test_dir_shows_the_public_names(name):
     """Autodoc finds those that are imported on first use only this way."""
     module = importlib.import_module(name)
     assert set(module.__all__) <= set(dir(module))
+
+
+@pytest.mark.parametrize("page", ["api.md", "commands.md"])
+def test_a_generated_list_is_up_to_date(page):
+    generate = runpy.run_path(str(DOCS / "update.py"))["LISTS"][DOCS.resolve() / page]
+    assert generate(DOCS / page) == (DOCS / page).read_text(), f"run: python docs/update.py docs/{page}"
 
 
 @pytest.mark.nightly

@@ -9,14 +9,15 @@ import pytest
 from splitbrain.cli import command as cli
 from splitbrain.plugins import registry
 from splitbrain.runner.measurements import REQUIRABLE
-from splitbrain.verdict import KINDS
+from splitbrain.systems import System
+from splitbrain.verdict import GATES, KINDS
 
 ROOT = Path(__file__).parents[2]
 PAGES = {
     path.relative_to(ROOT).as_posix(): path.read_text(encoding="utf-8")
     for path in (ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")))
 }
-COMMAND = re.compile(r"(?:^ {4}|^|`|\$ |run: )splitbrain ([a-z]+)((?: [^`#|\n]*)?)", re.MULTILINE)
+COMMAND = re.compile(r"(?:^ {4}|^|`|\$ |run: )splitbrain ([a-z]+)((?: [^`#|;\n]*)?)", re.MULTILINE)
 
 
 def first_column(page, heading):
@@ -77,6 +78,14 @@ def test_the_glossary_has_every_kind_of_violation():
     assert first_column("docs/words.md", "## Kinds of violation") == set(KINDS)
 
 
+def test_the_page_on_verdicts_has_every_sanity_check():
+    assert first_column("docs/verdicts.md", "## Sanity checks") == set(GATES)
+
+
+def test_the_page_on_extending_has_every_attribute_of_a_system():
+    assert first_column("docs/extending.md", "## The attributes of a system") == set(System.__annotations__)
+
+
 def test_the_run_in_the_readme_is_one_that_is_tested_on_the_real_server():
-    shown = re.search(r"\$ (splitbrain run .*)\n +INVALID", PAGES["README.md"])[1]
+    shown = re.search(r"picture of \S+ after (splitbrain run [^;]*);", PAGES["README.md"])[1]
     assert f"| `{shown}` | **invalid**" in PAGES["docs/databases.md"]
