@@ -151,7 +151,7 @@ def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
         }
         emit(json.dumps(document))
     else:
-        emit(f"{told}\nwritten: {', '.join(map(str, written))}\nrepeat:  splitbrain replay {output}")
+        emit(f"{told}\nstory:   {written[1]}\ndiagram: {written[2]}\nrepeat:  splitbrain replay {output}")
     return INVALID
 
 

@@ -122,7 +122,11 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
     run = {
         "ended": max(1, ended // MICROSECOND),
         "lanes": lanes(
-            faults, {name: notes.get(name, []) for name in spec.names}, resolved.system.leaders, ended
+            faults,
+            verdict["context"]["faults"],
+            {name: notes.get(name, []) for name in spec.names},
+            resolved.system.leaders,
+            ended,
         ),
         "moment": moment and moment // MICROSECOND,
         **notes_data(notes, moment),

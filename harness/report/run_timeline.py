@@ -33,20 +33,26 @@ STARTED = "started"
 
 def lanes(
     faults: Sequence[FaultRecord],
+    injected: Sequence[Mapping[str, Any]],
     notes: Mapping[str, Sequence[NodeNote]],
     leaders: Mapping[str, Leader],
     ended: int,
 ) -> list[dict[str, Any]]:
-    """Return the lanes, each with its name and its spans [begin, end, kind, text]."""
+    """Return the lanes, each with its name and its spans [begin, end, kind, text].
+
+    `injected` are the faults of the verdict's `context`, which has the crash points too.
+    """
     on: dict[str, list[list[Any]]] = defaultdict(list)
     down: dict[str, list[list[Any]]] = defaultdict(list)
     for fault in faults:
         if fault.began is None:
             continue
         span = [fault.began // MICROSECOND, (fault.cleared or ended) // MICROSECOND]
-        on[fault.fault].append([*span, "fault", ", ".join(fault.nodes)])
         for node in fault.silent:
             down[node].append([*span, "down", fault.fault])
+    for each in injected:
+        end = ended // MICROSECOND if each["ended"] is None else round(each["ended"] * 1e6)
+        on[each["fault"]].append([round(each["began"] * 1e6), end, "fault", each["effect"]])
     return [
         *({"name": name, "spans": row} for name, spans in sorted(on.items()) for row in _rows(spans)),
         *(

@@ -83,6 +83,18 @@ def test_notes_show_their_nodes_and_fields(two_leaders):
     ]
 
 
+def test_a_cycle_too_long_for_the_terminal_keeps_every_edge(operation):
+    steps = [["append", f"key{n}", n] for n in range(9)]
+    edges = [{"from": n, "to": (n + 1) % 7, "why": "ww", "text": f"edge {n} holds"} for n in range(7)]
+    evidence = {
+        "operations": [operation(n, n + 7, n, "txn", steps) for n in range(7)],
+        "circle": edges,
+        "explanation": [f"Edge {n} holds." for n in range(7)],
+    }
+    lines = witness_text.render_witness(witness_of({"evidence": evidence}), 100, max_lines=12)
+    assert [line.split("ww: ")[1] for line in lines[1:]] == [each["text"] for each in edges]
+
+
 def test_a_dependency_joins_the_read_and_the_write_that_its_sentence_names(operation):
     one = operation(0, 2, 0, "txn", [["r", "x", []], ["r", "y", []], ["append", "z", 1]])
     other = operation(1, 3, 1, "txn", [["append", "x", 1], ["append", "y", 1], ["append", "y", 7]])

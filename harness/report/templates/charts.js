@@ -137,6 +137,15 @@ function drawFaultBands(pen, x) {
   }
   pen.globalAlpha = 1;
 }
+// As many words of a text as fit into some pixels.
+function fitting(pen, text, pixels) {
+  const words = text.split(" ");
+  for (let kept = words.length; kept > 0; kept--) {
+    const part = words.slice(0, kept).join(" ") + (kept < words.length ? "\u2026" : "");
+    if (pen.measureText(part).width <= pixels) { return part; }
+  }
+  return "";
+}
 function drawLanes(pen, x, width) {
   pen.save();
   run.lanes.forEach((lane, number) => {
@@ -149,7 +158,7 @@ function drawLanes(pen, x, width) {
     pen.strokeStyle = colours.line; pen.lineWidth = 0.5;
     pen.beginPath(); pen.moveTo(GUTTER, top + LANE / 2); pen.lineTo(width, top + LANE / 2); pen.stroke();
     let free = GUTTER; // labels end here so far
-    for (const [begin, end, kind, text] of [...lane.spans].sort((one, other) => one[0] - other[0])) {
+    for (const [begin, end, kind, whole] of [...lane.spans].sort((one, other) => one[0] - other[0])) {
       const left = x(begin), wide = Math.max(2, x(end) - left);
       pen.fillStyle = colours[{ fault: "fault", leads: "plain-line", down: "panel" }[kind]];
       pen.fillRect(left, top + 1, Math.max(1.5, wide - 1), LANE - 2);
@@ -157,7 +166,8 @@ function drawLanes(pen, x, width) {
         pen.strokeStyle = colours.ink; pen.lineWidth = 1; pen.setLineDash([2, 2]);
         pen.strokeRect(left, top + 1.5, wide, LANE - 3); pen.setLineDash([]);
       }
-      if (text && left >= free - 4 && wide > pen.measureText(text).width + 8) {
+      const text = fitting(pen, whole, wide - 9);
+      if (text && left >= free - 4) {
         free = left + pen.measureText(text).width + 8;
         pen.fillStyle = kind === "down" ? colours.ink : colours.ground;
         pen.fillText(text, Math.max(left, GUTTER) + 4, top + LANE / 2);

@@ -1,7 +1,7 @@
 """A witness of transactions in SVG: a box for each, and their dependencies between the very reads and writes.
 
-The boxes stand in the order of the cycle, so each edge but the last joins two neighbours. The last one
-returns below them.
+The boxes stand in the order of the cycle, so most edges join two neighbours. A cycle that is too wide for one
+row becomes a ring: it goes on from right to left in a second row.
 """
 
 from __future__ import annotations
@@ -16,12 +16,13 @@ from .labels import tokens_of, value_text
 from .view import DEPENDENCIES
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from .view import Edge, Event, Step, Witness
 
 # Sizes in pixels.
-MARGIN, PADDING, LINE, HEAD, GAP, RETURN = 14.0, 10.0, 22.0, 42.0, 110.0, 26.0
+MARGIN, PADDING, LINE, HEAD, GAP, RETURN = 14.0, 10.0, 20.0, 42.0, 100.0, 40.0
+MAX_ROW_WIDTH = 1200.0
 MAX_WHOLE_STEPS = 6
 """A longer transaction shows only the steps that the proof uses."""
 
@@ -32,12 +33,17 @@ class _Box(NamedTuple):
     """The number of each step that is shown, with its text; None stands for steps that are folded."""
     left: float
     right: float
+    top: float
+
+    @property
+    def bottom(self) -> float:
+        return self.top + HEAD + LINE * len(self.lines)
 
     def y_of(self, step: int | None) -> float:
         """Return the middle of a step's line; for None, that of the head."""
         if step is None:
-            return MARGIN + HEAD / 2
-        return MARGIN + HEAD + LINE * ([number for number, _ in self.lines].index(step) + 0.5)
+            return self.top + HEAD / 2
+        return self.top + HEAD + LINE * ([number for number, _ in self.lines].index(step) + 0.5)
 
 
 def draw_graph(witness: Witness, name: str) -> str:
@@ -49,19 +55,37 @@ def draw_graph(witness: Witness, name: str) -> str:
         pair for edge, steps in zip(cycle, ends, strict=True) for pair in zip(edge[:2], steps, strict=True)
     }
     mentioned = tokens_of([witness.summary, *witness.story])
-    boxes: dict[int | None, _Box] = {}
-    left = MARGIN + (RETURN if cycle else 0)
-    for position in dict.fromkeys([*(edge.source for edge in cycle), *operations]):
-        operation = operations[position]
-        lines = list(_lines(operation, {step for each, step in used if each == position}, mentioned))
-        characters = max(len(operation.caption), len(_title(operation)), *(len(line) for _, line in lines))
-        boxes[position] = _Box(operation, lines, left, left + characters * MONOSPACE_PIXELS + 2 * PADDING)
-        left = boxes[position].right + (GAP if cycle else RETURN)
-    bottom = MARGIN + HEAD + LINE * max(len(box.lines) for box in boxes.values())
+    contents = [
+        (
+            operations[position],
+            list(_lines(operations[position], {n for at, n in used if at == position}, mentioned)),
+        )
+        for position in dict.fromkeys([*(edge.source for edge in cycle), *operations])
+    ]
+    boxes = {box.operation.position: box for box in _place(contents, ring=len(cycle) == len(contents))}
+    bottom = max(box.bottom for box in boxes.values())
     parts = [_draw(box, used) for box in boxes.values()]
     parts += [_arrow(edge, steps, boxes, bottom, name) for edge, steps in zip(cycle, ends, strict=True)]
-    width = max(box.right for box in boxes.values()) + RETURN + MARGIN
-    return figure(parts, width, bottom + MARGIN + (RETURN if cycle else 0), name, witness.summary)
+    width = max(box.right for box in boxes.values()) + RETURN + 2 * MARGIN
+    below = 2 * PADDING if cycle and all(box.top == MARGIN for box in boxes.values()) else 0
+    return figure(parts, width, bottom + below + MARGIN, name, witness.summary)
+
+
+def _place(contents: Sequence[tuple[Event, list[tuple[int | None, str]]]], *, ring: bool) -> Iterator[_Box]:
+    widths = [
+        max(len(operation.caption), len(_title(operation)), *(len(line) for _, line in lines))
+        * MONOSPACE_PIXELS
+        + 2 * PADDING
+        for operation, lines in contents
+    ]
+    in_two_rows = ring and len(contents) > 2 and sum(widths) + GAP * len(widths) > MAX_ROW_WIDTH
+    upper = (len(contents) + 1) // 2 if in_two_rows else len(contents)
+    columns = [n if n < upper else 2 * upper - 1 - n for n in range(len(contents))]
+    sizes = [max(width for width, at in zip(widths, columns, strict=True) if at == n) for n in range(upper)]
+    lower = MARGIN + HEAD + LINE * max(len(lines) for _, lines in contents[:upper]) + PADDING
+    for number, ((operation, lines), column) in enumerate(zip(contents, columns, strict=True)):
+        left = 2 * MARGIN + RETURN + sum(sizes[:column]) + GAP * column
+        yield _Box(operation, lines, left, left + sizes[column], MARGIN if number < upper else lower)
 
 
 def joined_steps(edge: Edge, source: Event, target: Event) -> tuple[int | None, int | None]:
@@ -116,17 +140,17 @@ def _lines(
 
 def _draw(box: _Box, used: Collection[tuple[object, int | None]]) -> str:
     operation, width, x = box.operation, box.right - box.left, box.left + PADDING
-    height = HEAD + LINE * len(box.lines)
+    height = box.bottom - box.top
     parts = [
-        element("rect", x=box.left, y=MARGIN, width=width, height=height, rx=5, class_="box"),
-        text(_title(operation), x, MARGIN + 17, "title"),
-        text(operation.caption, x, MARGIN + 34, "row"),
+        element("rect", x=box.left, y=box.top, width=width, height=height, rx=5, class_="box"),
+        text(_title(operation), x, box.top + 17, "title"),
+        text(operation.caption, x, box.top + 34, "row"),
     ]
     for row, (number, line) in enumerate(box.lines):
-        top = MARGIN + HEAD + row * LINE
+        top = box.top + HEAD + row * LINE
         if number is not None and (operation.position, number) in used:
             parts.append(element("rect", x=box.left, y=top, width=width, height=LINE, class_="bar circle"))
-        parts.append(text(line, x, top + 15, "row" if number is None else "label"))
+        parts.append(text(line, x, top + 14, "row" if number is None else "label"))
     return group(parts, class_="transaction")
 
 
@@ -139,12 +163,18 @@ def _arrow(
 ) -> str:
     source, target = boxes[edge.source], boxes[edge.target]
     y1, y2 = source.y_of(steps[0]), target.y_of(steps[1])
-    if source.left < target.left:
-        x, y = (source.right + target.left) / 2, (y1 + y2) / 2
-        path = f"M{source.right:.1f} {y1:.1f} C{x:.1f} {y1:.1f} {x:.1f} {y2:.1f} {target.left:.1f} {y2:.1f}"
-    else:
-        x, y = (source.right + target.left) / 2, bottom + RETURN * 0.8
-        around = f"h{RETURN * 0.8:.0f} V{y:.1f} H{target.left - RETURN:.1f} V{y2:.1f}"
+    if source.top != target.top:  # a turn of the ring: down at its right, or up at its left
+        down = source.top < target.top
+        x1, x2 = (source.right, target.right) if down else (source.left, target.left)
+        x, y = x2 + (RETURN if down else -RETURN) * 0.8, (y1 + y2) / 2
+        path = f"M{x1:.1f} {y1:.1f} H{x:.1f} V{y2:.1f} H{x2:.1f}"
+    elif source.top > MARGIN or source.left < target.left:
+        x1, x2 = (source.left, target.right) if source.top > MARGIN else (source.right, target.left)
+        x, y = (x1 + x2) / 2, (y1 + y2) / 2
+        path = f"M{x1:.1f} {y1:.1f} C{x:.1f} {y1:.1f} {x:.1f} {y2:.1f} {x2:.1f} {y2:.1f}"
+    else:  # the last edge of a single row returns below it
+        x, y = (source.right + target.left) / 2, bottom + 2 * PADDING
+        around = f"h{RETURN / 2:.0f} V{y:.1f} H{target.left - RETURN * 0.7:.1f} V{y2:.1f}"
         path = f"M{source.right:.1f} {y1:.1f} {around} H{target.left:.1f}"
     width = len(edge.why) * MONOSPACE_PIXELS + PADDING
     badge = element("rect", x=x - width / 2, y=y - 9, width=width, height=18, rx=9, class_="edge-badge")

@@ -57,13 +57,13 @@ def draw_bars(witness: Witness, name: str) -> str:
     for row, fault in enumerate(sorted(faults, key=lambda each: each.began)):
         begin = _x_of(fault.began, operations, x, right)
         end = right if fault.ended is None else _x_of(fault.ended, operations, x, right)
-        top, label = MARGIN / 2 + row * FAULT_ROW, f"{fault.text} {fault.until}"
+        top, label = MARGIN / 2 + row * FAULT_ROW, f"{fault.text} from {clock(fault.began)} {fault.until}"
+        start = max(MARGIN, min(begin + 4, right - len(label) * MONOSPACE_PIXELS))
         parts += [
             element("rect", x=begin - 2, y=top, width=end - begin + 4, height=height - top, class_="fault"),
-            text(clock(fault.began), MARGIN, top + 15, "fault-label"),
-            text(label, begin + 4, top + 15, "fault-label"),
+            text(label, start, top + 15, "fault-label"),
         ]
-        width = max(width, begin + 4 + len(label) * MONOSPACE_PIXELS)
+        width = max(width, start + len(label) * MONOSPACE_PIXELS)
     on_cycle = {end for edge in witness.cycle for end in edge[:2]}
     for caption, bar in zip(captions, bars.values(), strict=True):
         parts += [

@@ -41,6 +41,9 @@ def render_witness(witness: Witness, width: int = DEFAULT_WIDTH, max_lines: int 
     """Return the lines of a witness. To fit `max_lines`, what is furthest from the violation is left out."""
     limits = Limits()
     lines = _render(witness, width, limits, verbose=max_lines is None)
+    if max_lines is not None and len(lines) > max_lines and any(each.steps for each in witness.operations):
+        witness = _edges_as_rows(witness)
+        lines = _render(witness, width, limits, verbose=False)
     for name, most, least in (
         ("faults", len(witness.faults), 3),
         ("log", MAX_LOG_LINES, 6),
@@ -55,6 +58,17 @@ def render_witness(witness: Witness, width: int = DEFAULT_WIDTH, max_lines: int 
             limits = limits._replace(**{name: count})
             lines = _render(witness, width, limits, verbose=False)
     return lines
+
+
+def _edges_as_rows(witness: Witness) -> Witness:
+    """Shorten a cycle of transactions to a row for each edge: its sentence has the steps that matter."""
+    operations = {each.position: each for each in witness.operations}
+    if not witness.cycle or any(edge.source not in operations for edge in witness.cycle):
+        return witness
+    rows = [operations[edge.source]._replace(label=f"{edge.why}: {edge.text}") for edge in witness.cycle]
+    told = {f"{edge.text}.".lower() for edge in witness.cycle}
+    story = [each for each in witness.story if each.lower() not in told]
+    return witness._replace(operations=[], cited=rows, faults=[], story=story)
 
 
 def _render(witness: Witness, width: int, limits: Limits, *, verbose: bool) -> list[str]:

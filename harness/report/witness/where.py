@@ -68,10 +68,13 @@ def where_and_when(
     timed = [each for each in events if each.time is not None]
     if not timed:
         return "", None
-    last = next((each for each in timed if each.blamed), max(timed, key=_end))
+    # In a cycle with a single rw edge, the transaction at its source made a stale read.
+    readers = [edge.source for edge in edges if edge.why == "rw"]
+    named = [each for each in timed if each.blamed or [each.position] == readers]
+    last = named[0] if named else max(timed, key=_end)
     begin, moment = last.time or 0.0, _end(last)
     nodes = [last.node]
-    if last.blamed or last.says or last.position is None:
+    if named or last.says or last.position is None:
         sentence = _happened(last)
     else:
         begin, nodes = min(each.time or 0.0 for each in timed), sorted({each.node for each in timed} - {""})
@@ -79,7 +82,7 @@ def where_and_when(
         sentence = f"These operations ran{on} from {clock(begin)} to {clock(moment)}"
     if faults is None:
         return (f"{sentence}." if last.node else ""), moment
-    sentence += f", {_faults_then(begin, moment, nodes, faults, faults_around(events, faults))}."
+    sentence += f", {_faults_then(begin, moment, nodes, events, faults)}."
     before = {edge.source for edge in edges if edge.why == "real-time" and edge.target == last.position}
     earlier = [each for each in timed if each.position in before and each.node]
     if last.blamed and earlier:
@@ -95,33 +98,41 @@ def _end(event: Event) -> float:
 def _happened(event: Event) -> str:
     at = f"at {clock(_end(event))}"
     if event.position is None:
-        return f"{event.node} noted `{event.label}` {at}" if event.label else f"{event.node} ended {at}"
+        return f"It showed on {event.node} {at}" if event.label else f"{event.node} ended {at}"
     name = (
         f"`{event.label}`"
         if len(event.label) <= MAX_LABEL_CHARS
         else f"the operation at position {event.position}"
     )
+    if event.steps:
+        name = f"transaction {event.position}"
     if event.complete is None:
         return f"A client sent {name}{event.node and ' to '}{event.node} {at}"
     return f"{event.node or 'The system'} answered {name} {at}"
 
 
 def _faults_then(
-    begin: float, end: float, nodes: Sequence[str], faults: Sequence[Fault], around: Sequence[Fault]
+    begin: float, end: float, nodes: Sequence[str], events: Sequence[Event], faults: Sequence[Fault]
 ) -> str:
-    """Name the faults that were on, those that hit the nodes first; and the last one that had hit them."""
+    """Name the faults that were on, and the last one before if it bears more on the witness."""
     if not faults:
         return "with no fault injected"
 
-    def hits(fault: Fault) -> bool:
-        return any(node in fault.nodes for node in nodes)
+    def bearing(fault: Fault) -> int:
+        """Return 2 if it hit the nodes on which the violation showed, 1 if others of the witness."""
+        return (
+            2
+            if any(each in fault.nodes for each in nodes)
+            else any(each.node in fault.nodes for each in events)
+        )
 
-    on = sorted((each for each in faults if each.is_on(begin, end)), key=lambda each: not hits(each))
+    on = sorted((each for each in faults if each.is_on(begin, end)), key=bearing, reverse=True)
     named = [f"{each.text} since {clock(each.began)}" for each in on[:MAX_NAMED_FAULTS]]
     more = [f"{len(on) - len(named)} more"] if len(on) > len(named) else []
     clauses = [f"during {listed([*named, *more])}"] if on else []
-    over = [each for each in around if each not in on and each.began <= end]
-    last = max(over, key=lambda each: (hits(each), each.ended or 0.0), default=None)
-    if last is not None and (not on or (hits(last) and not hits(on[0]))):
-        clauses.append(f"after {last.text}, which ended at {clock(last.ended or 0.0)}")
+    over = [each for each in faults_around(events, faults) if each not in on and each.began <= end]
+    last = max(over, key=lambda each: (bearing(each), each.ended or 0.0), default=None)
+    if last is not None and (not on or bearing(last) > bearing(on[0])):
+        place = 1 if on and bearing(on[0]) else 0
+        clauses.insert(place, f"after {last.text}, which ended at {clock(last.ended or 0.0)}")
     return ", and ".join(clauses) or "before any fault"
