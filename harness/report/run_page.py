@@ -156,7 +156,9 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         remarks=[printable(str(each)) for each in verdict["remarks"]],
         faults=list(_faults(faults, verdict["measurements"].get("recoveries", ()))),
         measured=measured_rows(verdict["measurements"]),
-        sensitivity=[line.strip() for line in sensitivity_lines(verdict.get("sensitivity"), ENDLESS)],
+        sensitivity=[
+            line.strip().removeprefix("- ") for line in sensitivity_lines(verdict.get("sensitivity"), ENDLESS)
+        ],
         diagram=diagram,
         no_diagram=no_diagram,
         logs=list(log_excerpts(directory, outcome, moment)),

@@ -12,6 +12,8 @@ if TYPE_CHECKING:
 
 CHARACTER = 6.1
 """The width of a character of the small font, in pixels; about."""
+MIN_SCALE = 0.75
+"""A `figure` shrinks this far to fit the page, and scrolls beyond."""
 MONOSPACE_PIXELS = 7.5
 """The width of a character in a `figure`."""
 
@@ -87,6 +89,7 @@ def figure(parts: Iterable[str], width: float, height: float, name: str, title: 
         viewBox=f"0 0 {width:.0f} {height:.0f}",
         width=f"{width:.0f}",
         height=f"{height:.0f}",
+        style=f"min-width: {width * MIN_SCALE:.0f}px",
         xmlns="http://www.w3.org/2000/svg",
     )
 

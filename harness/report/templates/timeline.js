@@ -62,7 +62,11 @@ function show(number) {
 }
 function home() {
   const chosen = [...marks.keys()];
-  if (!chosen.length) { lookAt(lowest(), begins[Math.min(count - 1, 120)]); return; }
+  if (!chosen.length) {
+    const moment = time && data.run?.moment, start = moment ? Math.max(0, first(count, (i) => time[i] >= moment) - 80) : 0;
+    lookAt(begins[start], begins[Math.min(count - 1, start + 120)]);
+    return;
+  }
   const low = Math.min(...chosen.map((i) => begins[i])), high = Math.max(...chosen.map((i) => ends[i]));
   const centre = indexOf(spots[spot].focus);
   const near = chosen.every((i) => Math.abs(i - centre) < 300);

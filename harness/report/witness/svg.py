@@ -60,7 +60,7 @@ def draw_bars(witness: Witness, name: str) -> str:
         top, label = MARGIN / 2 + row * FAULT_ROW, f"{fault.text} from {clock(fault.began)} {fault.until}"
         start = max(MARGIN, min(begin + 4, right - len(label) * MONOSPACE_PIXELS))
         parts += [
-            element("rect", x=begin - 2, y=top, width=end - begin + 4, height=height - top, class_="fault"),
+            element("rect", x=begin - 6, y=top, width=end - begin + 12, height=height - top, class_="fault"),
             text(label, start, top + 15, "fault-label"),
         ]
         width = max(width, start + len(label) * MONOSPACE_PIXELS)
