@@ -45,7 +45,7 @@ KINDS = {
     "OWNER": "a shard that two groups served at a time",
     "SESSION": "a session saw an older state than before, or missed its own write",
     "SMS": "state-machine safety",
-    "VALIDITY": "a value was chosen that nobody had proposed",
+    "VALIDITY": "a value was chosen that was never proposed",
 }
 """The kinds of violations in words. A promise of a user's own may have others."""
 

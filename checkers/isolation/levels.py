@@ -46,7 +46,7 @@ BANKS = ("bank", "overdraft-bank")
 
 ANOMALIES = {
     "duplicate-elements": "an element was appended once and read twice",
-    "garbage-read": "something was read that nobody wrote",
+    "garbage-read": "a value was read that was never written",
     "incompatible-order": "what was read fits no order of the writes",
     "G1a": "aborted read",
     "dirty-update": "a write based on an aborted one",

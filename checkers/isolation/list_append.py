@@ -183,7 +183,7 @@ class ListAppends:
         owner, did = self.transactions.owner, self.did(action)
         if anomaly in ("duplicate-elements", "garbage-read"):
             element = show(self.transactions.value(action)[other])
-            text = f"{did}, {'which holds' if anomaly[0] == 'd' else 'and nobody appended'} {element}"
+            text = f"{did}, {'which holds' if anomaly[0] == 'd' else 'and no transaction appended'} {element}"
             return Flaw(anomaly, text + " twice" * (anomaly[0] == "d"), (int(owner[action]),), times)
         text = {
             "incompatible-order": f"{did}, and {self.did(other)}",

@@ -151,7 +151,7 @@ class RwRegisters:
         owner, did = self.transactions.owner, self.did(action)
         theirs = self.did(other) if other >= 0 else ""
         text = {
-            "garbage-read": f"{did}, and nobody wrote that",
+            "garbage-read": f"{did}, and no transaction wrote that",
             "G1a": f"{did}, but {theirs} and failed",
             "G1b": f"{did}, but {theirs} and then another value",
             "internal": f"{did}, although {theirs} before",

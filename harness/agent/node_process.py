@@ -72,7 +72,7 @@ class Incarnation:
     def error(self, node: str, status: int) -> str:
         """Say what on this machine ended it, if it was neither the node's own code nor one of us."""
         if self.failure:
-            return f"Trouble on this machine ended {node}: {self.failure}"
+            return f"An error on this machine ended {node}: {self.failure}"
         if self.raised:
             return ""
         code = os.waitstatus_to_exitcode(status)

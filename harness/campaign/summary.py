@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 OUTCOMES = ("valid", "invalid", "unknown", FAILED)
 NAMED = 5
 """Runs that could not be carried out and are told of one by one."""
-GONE = "{} failed, but what they left in the store was removed, so nobody can say whether it is known."
+GONE = "{} failed, but what they left in the store was removed, so it can't be matched with a finding."
 
 
 class TestCounts:

@@ -23,7 +23,9 @@ COMMAND = re.compile(r"(?:^ {4}|^|`|\$ |run: )splitbrain ([a-z]+)((?: [^`#|;\n]*
 def first_column(page, heading):
     """Return what the first column of the table below a heading names."""
     table = PAGES[page].partition(heading)[2].partition("---|\n")[2].partition("\n\n")[0]
-    return {name.strip("` ").split()[0] for row in table.split("\n") for name in row.split("|")[1].split(",")}
+    return {
+        name.strip("`* ").split()[0] for row in table.split("\n") for name in row.split("|")[1].split(",")
+    }
 
 
 def anchors(text):

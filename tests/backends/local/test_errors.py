@@ -35,7 +35,7 @@ def test_a_node_whose_notes_can_not_be_written_has_no_bug(one):
     notes.symlink_to("/dev/full")
     assert "No space left on device" in one.attempt(Restart("n1")).error
     assert one.once(NodeExited).error == (
-        "Trouble on this machine ended n1: "
+        "An error on this machine ended n1: "
         "The notes of n1 can't be written: No space left on device; make room and run again."
     )
 

@@ -50,4 +50,4 @@ def test_null_is_wrong_where_a_register_began_with_a_value():
 def test_a_read_of_what_nobody_wrote_is_told_whatever_the_last_transaction_did():
     lines = [{"process": 0, "type": kind, "f": "txn", "value": [["r", "x", 5]]} for kind in ("invoke", "ok")]
     lines.append({"process": 1, "type": "invoke", "f": "txn", "value": [["r", "x", None]]})
-    assert "nobody wrote that" in check_history(build_history(lines), RwRegister).reason
+    assert "no transaction wrote that" in check_history(build_history(lines), RwRegister).reason
