@@ -177,3 +177,8 @@ def test_the_page_says_how_far_a_test_looked(conclude):
     section = render_campaign_page(summary).partition("How far it looked")[2]
     assert "3 nodes in 1 run, 5 nodes in 1 run. The runs reached 3 states." in section
     assert "It had 2 runs, which are too few" in section
+
+
+def test_the_verdict_counts_the_runs_that_were_unknown(conclude):
+    summary = conclude(VALID, VALID, {"verdict": "unknown", "reason": "a stall"}, plan='faults = "kill"\n')
+    assert summary["reason"].startswith("No violation in 3 runs. 1 of the runs was UNKNOWN.")

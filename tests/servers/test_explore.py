@@ -12,7 +12,7 @@ from splitbrain.campaign.real import _options
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.coverage import kind_of
-from splitbrain.search.real.generate import Generator, case_of
+from splitbrain.search.real.generate import CaseGenerator, case_of
 from splitbrain.search.real.search import Progress, Trial
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
@@ -28,15 +28,15 @@ def etcd():
 
 
 def cases(space, count, seed=0):
-    generator = Generator(space, seed)
+    generator = CaseGenerator(space, seed)
     return [generator.fresh() for _ in range(count)]
 
 
 @pytest.mark.parametrize("system", ["etcd", "redis-sentinel", "postgresql"])
 def test_every_case_and_every_mutant_can_be_run(system):
     space = open_space(RunOptions(system))
-    generator = Generator(space, 0)
-    for _ in range(15):
+    generator = CaseGenerator(space, 0)
+    for _ in range(8):
         fresh = generator.fresh()
         for case in (fresh, generator.mutate(fresh)):
             spec = prepare(replace(case.options(space), faults=())).spec

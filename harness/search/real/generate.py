@@ -41,7 +41,9 @@ CASE_LENGTH = 2.0
 """A case gets episodes until they last this many times the recovery time, or there are `MOST_EPISODES`."""
 MOST_EPISODES = 4
 CANDIDATES = 20
+"""Random episodes of which the least tried is taken."""
 LONG_BONUS = 0.5
+"""A long fault has the effects of a short one and more, so an untried long one goes first."""
 BLOCK_SEEDS = 100
 ALONE_SECONDS = 0.6
 """A fault is on for this long before the next one begins."""
@@ -49,11 +51,11 @@ STALLS = {"slow-disk": "delay"}
 """Faults with a parameter that, set to the fault's whole length, turns a slowdown into a stall."""
 
 
-class Generator:
+class CaseGenerator:
     """Makes the cases of one search. It remembers which combinations it has handed out."""
 
     def __init__(self, space: Space, seed: int) -> None:
-        self.tried: Counter[tuple[object, ...]] = Counter()
+        self._tried: Counter[tuple[object, ...]] = Counter()
         self._space = space
         self._random = Random(f"real-search/{seed}")
         self._seeds = count(seed)
@@ -66,12 +68,12 @@ class Generator:
         usual_size, *other_sizes = space.rooms
         case = Case(
             seed=next(self._seeds),
-            workload=min(_shuffled(space.workloads, random), key=lambda each: self.tried["workload", each]),
+            workload=min(_shuffled(space.workloads, random), key=lambda each: self._tried["workload", each]),
             nodes=random.choice(other_sizes) if other_sizes and random.random() < 0.15 else usual_size,
             settings=self._settings(),
             is_heavy=space.varies_load and may_be_heavy and random.random() < 0.25,
         )
-        self.tried["workload", case.workload] += 1
+        self._tried["workload", case.workload] += 1
         tasks = self._some_tasks()
         if may_be_heavy and self._outage_is_due(seconds):
             return self._outage(case, tasks)
@@ -99,7 +101,7 @@ class Generator:
             length = random.choice([each for each in LENGTHS if each != kept.length])
             main = self._fault(case, kept.faults[0].fault, 0.0, self._seconds(*LENGTHS[length]))
             kept = self._episode(case, main, length, self._some_tasks())
-        self.tried.update(combinations(case, kept))
+        self._tried.update(combinations(case, kept))
         episodes = [kept]
         if change == "neighbour" or kept.seconds < self._space.system.recovery:
             episodes.append(self._least_tried(case, self._some_tasks(), seconds - kept.seconds))
@@ -109,15 +111,15 @@ class Generator:
         space = self._space
         can_spare = all(room.spare for room in next(iter(space.rooms.values())))
         fits = min(OUTAGE_LENGTH[1] * space.system.recovery, LONGEST_SECONDS) <= seconds
-        cases = sum(self.tried["workload", each] for each in space.workloads)
-        is_behind = self.tried[OUTAGE,] + 1 <= OUTAGE_SHARE * cases
+        cases = sum(self._tried["workload", each] for each in space.workloads)
+        is_behind = self._tried[OUTAGE,] + 1 <= OUTAGE_SHARE * cases
         return can_spare and fits and is_behind and any(each in space.faults for each in OUTAGE_FAULTS)
 
     def _outage(self, case: Case, tasks: Sequence[str]) -> Case:
         random, space = self._random, self._space
         names = _shuffled([each for each in OUTAGE_FAULTS if each in space.faults], random)
-        name = min(names, key=lambda each: self.tried[OUTAGE, case.workload, each])
-        self.tried.update([(OUTAGE,), (OUTAGE, case.workload, name)])
+        name = min(names, key=lambda each: self._tried[OUTAGE, case.workload, each])
+        self._tried.update([(OUTAGE,), (OUTAGE, case.workload, name)])
         settings = {name: random.choice(values) for name, values in space.variations.items()}
         case = replace(case, nodes=next(iter(space.rooms)), settings=settings, is_heavy=space.varies_load)
         main = self._fault(case, name, 0.0, self._seconds(*OUTAGE_LENGTH), may_be_wild=False)
@@ -135,14 +137,12 @@ class Generator:
 
     def _least_tried(self, case: Case, tasks: Sequence[str], seconds: float) -> Episode:
         def novelty(episode: Episode) -> tuple[bool, float]:
-            scores = [1 / (1 + self.tried[each]) for each in combinations(case, episode)]
-            # A long fault has the effects of a short one and more, so its combinations come first.
-            return episode.seconds <= seconds, sum(scores) + LONG_BONUS * (episode.length == "long") * scores[
-                1
-            ]
+            scores = [1 / (1 + self._tried[each]) for each in combinations(case, episode)]
+            bonus = LONG_BONUS * scores[1] if episode.length == "long" else 0.0
+            return episode.seconds <= seconds, sum(scores) + bonus
 
         best = max((self._random_episode(case, tasks) for _ in range(CANDIDATES)), key=novelty)
-        self.tried.update(combinations(case, best))
+        self._tried.update(combinations(case, best))
         return best
 
     def _random_episode(self, case: Case, tasks: Sequence[str]) -> Episode:
@@ -207,7 +207,7 @@ def case_of(space: Space, seed: int, seconds: float) -> Case:
 
     The seeds of one block share a generator, so together they cover its combinations as a search does.
     """
-    generator = Generator(space, seed - seed % BLOCK_SEEDS)
+    generator = CaseGenerator(space, seed - seed % BLOCK_SEEDS)
     return [generator.fresh(seconds) for _ in range(seed % BLOCK_SEEDS + 1)][-1]
 
 

@@ -17,7 +17,7 @@ from ...findings.fingerprint import fingerprint
 from ...store.directory import RunDirectory, move_run
 from ...support.workers import cores
 from .coverage import features_of, leader_changes
-from .generate import Generator
+from .generate import CaseGenerator
 from .runs import Capacity, RunProcess, write_plan
 
 if TYPE_CHECKING:
@@ -92,7 +92,7 @@ class Search:
     def __init__(self, space: Space, store: Path, budget: Budget, seed: int) -> None:
         self.progress = Progress()
         self._space, self._store, self._budget = space, store, budget
-        self._generator = Generator(space, seed)
+        self._generator = CaseGenerator(space, seed)
         self._random = Random(seed)
         self._corpus: list[tuple[Case, frozenset[Feature]]] = []
         self._running: dict[RunProcess, tuple[Case, Plan]] = {}
