@@ -82,5 +82,7 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
         found["shrunk"] = shrink_run(RunDirectory(Path(found["run"])), found["kind"], seconds=shrink_seconds)
         if found["shrunk"]["interrupted"]:
             break
-    emit(json.dumps(verdict) if json_output else render_search(verdict))
+    runs = [RunDirectory(Path(each["run"])) for each in verdict["violations"][:1]]
+    first = runs[0].read("verdict.json") if runs else None
+    emit(json.dumps(verdict) if json_output else render_search(verdict, first))
     return exit_code(verdict)

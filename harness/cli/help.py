@@ -110,11 +110,13 @@ TOPICS = {
     "explore": (
         Topic(
             "What is tested",
-            "--nodes --setting --workload --faults --promise --bug",
+            "--on --nodes --setting --workload --faults --promise --bug",
             "raft --faults partition",
         ),
         _BUILDS,
-        Topic("How long", "--time --seeds --seed --jobs --keep-going", "raft --seeds 1000 --keep-going"),
+        Topic(
+            "How long", "--time --seeds --seed --jobs --keep-going --shrink", "raft --seeds 1000 --keep-going"
+        ),
         Topic("Other ways to search", "--every-crash --case --guided", "kv --every-crash"),
         Topic("Output", "--coverage --store --verbose --json", "raft --coverage"),
     ),

@@ -1,7 +1,6 @@
-"""What campaigns reached, as a table for each workload: milestones, rules and notes, by the fault on.
+"""Coverage of a search, as a table for each workload: milestones, rules and notes by active fault.
 
-What nothing reached comes first, then what was reached under the fewest faults: that is where a search has
-shown the least.
+The least covered rows come first.
 """
 
 from __future__ import annotations

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from bisect import bisect_left
 from typing import TYPE_CHECKING, Any
 
@@ -62,15 +63,29 @@ def render_explanation(
     width = terminal_width() if width is None else width
     tested = [*what_was_tested(verdict, width, verbose=False), *limits(verdict, width, verbose=False)]
     if verdict.get("violations"):
+        evidence = [each.get("evidence") or {} for each in verdict["violations"]]
+        if any(each.get("operations") or each.get("cited_operations") for each in evidence):
+            tested += wrap(POSITIONS, width)
         sections = every_violation(verdict, headline(verdict, width, colour=colour), width)
-        return joined(
-            [*sections, [*tested, *wrap(POSITIONS, width), *wrap(where_the_proof_is(verdict), width)]]
-        )
+        return joined([*sections, [*tested, *_proof_lines(verdict, width)]])
     head = headline({**verdict, "reason": paragraph(verdict, with_proof=False)}, width, colour=colour)
     if verdict["valid"] is not True:
         return joined([[*head, *indented(tested)]])
     order = list(_orders(history, proof, width)) if history is not None and proof is not None else []
-    return joined([[*head, *indented(tested)], order, wrap(where_the_proof_is(verdict), width)])
+    return joined([[*head, *indented(tested)], order, _proof_lines(verdict, width)])
+
+
+def _proof_lines(verdict: Mapping[str, Any], width: int) -> list[str]:
+    """Return the commands that re-check a run's verdict; for a file, how to get its certificate."""
+    proofs = [
+        each["certificate"]
+        for each in verdict["checks"]
+        if each.get("certificate") and each["valid"] == verdict["valid"]
+    ]
+    if not verdict.get("run") or not proofs or where_the_proof_is(verdict) == OWN_MODEL:
+        return wrap(where_the_proof_is(verdict), width)
+    run = str(verdict["run"])
+    return [f"verify: splitbrain verify {shlex.quote(f'{run}/{each}')} {shlex.quote(run)}" for each in proofs]
 
 
 def where_the_proof_is(verdict: Mapping[str, Any]) -> str:

@@ -33,7 +33,7 @@ class ExplorationLine(LiveLine):
 
 
 def campaign_line(*, runs: int, virtual: float, violations: int, seconds: float) -> str:
-    """Return the state of a campaign as one line; `virtual` is hours."""
+    """Return the state of a search as one line; `virtual` is hours."""
     rate = runs / seconds if seconds > 0 else 0.0
     return (
         f"{seconds:6.1f} s  {plural(runs, 'run')}  {rate:,.1f} runs/s  {virtual:.2f} virtual hours  "
@@ -79,7 +79,7 @@ def render_campaign(
             if each["file"] not in (None, worst["file"])
             else []
         )
-    return _with_first(head, worst, first, [[*found, *limits], coverage, _commands(worst["file"])], width)
+    return with_found(head, worst, first, [[*found, *limits], coverage, _commands(worst["file"])], width)
 
 
 def render_crashes(verdict: Mapping[str, Any], first: Mapping[str, Any] | None = None) -> str:
@@ -106,10 +106,10 @@ def render_crashes(verdict: Mapping[str, Any], first: Mapping[str, Any] | None =
     ]
     file, *others = verdict["files"].values()
     commands = [*_commands(file), *(f"repeat: splitbrain replay {shlex.quote(each)}" for each in others)]
-    return _with_first(head, verdict["violations"][0], first, [[*points, tried], commands], width)
+    return with_found(head, verdict["violations"][0], first, [[*points, tried], commands], width)
 
 
-def _with_first(
+def with_found(
     head: Sequence[str],
     found: Mapping[str, Any],
     run: Mapping[str, Any] | None,

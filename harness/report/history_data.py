@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from splitbrain.histories import History
 
 MOST_OPERATIONS = 1_000_000
-"""Operations that a page holds; of a longer history those around the first violation."""
+"""A page holds no more: of a longer history, only those around the first violation."""
 MOST_FAULTS = 2_000
 LABEL = 40
 ORDER_RANKED = "linearizations"
@@ -132,12 +132,12 @@ def key_text(key: Any) -> str:
 
 
 def _labels(history: History, chosen: range) -> Iterator[str]:
-    """Say what each operation did. Equal ones are said once: words take longer than all else here."""
+    """Yield the label of each operation. Labels are cached, since they take most of the time here."""
     said: dict[tuple[Any, ...], str] = {}
     for index in chosen:
         value, result, applied = history.values[index], history.results[index], index not in history.unapplied
         plain = (history.f[index], history.status[index], applied, value, result)
-        # Only of numbers and texts is equal the same: True is 1, and lists can't be looked up.
+        # Only numbers and strings are safe cache keys: True equals 1, and lists are unhashable.
         known = type(value) in _PLAIN and type(result) in _PLAIN
         text = said.get(plain) if known else None
         if text is None:

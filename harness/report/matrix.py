@@ -26,7 +26,7 @@ class MatrixLine(LiveLine):
 def render_matrix(matrix: Mapping[str, Any]) -> str:
     """Return a matrix for people."""
     width = terminal_width()
-    lines = [*wrap(f"{WORDS[matrix['valid']]}: {matrix['reason']}", width), ""]
+    lines = [*wrap(f"{WORDS[matrix['valid']]}  {matrix['reason']}", width), ""]
     rows = [_row(bug, cell) for bug in matrix["bugs"] for cell in bug["cells"] if cell["tries"]]
     lines += [render_table(rows, list(rows[0])), ""] if rows else []
     seen = (kind for bug in matrix["bugs"] for cell in bug["cells"] for kind in cell["kinds"])

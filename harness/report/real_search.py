@@ -6,13 +6,13 @@ import shlex
 from typing import TYPE_CHECKING, Any
 
 from ..runner.members import as_typed
-from .text import plural, printable, shorten, terminal_width, wrap
+from .explore import with_found
+from .text import GAP, plural, printable, shorten, terminal_width, wrap
+from .verdict import headline, joined
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-WORDS = {True: "VALID", False: "INVALID", "unknown": "UNKNOWN"}
-FINDINGS_IN_FULL = 2
 FAULTS_SHOWN = 5
 SUMMARY_CHARACTERS = 300
 
@@ -25,29 +25,26 @@ def progress_line(*, seconds: float, runs: int, running: int, findings: int, see
     )
 
 
-def render_search(verdict: Mapping[str, Any]) -> str:
-    """Return the verdict of a search for people: its findings, or else what it covered."""
+def render_search(verdict: Mapping[str, Any], first: Mapping[str, Any] | None = None) -> str:
+    """Return the verdict of a search, with the witness in `first`, the verdict of its first finding's run."""
     width = terminal_width()
-    lines = wrap(f"{WORDS[verdict['valid']]}  {verdict['reason']}", width)
-    for each in verdict["violations"][:FINDINGS_IN_FULL]:
-        lines += ["", *_finding(each, width)]
-    for each in verdict["violations"][FINDINGS_IN_FULL:]:
-        lines.append(f"Also {each['finding']}: splitbrain report {shlex.quote(each['run'])}")
+    head = headline(verdict, width)
     if not verdict["violations"]:
-        for sentence in _covered(verdict):
-            lines += wrap(sentence, width)
+        limits = [line for sentence in _covered(verdict) for line in wrap(sentence, width, GAP)]
+        commands = []
         for each in verdict["undecided"]["seeds"][:1]:
-            lines += wrap(f"The first undecided run: {_brief(each['reason'])}", width)
-            lines += [f"report: splitbrain report {shlex.quote(each['run'])}"] if each["run"] else []
-    return "\n".join(lines)
+            limits += wrap(f"The first undecided run: {_brief(each['reason'])}", width, GAP)
+            commands += [f"report: splitbrain report {shlex.quote(each['run'])}"] if each["run"] else []
+        return joined([[*head, *limits], commands])
+    found, *others = verdict["violations"]
+    also = [f"Also {each['finding']}: splitbrain report {shlex.quote(each['run'])}" for each in others]
+    return with_found(head, found, first, [_finding(found, width), also], width)
 
 
 def _finding(found: Mapping[str, Any], width: int) -> list[str]:
     settings = f" and {as_typed(found['settings'])}" if found["settings"] else ""
-    lines = wrap(f"{found['finding']}: {_brief(found['summary'])}", width)
-    lines += wrap(
-        f"Found after {found['found_after']:.0f} s, with the workload {found['workload']}{settings}.", width
-    )
+    how = f"after {found['found_after']:.0f} s, with the workload {found['workload']}{settings}"
+    lines = wrap(f"Found {found['finding']} {how}.", width)
     if shrunk := found.get("shrunk"):
         run = shlex.quote(shrunk["files"][1] if shrunk["repeated"] else found["run"])
         lines += [*render_shrunk(shrunk, "--shrink").splitlines(), f"plan:   {shrunk['files'][0]}"]

@@ -54,7 +54,7 @@ ENDLESS = 1_000_000
 
 
 def write_report(directory: RunDirectory) -> tuple[Path, dict[str, Any]]:
-    """Write `report.html` into a run directory; return its path, and the verdict that it tells.
+    """Write `report.html` into a run directory; return its path, and the verdict.
 
     Raises:
         UsageError: the directory is not of a run, or its files can't be read.
@@ -70,7 +70,7 @@ def write_report(directory: RunDirectory) -> tuple[Path, dict[str, Any]]:
 
 
 def report_page(directory: RunDirectory) -> str:
-    """Return the report of a run: the one that was written after its verdict, or a new one, which is kept.
+    """Return the report of a run: the stored one if it is newer than the verdict, or else a new one.
 
     Raises:
         UsageError: the files of the run can't be read.
@@ -87,7 +87,7 @@ def report_page(directory: RunDirectory) -> str:
 
 
 def kept_verdict(directory: RunDirectory) -> dict[str, Any]:
-    """Return the verdict that a run ended with; if its files changed since, or it has none, a new one."""
+    """Return the stored verdict of a run. Judge it again if it has none, or its files have changed."""
     record = read_record(directory)
     if record.outcome is not None and not damage(directory, record):
         try:
@@ -177,7 +177,7 @@ def with_stored_context(
     if "context" in verdict:
         return verdict
     violations = [
-        Violation(each["kind"], each["summary"], each["evidence"]) for each in verdict["violations"]
+        Violation(each["kind"], each["summary"], each.get("evidence") or {}) for each in verdict["violations"]
     ]
     return {**verdict, "context": context_of(violations, history, notes=notes, faults=faults)}
 
@@ -272,7 +272,7 @@ def _seconds(value: float | None) -> str:
 def _diagram(
     spec: RunSpec, resolved: Resolved, outcome: Outcome | None, verdict: Mapping[str, Any]
 ) -> tuple[str, str]:
-    """Draw the messages of a simulated run that broke a promise; or say why that can't be done."""
+    """Return the message diagram of an invalid simulated run, or else the reason why there is none."""
     if spec.on != "sim" or verdict["valid"] is not False or outcome is None:
         return "", ""
     from ..simulation.check_case import assess  # noqa: PLC0415  only simulated runs need it

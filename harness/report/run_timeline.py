@@ -1,8 +1,7 @@
-"""What stands beside a run's operations on its page: faults, leaders and the nodes' notes, on one time axis.
+"""The lanes of a report's overview (faults and leaders), and the nodes' notes, as data for its script.
 
-A lane for each kind of fault shows when it was on; a lane for each member when it said that it led, and when
-it was down, paused or held up by a slow disk. A member that is cut off may go on saying so: that is what a
-reader wants to see. Times are microseconds since the run began, as the page's script takes them.
+Each kind of fault has a lane, and so has each node. A node's lane shows the role that it claims, even while
+it is cut off and another node has that role. Times are microseconds since the run began.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ if TYPE_CHECKING:
 
 MICROSECOND = 1000
 MOST_NOTES = 100_000
-"""Notes that a page holds. A node may note a hundred times what its clients ask for."""
+"""A page holds no more; a run can have a hundred notes for each operation."""
 NOTE = 160
 """Longest note, in characters."""
 STARTED = "started"
@@ -107,8 +106,8 @@ def _leading(notes: Sequence[NodeNote], leaders: Mapping[str, Leader], ended: in
 def notes_data(notes: Mapping[str, Sequence[NodeNote]], near: int | None) -> dict[str, Any]:
     """Return the notes of all nodes by time, as the script takes them.
 
-    Of too many, each kind has the same share, those nearest to the time `near` (nanoseconds): so elections
-    stay, and what every operation causes goes.
+    If there are too many, each kind keeps an equal share, nearest to the time `near` (nanoseconds). So rare
+    notes such as elections all stay.
     """
     names = list(notes)
     by_kind: dict[str, list[tuple[int, int, NodeNote]]] = defaultdict(list)

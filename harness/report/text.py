@@ -31,7 +31,7 @@ def terminal_width() -> int:
 
 
 def colours_wanted() -> bool:
-    """Whether standard output is a terminal whose owner has not asked for plain text (NO_COLOR)."""
+    """Whether standard output is a colour terminal, and NO_COLOR is not set."""
     return sys.stdout.isatty() and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
 
 
@@ -45,7 +45,7 @@ def shorten(text: str, longest: int) -> str:
 
 
 def as_json(value: Any, longest: int = 60) -> str:
-    """Return a value as JSON on one line, shortened; JSON escapes only some of what steers a terminal."""
+    """Return a value as JSON on one line, shortened and without control characters."""
     return shorten(printable(json.dumps(value, ensure_ascii=False, default=str)), longest)
 
 

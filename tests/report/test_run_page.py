@@ -1,6 +1,7 @@
 """The report of a run: what it says without a browser, and of which runs there is one."""
 
 import json
+import re
 import shutil
 
 import pytest
@@ -80,3 +81,19 @@ def test_the_timeline_of_an_invalid_run_comes_before_its_sanity_checks(run, tmp_
     assert main([*seeded, "--store", str(tmp_path / "store")]) == 1
     assert timeline_is_first(tmp_path / "store" / "kv" / "latest")
     assert not timeline_is_first(run)
+
+
+def test_a_crash_is_told_with_its_time_and_fault_and_when_service_stopped(tmp_path, capsys):
+    seeded = ("run", "kv", "--on", "sim", "--bug", "dies-of-garbage", "--seed", "1", "--rate", "20")
+    assert main([*seeded, "--time-limit", "6", "--store", str(tmp_path)]) == 1
+    told = capsys.readouterr().out
+    assert told.count("\n") <= 30
+    assert re.search(r"n1 ended at 0\.5\d\d s, during hostile-clients \(n1\) since 0\.500 s", told)
+    assert re.search(r"The system stopped serving at 0\.\d s", told)
+
+
+def test_a_valid_run_takes_twelve_lines_at_most_and_verbose_adds_its_measurements(run, capsys):
+    assert main(["check", str(run)]) == 0
+    assert capsys.readouterr().out.count("\n") <= 12
+    main(["check", str(run), "--verbose"])
+    assert "99th percentile" in capsys.readouterr().out

@@ -75,6 +75,13 @@ def test_a_read_of_a_set_names_the_missing_element(operation):
     )
 
 
+def test_a_whole_read_of_a_long_set_names_the_added_element_that_it_lacks(operation):
+    read = operation(2, 3, 0, "read", None, result=list(range(50)))
+    assert "read 50 elements, without 77" in render_witness(
+        {"operations": [operation(0, 1, 0, "add", 77), read]}
+    )
+
+
 def test_notes_show_their_nodes_and_fields(two_leaders):
     assert render_witness(two_leaders["evidence"]).split("\n")[:3] == [
         "node",
@@ -109,6 +116,7 @@ def test_a_dependency_joins_the_read_and_the_write_that_its_sentence_names(opera
     [
         ([], "with no fault injected."),
         ([("n1", 5.0, 6.0)], "before any fault."),
+        ([("n1", 0.3, 0.4), ("n1", 0.5, 0.6)], "after kill (n1) 2 times, the last of which ended at 0.600"),
         ([("n1", 0.3, 0.4), ("n2", 0.5, 0.6)], "after kill (n1), which ended at 0.400 s."),
         (
             [("n2", 1.0, None), ("n1", 1.5, 4.0)],

@@ -1,8 +1,6 @@
-"""A simulated run for someone who has never seen the system.
+"""The story of a simulated run: its violation, what happened in virtual time, and why that is wrong.
 
-First what was run and which promise it broke; then what happened, in virtual time; at last why that is
-a violation, by the numbers of the operations. A long run is cut to what is near the operations
-and notes that the violation rests on; what is left out is counted where it was.
+A long run is cut to what is near the violation's evidence. What is left out is counted where it was.
 """
 
 from __future__ import annotations
@@ -16,8 +14,8 @@ from splitbrain.systems.contract import SECOND
 
 from ...runner.members import as_typed
 from ...verdict import kind_in_words
-from ..text import DEFAULT_WIDTH, plural, printable, shorten, wrap
-from ..witness.view import POSITIONS
+from ..text import DEFAULT_WIDTH, GAP, plural, printable, shorten, wrap
+from ..witness.view import POSITIONS, clearest_first
 from .arrivals import arrival_sentences
 from .events import read_events
 from .faults_and_notes import incident_sentences, note_sentences
@@ -90,18 +88,18 @@ def _opening(case: RunSpec, events: RunEvents, assessment: Assessment, width: in
         f"{fault} ({count} times)" if count > 1 else fault for fault, count in faults.items()
     )
     points = plural(len(case.crash_points), "crash point") if case.crash_points else ""
-    summary = " ".join(each.summary for each in assessment.violations)
-    broken = ", ".join(kind_in_words(kind, summary) for kind in assessment.kinds)
+    digits = 1 if events.end >= SECOND else 3
     text = (
         f"{_short(case.system)}{bugs}{settings} on {plural(len(events.nodes), 'node')} "
         f"({', '.join(events.nodes)}), simulated with seed {case.seed}: "
         f"{plural(len(events.operations), 'operation')} of the workload {_short(case.workload)}, "
-        f"{plural(len(events.messages), 'message')}, {events.end / SECOND:.1f} s of virtual time; "
+        f"{plural(len(events.messages), 'message')}, {events.end / SECOND:.{digits}f} s of virtual time; "
         f"faults: {', '.join(part for part in (injected, points) if part) or 'none'}."
     )
-    verdict = f"It broke a promise: {broken}." if broken else "No promise was broken."
-    first = [violation.summary for violation in assessment.violations[:1]]
-    return wrap(" ".join([text, verdict, *first]), width)
+    if not assessment.violations:
+        return wrap(f"{text} No promise was broken.", width)
+    first = clearest_first([each.to_json() for each in assessment.violations])[0]
+    return [*wrap(first["summary"], width, "INVALID  ", GAP), *wrap(text, width, GAP)]
 
 
 def _short(reference: str) -> str:
@@ -209,7 +207,7 @@ def _why(violations: Sequence[Violation], events: RunEvents, width: int) -> list
         return []
     lines = ["Why this is a violation:"]
     for violation in violations[:MOST_VIOLATIONS]:
-        lines += wrap(f"{violation.kind}: {violation.summary}", width, "  ")
+        lines += wrap(f"{kind_in_words(violation.kind, violation.summary)}: {violation.summary}", width, GAP)
         explanation = list(violation.evidence.get("explanation", ()))
         for number, sentence in enumerate(explanation[:EXPLANATION], start=1):
             lines += wrap(str(sentence), width, f"  {number:>3}. ")

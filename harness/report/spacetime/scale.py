@@ -1,4 +1,4 @@
-"""Where things stand in a space-time diagram: time downwards with quiet stretches compressed, a column each.
+"""The layout of a space-time diagram: its compressed time axis, and free places for labels.
 
 Between two instants at which something is drawn the axis grows with the logarithm of what passes: a
 millisecond is as long as it needs to be read, and a second of silence is a few of those.

@@ -1,4 +1,4 @@
-"""What a space-time diagram shows of a run: everything, or of a long one what matters for the violation.
+"""Selects the messages, operations and notes that a space-time diagram shows.
 
 Repeated messages, such as heartbeats, are drawn once with their count. If that leaves too much, what is
 furthest from the violation's evidence is left out, and counted.
@@ -26,7 +26,7 @@ MOST_MESSAGES = 320
 MOST_OPERATIONS = 60
 MOST_NOTES = 80
 AFTERMATH = SECOND // 50
-"""How much is shown after the last of what the violation rests on."""
+"""Nanoseconds that are shown after the violation's last evidence."""
 
 
 class Arrow(NamedTuple):

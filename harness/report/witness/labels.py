@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
 OBSERVERS = ("read", "get", "cas", "txn")
+READS, ADDS = ("read", "final-read"), ("add", "broadcast")
 SET_OPERATIONS = ("add", "remove", "contains")
 """These answer [value, whether it changed or was there]."""
 TAKERS = ("dequeue", "pop", "poll", "peek")
@@ -85,8 +86,11 @@ def _arguments(operation: Mapping[str, Any], mentioned: Collection[str], element
         return ", ".join(step_text(each, mentioned) for each in steps)
     if returned and f in SET_OPERATIONS and isinstance(result, (list, tuple)) and len(result) == 2:
         return f"{text(value)} -> {text(result[1])}"
-    if returned and "found" in operation and isinstance(result, (list, tuple)):
-        return _part_of_set(operation["found"], result, elements)
+    if returned and f in READS and isinstance(result, (list, tuple)):
+        if "found" in operation:
+            return _part_of_set(operation["found"], result, elements)
+        if elements and len(result) > MAX_WHOLE_LIST:
+            return _part_of_set(len(result), [each for each in elements if each in result], elements)
     if returned and f in OBSERVERS:
         return text(result)
     answered = returned and result is not None

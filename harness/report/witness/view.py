@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..text import as_json, printable
-from .labels import OBSERVERS, label_of, step_text, steps_of, tokens_of
+from .labels import ADDS, OBSERVERS, label_of, step_text, steps_of, tokens_of
 from .where import Fault, clock, faults_around, where_and_when
 
 if TYPE_CHECKING:
@@ -112,8 +112,10 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
     mentioned = tokens_of([summary, *story, *(edge.text for edge in edges)])
     placed = {each["position"]: each for each in context.get("operations", ())}
     blamed = None if any(edge.why in DEPENDENCIES for edge in cycle) else _blamed(evidence)
+    added = [each.get("value") for each in evidence.get("operations", ()) if each.get("f") in ADDS]
+    elements = evidence.get("elements", added)
     operations = [
-        _operation({**placed.get(each["position"], {}), **each}, mentioned, evidence.get("elements", ()))
+        _operation({**placed.get(each["position"], {}), **each}, mentioned, elements)
         for each in sorted(evidence.get("operations", ()), key=lambda each: each["position"])
     ]
     operations = [each._replace(blamed=each.position == blamed) for each in operations]

@@ -134,5 +134,7 @@ def _faults_then(
     last = max(over, key=lambda each: (bearing(each), each.ended or 0.0), default=None)
     if last is not None and (not on or bearing(last) > bearing(on[0])):
         place = 1 if on and bearing(on[0]) else 0
-        clauses.insert(place, f"after {last.text}, which ended at {clock(last.ended or 0.0)}")
+        times = sum(each.text == last.text for each in over)
+        which = f" {times} times, the last of which" if times > 1 else ", which"
+        clauses.insert(place, f"after {last.text}{which} ended at {clock(last.ended or 0.0)}")
     return ", and ".join(clauses) or "before any fault"

@@ -18,10 +18,10 @@ from splitbrain.systems.contract import MILLISECOND
 REPLAYS = Path(__file__).parents[2] / "replays"
 
 STALE = """\
-copies on 3 nodes (n1, n2, n3), simulated with seed 0: 3 operations of the workload register, 54
-messages, 1.1 s of virtual time; faults: partition. It broke a promise: LIN. Key "k" is not
-linearizable: k=1 was overwritten by write 2 (process 0, position 3) before process 1 began to read
-(position 5), yet it read 1.
+INVALID  Key "k" is not linearizable: k=1 was overwritten by write 2 (process 0, position 3) before
+  process 1 began to read (position 5), yet it read 1.
+  copies on 3 nodes (n1, n2, n3), simulated with seed 0: 3 operations of the workload register, 54
+  messages, 1.1 s of virtual time; faults: partition.
 
 What happened (virtual time; >> marks what the violation rests on):
 
@@ -56,10 +56,10 @@ def test_a_stale_read_is_told_from_the_write_to_its_reader(stale_read):
     assert "write 2 had returned when read 1 was invoked" in " ".join(text.split())
 
 
-def test_a_story_begins_with_the_settings_that_were_changed(stale_read):
+def test_a_story_names_the_settings_that_were_changed(stale_read):
     case, *rest = stale_read
     text = render_narrative(msgspec.structs.replace(case, settings={"retry": 0.5}), *rest)
-    assert text.startswith("copies (retry=0.5) on 3 nodes")
+    assert "\n  copies (retry=0.5) on 3 nodes" in text
 
 
 def test_what_the_violation_rests_on_is_marked_and_nothing_else(stale_read):
