@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kept import keep, read
 from machine import machine
+from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions
 from splitbrain.search.real.search import Budget, Search
 from splitbrain.search.real.space import open_space
@@ -89,7 +90,11 @@ def one_try(name: str, number: int, arguments: argparse.Namespace) -> dict[str, 
 
     budget = Budget(arguments.seconds, jobs=arguments.jobs)
     search = Search(open_space(options), arguments.store / f"{name}-{number}", budget, number * SEEDS_A_TRY)
-    progress = search.run(lambda now: bool(bugs) and len(found(now)) == len(bugs))
+    try:
+        progress = search.run(lambda now: bool(bugs) and len(found(now)) == len(bugs))
+    except UsageError as error:  # the server is not installed, or did not start in time
+        print(f"{name}, try {number}: {error}")
+        return {"search": None}
     result = {
         "search": name,
         "try": number,
@@ -142,7 +147,8 @@ def main() -> None:
         results += pool.map(lambda each: one_try(*each, arguments), missing)
     print(machine())
     for name in names:
-        report(name, [each for each in results if each["search"] == name])
+        if tries := [each for each in results if each["search"] == name]:
+            report(name, tries)
 
 
 if __name__ == "__main__":

@@ -71,6 +71,13 @@ def test_what_the_user_fixed_is_not_varied():
         assert {each.fault for each in case.plan(space).faults} == {"kill"}
 
 
+def test_with_a_build_to_upgrade_to_versions_are_mixed_before_other_faults(tmp_path):
+    (tmp_path / "etcd").touch(mode=0o755)
+    space = open_space(RunOptions("etcd", faults=("lossy",), settings=(f"server.upgrade_to={tmp_path}",)))
+    firsts = [case.plan(space).faults[0] for case in cases(space, 12)]
+    assert {(each.fault, *each.target) for each in firsts} >= {("upgrade", f"n{n}") for n in (1, 2, 3)}
+
+
 def test_a_fault_that_was_asked_for_and_cannot_work_is_refused():
     assert "partition" not in open_space(RunOptions("etcd", on="local")).faults
     with pytest.raises(UsageError, match="use --on netns"):

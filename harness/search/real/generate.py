@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any
 from ...faults.kinds.administration import Maintenance
 from ...faults.kinds.disk import DiskError
 from ...faults.kinds.process import PowerCut
+from ...faults.kinds.upgrade import Upgrade
 from ...faults.plan import PlannedFault
 from ...maelstrom.system import Executable
 from ...servers import Servers
@@ -77,6 +78,9 @@ class CaseGenerator:
         tasks = self._some_tasks()
         if may_be_heavy and self._outage_is_due(seconds):
             return self._outage(case, tasks)
+        if Upgrade.name in space.faults:  # first, so that the other faults meet mixed versions
+            upgrade = self._fault(case, Upgrade.name, 0.0, SHORTEST_SECONDS, may_be_wild=False)
+            case = _arranged(case, [Episode((upgrade,), "blink")])
         enough = min(CASE_LENGTH * space.system.recovery, seconds / 2)
         while space.faults and len(case.episodes) < MOST_EPISODES:
             case = _arranged(case, (*case.episodes, self._least_tried(case, tasks, seconds)))
@@ -190,7 +194,8 @@ class CaseGenerator:
         # On a majority, a fault that the system doesn't claim to survive would prove nothing.
         wild = may_be_wild and random.random() < 0.2 and name in self._space.system.tolerated()
         spare = len(room.nodes) if wild else max(1, room.spare)
-        target, drawn = fault.draw(random, room._replace(spare=spare, turn=random.randrange(2), wild=wild))
+        turn = random.randrange(2 * len(room.cluster.members))
+        target, drawn = fault.draw(random, room._replace(spare=spare, turn=turn, wild=wild))
         parameters = dict(drawn)
         if isinstance(fault, Maintenance):
             if isinstance(target, str) and random.random() < 0.5:
