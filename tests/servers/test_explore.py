@@ -62,6 +62,13 @@ def test_no_fault_but_maintenance_begins_after_a_node_may_have_to_join(etcd):
             assert change is max(faults, key=lambda each: each.instant + each.lasts)
 
 
+def test_an_outage_lasts_longer_where_the_cluster_is_slow(etcd):
+    generator = CaseGenerator(etcd, 0)
+    generator.throughput = 200.0
+    made = [generator.fresh() for _ in range(4)]
+    assert [(case.is_heavy, case.episodes[0].faults[0].lasts) for case in made][-1] == (True, 50.0)
+
+
 def test_what_the_user_fixed_is_not_varied():
     fixed = RunOptions("etcd", nodes="3", workload="watch", faults=("kill",), settings=("snapshot_count=7",))
     space = open_space(fixed)

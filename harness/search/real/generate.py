@@ -36,6 +36,8 @@ LENGTHS = {"blink": (0.05, 0.12), "short": (0.2, 0.6), "long": (1.2, 2.0)}
 OUTAGE, OUTAGE_LENGTH, OUTAGE_SHARE = "outage", (4.5, 6.0), 0.25
 """Some cases are one very long outage of a minority under heavy load, so that it falls behind by more than
 the others retain, and has to catch up from a snapshot."""
+OUTAGE_OPERATIONS, LONGEST_OUTAGE_SECONDS = 10_000, 90.0
+"""Servers retain entries, not seconds, so on a slow machine an outage lasts for this many operations."""
 OUTAGE_FAULTS = ("partition", "pause", "kill")
 SHORTEST_SECONDS, LONGEST_SECONDS = 0.25, 40.0
 CASE_LENGTH = 2.0
@@ -56,6 +58,8 @@ class CaseGenerator:
     """Makes the cases of one search. It remembers which combinations it has handed out."""
 
     def __init__(self, space: Space, seed: int) -> None:
+        self.throughput: float | None = None
+        """Operations a second that the last run under heavy load reached."""
         self._tried: Counter[tuple[object, ...]] = Counter()
         self._space = space
         self._random = Random(f"real-search/{seed}")
@@ -114,19 +118,25 @@ class CaseGenerator:
     def _outage_is_due(self, seconds: float) -> bool:
         space = self._space
         can_spare = all(room.spare for room in next(iter(space.rooms.values())))
-        fits = min(OUTAGE_LENGTH[1] * space.system.recovery, LONGEST_SECONDS) <= seconds
+        fits = self._outage_seconds(OUTAGE_LENGTH[1]) <= seconds
         cases = sum(self._tried["workload", each] for each in space.workloads)
         is_behind = self._tried[OUTAGE,] + 1 <= OUTAGE_SHARE * cases
         return can_spare and fits and is_behind and any(each in space.faults for each in OUTAGE_FAULTS)
 
+    def _outage_seconds(self, recoveries: float) -> float:
+        by_time = min(recoveries * self._space.system.recovery, LONGEST_SECONDS)
+        by_operations = OUTAGE_OPERATIONS / self.throughput if self.throughput else 0.0
+        return max(by_time, min(by_operations, LONGEST_OUTAGE_SECONDS))
+
     def _outage(self, case: Case, tasks: Sequence[str]) -> Case:
         random, space = self._random, self._space
-        names = _shuffled([each for each in OUTAGE_FAULTS if each in space.faults], random)
+        names = [each for each in OUTAGE_FAULTS if each in space.faults]
         name = min(names, key=lambda each: self._tried[OUTAGE, case.workload, each])
         self._tried.update([(OUTAGE,), (OUTAGE, case.workload, name)])
         settings = {name: random.choice(values) for name, values in space.variations.items()}
         case = replace(case, nodes=next(iter(space.rooms)), settings=settings, is_heavy=space.varies_load)
-        main = self._fault(case, name, 0.0, self._seconds(*OUTAGE_LENGTH), may_be_wild=False)
+        seconds = self._outage_seconds(random.uniform(*OUTAGE_LENGTH))
+        main = self._fault(case, name, 0.0, seconds, may_be_wild=False)
         # Company would slow the others down, so most outages have none.
         alone = Episode((main,), OUTAGE)
         return _arranged(case, [self._episode(case, main, OUTAGE, tasks) if random.random() < 0.3 else alone])

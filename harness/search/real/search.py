@@ -174,6 +174,8 @@ class Search:
             raise HarnessError(
                 f"{self._failures} runs in a row could not be carried out: {verdict['reason']}"
             )
+        if case.is_heavy and verdict["valid"] is True:
+            self._generator.throughput = verdict["measurements"].get("throughput")
         violations = verdict.get("violations")
         finding = fingerprint(self._space.system.name, violations) if violations else None
         trial = Trial(

@@ -1,5 +1,6 @@
 """splitbrain run nats [--workload queue | watch]."""
 
+import asyncio
 import itertools
 import json
 from collections.abc import AsyncIterator, Sequence
@@ -80,15 +81,15 @@ class Nats(Servers):
             last = (await streams.stream_info("test")).state.last_seq
         except NotFoundError:
             return []  # the cluster says that it has no such stream: it has lost all of it
-        messages = await streams.subscribe(
-            key, stream="test", config=ConsumerConfig(ack_policy=AckPolicy.NONE)
-        )
+        messages: asyncio.Queue[Any] = asyncio.Queue()  # `next_msg` starts a task for each, which is slow
+        config = ConsumerConfig(ack_policy=AckPolicy.NONE)
+        reader = await streams.subscribe(key, cb=messages.put, stream="test", config=config, manual_ack=True)
         values, reached = [], 0
         while reached < last:
-            message = await messages.next_msg(self.timeout)
+            message = await messages.get()
             values.append(int(message.data))
             reached = message.metadata.sequence.stream
-        await messages.unsubscribe()
+        await reader.unsubscribe()
         return values
 
     async def dequeue(self, db: Client, key: str) -> int | None:
