@@ -33,6 +33,9 @@ if TYPE_CHECKING:
 
 EVERYWHERE = "0.0.0.0"  # noqa: S104  nodes answer nobody who doesn't know the run's secret
 
+OWN_SOCKETS = "own-sockets"
+"""Among the needs of a run whose nodes open ports of their own, so that a cut must drop all packets."""
+
 
 class RealLinks(Links):
     """The links of this host's nodes.
@@ -61,6 +64,7 @@ class RealLinks(Links):
         residents = Counter(host for host, _, _ in addresses.values())
         self._alone = {node for node, (host, _, _) in addresses.items() if residents[host] == 1}
         """The nodes whose packets are told from others' by their address."""
+        self._every_port = False
 
     def config(self, node: str) -> dict[str, Any]:
         """Return where the node's peers are, or their proxies, and its own ports."""
@@ -70,6 +74,7 @@ class RealLinks(Links):
 
     def prepare(self, needs: Collection[str]) -> None:
         """Find the firewall before it is urgent, and make proxies if they are needed."""
+        self._every_port = OWN_SOCKETS in needs
         if not {"cut", "loss", "delay", "hold", "duplicate"}.intersection(needs):
             return
         if (
@@ -120,7 +125,9 @@ class RealLinks(Links):
             policy = combine(policies.values())
             (host, _, _), (peer, _, port) = self._addresses[source], self._addresses[destination]
             if destination in self._here and source in self._alone and (policy.cut or policy.loss):
-                rules.append(Rule(host, port, 1.0 if policy.cut else policy.loss))
+                rules.append(
+                    Rule(host, None if self._every_port else port, 1.0 if policy.cut else policy.loss)
+                )
             slow = policy.delay or policy.jitter or policy.duplicate or policy.rate
             if self._proxies is None and source in self._here and slow:
                 shapes.append(Shape(peer, port, policy.delay, policy.jitter, policy.duplicate, policy.rate))

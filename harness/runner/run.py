@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories import Journal
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.service import Service
 
+from ..agent.real_links import OWN_SOCKETS
 from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError
 from ..faults.base import capabilities_for
 from ..faults.nemesis import Nemesis
@@ -176,6 +178,8 @@ def _backend(prepared: Prepared, directory: RunDirectory) -> Backend:
         "watch": resolved.leader_notes,
         "needs": capabilities_for(spec.plan, resolved.faults),
     }
+    if any(issubclass(each, Service) for each in resolved.classes.values()):
+        options["needs"] |= {OWN_SOCKETS}
     if runs_directly(spec, resolved):
         return program_cluster(spec, resolved, **options)
     if issubclass(resolved.system, Servers):

@@ -8,6 +8,7 @@ import fileinput
 import gc
 import os
 import sys
+import tempfile
 import threading
 from contextlib import contextmanager, suppress
 from itertools import count
@@ -59,6 +60,7 @@ class Process:
         self.default_timeout: float | None = None
         self.next_thread_number = count(1).__next__
         self._directory = str(node.folder)
+        self.writable_folders = (f"{node.folder}/", f"{node.folder.resolve()}/", f"{os.devnull}/")
         self._deadlock_check: int | None = None
         self._cycle: tuple[Thread, ...] = ()
         streams = self.files.open(0), self.files.open(1, "w"), self.files.open(2, "w", 1)
@@ -72,6 +74,7 @@ class Process:
                 {"_data": {k: v for k, v in environment._data.items() if k in INHERITED_VARIABLES}},
             ),
             (vars(threading), {"excepthook": threading.__excepthook__}),
+            (vars(tempfile), {"tempdir": self._directory}),
             (vars(fileinput), {"_state": None}),
             (vars(concurrent.futures.thread), {"_threads_queues": {}}),  # else they are joined at exit
         ]

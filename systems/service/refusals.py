@@ -1,8 +1,9 @@
-"""Stops a simulated program before it reaches the real network or starts a real process."""
+"""Stops a simulated program before it reaches the real network, real processes, or files that nodes share."""
 
 from __future__ import annotations
 
 import errno
+import os
 import sys
 import traceback
 from functools import cache
@@ -12,6 +13,7 @@ from typing import Any, NoReturn
 from greenlet import getcurrent
 
 from ..crash import PROGRAM_MARK
+from ..library.stand_ins import WRITE_FLAGS
 from .errors import Unsupported
 from .network import os_error
 from .threads import Thread, call_outside, running
@@ -46,6 +48,10 @@ REFUSED_EVENTS = {
 }
 """Audit events, and what the program is told that it uses."""
 
+FILE_EVENTS = frozenset({"open", "os.mkdir", "os.remove", "os.rename", "shutil.rmtree", "sqlite3.connect"})
+
+_appended: set[str] = set()
+
 
 class UnsupportedImportError(ImportError):
     """A program may catch it and do without, as uvicorn does with uvloop."""
@@ -64,18 +70,38 @@ def stop(sentence: str) -> NoReturn:
     fail()
 
 
-def refuse(what: str) -> NoReturn:
+def refuse(what: str, advice: str = ADVICE) -> NoReturn:
     frames = traceback.walk_stack(sys._getframe())
     places = (
         f" ({Path(frame.f_code.co_filename).name}, line {line})"
         for frame, line in frames
         if PROGRAM_MARK in frame.f_globals
     )
-    stop(f"The program uses {what}{next(places, '')}, which can't be simulated. {ADVICE}")
+    stop(f"The program uses {what}{next(places, '')}, which can't be simulated. {advice}")
 
 
-def _audit(event: str, _arguments: Any) -> None:
-    if event in REFUSED_EVENTS:
+def _check_file(event: str, arguments: Any, thread: Thread) -> None:
+    """Refuse to change a file outside the node's folder. A log that is only appended to does no harm."""
+    name = arguments[0]
+    if not isinstance(name, str | bytes | os.PathLike) or name == ":memory:":
+        return
+    path = os.path.abspath(os.fsdecode(name).removeprefix("file:"))  # noqa: PTH100  no need to follow links
+    if f"{path}/".startswith(thread.process.writable_folders):
+        return
+    if event == "open" and arguments[2] & os.O_APPEND and not arguments[2] & os.O_RDWR:
+        _appended.add(path)
+    elif (event == "open" and not arguments[2] & WRITE_FLAGS and path not in _appended) or (
+        event == "os.mkdir" and Path(path).is_dir()
+    ):
+        return
+    else:
+        refuse(f"the file {path} outside its working directory", "Nodes would share it: use a relative path")
+
+
+def _audit(event: str, arguments: Any) -> None:
+    if event in FILE_EVENTS and running.thread is not None:
+        _check_file(event, arguments, running.thread)
+    elif event in REFUSED_EVENTS:
         if running.thread is not None:
             refuse(REFUSED_EVENTS[event])
         if event in NETWORK_EVENTS and isinstance(getcurrent(), Thread):  # while it imports a library

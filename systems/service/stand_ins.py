@@ -269,6 +269,7 @@ def _logging() -> Iterator[Patch]:
 
     yield _replace(logging.Logger, "isEnabledFor", lambda _logger, level: level >= logging.INFO)
     yield _replace(logging.Logger, "_log", log)
+    yield _replace(logging.FileHandler, "_open", lambda _handler: io.StringIO())
     for name in ("addHandler", "setLevel", "addFilter"):
         yield _replace(logging.Logger, name, _returning())
     for module, name in ((logging, "basicConfig"), (logging, "disable"), (logging.config, "dictConfig")):

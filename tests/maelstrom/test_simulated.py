@@ -71,7 +71,7 @@ def test_faults_are_stretched_to_a_slow_programs_timers(program):
 
 @pytest.mark.slow
 def test_a_race_is_found_shrunk_and_shown_in_a_test(tmp_path):
-    with pytest.raises(ViolationFound, match=r"preempted.*id_node.py:16") as found:
+    with pytest.raises(ViolationFound, match=r"id_node.py:16, where it was preempted") as found:
         search(str(ID_NODE), workload="unique-ids", faults=(), shrink_seconds=2, directory=tmp_path)
     with pytest.raises(ViolationFound, match="duplicate-id"):
         replay(found.value.path)

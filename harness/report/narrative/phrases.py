@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import re
 import sys
+from contextlib import suppress
 from importlib import import_module
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -38,6 +39,12 @@ LONGEST_FIELD = 48
 MOST_FIELDS = 5
 UNTOLD = frozenset({"type", "msg_id", "in_reply_to", BYTES, HEADER})
 """The fields of a body of which only the harness makes something."""
+PROGRAM_NOTES = {
+    "preempted": "resumes {thread} at {at}, where it was preempted for {ms} ms while other threads ran",
+    "split_read": "reads only {bytes} of the {of} bytes that have come from {peer}",
+    "exception": "survives {error} at {at}",
+}
+"""What the simulator notes for a whole program (`systems/service`)."""
 IRREGULAR = {"has": "have", "is": "are", "does": "do", "goes": "go"}
 """Verbs whose plural is not the singular without its s."""
 
@@ -106,6 +113,8 @@ def say_note(words: Words, note: Noted) -> str:
     try:
         return words.note(note.kind, note.fields)
     except (KeyError, TypeError, ValueError, IndexError):
+        with suppress(KeyError):
+            return PROGRAM_NOTES[note.kind].format_map(note.fields)
         return f"notes {note.kind}{say_fields(note.fields)}"
 
 

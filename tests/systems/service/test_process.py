@@ -38,7 +38,7 @@ def test_a_killed_process_runs_no_cleanup(scripts, tmp_path):
     script = f"""
     class Resource:
         def __del__(self):
-            os.mkdir("{tmp_path}/finalized")
+            open("{tmp_path}/finalized", "a")
     resource = Resource()
     while True:
         try:
@@ -46,7 +46,7 @@ def test_a_killed_process_runs_no_cleanup(scripts, tmp_path):
         except:
             pass
         finally:
-            os.mkdir("{tmp_path}/finally")
+            open("{tmp_path}/finally", "a")
     """
     scripts(script).at(1, Kill("n1")).run()
     assert not list(tmp_path.glob("final*"))
@@ -197,6 +197,15 @@ def test_a_crash_is_placed_at_the_programs_own_line(scripts):
 def test_what_would_leave_the_simulation_is_refused_through_any_except(scripts, code, named):
     with pytest.raises(Unsupported, match=rf"uses {named} \(n1.py, line 2\).*Run it as a server"):
         scripts(f"try: {code}\nexcept: pass").run()
+
+
+def test_a_file_that_all_nodes_would_share_is_refused_unless_it_is_only_a_log(scripts, tmp_path):
+    log = f"print('hello', file=open('{tmp_path}/shared', 'a'))"
+    assert not scripts(f"import tempfile; tempfile.mkstemp(); {log}").run().crashes
+    for code in (f"open('{tmp_path}/other', 'w')", f"{log}; open('{tmp_path}/shared')"):
+        with pytest.raises(Unsupported, match="outside its working directory"):
+            scripts(code).run()
+    assert not (tmp_path / "other").exists()
 
 
 def test_a_package_with_sockets_in_c_is_refused_unless_it_is_optional(scripts):
