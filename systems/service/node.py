@@ -118,7 +118,10 @@ class Service(Library):
 
     @classmethod
     def source_folder(cls) -> Path:
-        owner = next(each for each in cls.__mro__ if "source" in vars(each) or "main" in vars(each))
+        """Return `source` as seen from the class that sets it, or else from the first to define `main`."""
+        own = [each for each in cls.__mro__ if each is not Service]
+        setting = [each for each in own if "source" in vars(each)]
+        owner = setting[0] if setting else next((each for each in own[::-1] if "main" in vars(each)), cls)
         file = Path(getattr(sys.modules.get(owner.__module__), "__file__", None) or Path.cwd() / "file")
         # On a real node the class's file is in an archive, which knows the folder that it came from.
         archive = sys.modules.get("extensions")

@@ -63,5 +63,5 @@ def test_a_chapter_says_what_happens(chapter, tmp_path, conclusive):
 
 def test_every_chapter_is_in_the_table_of_contents():
     contents = (CHAPTERS[0].parent / "README.md").read_text()
-    assert len(CHAPTERS) == 6
+    assert len(CHAPTERS) == 7
     assert all(f"({chapter.name})" in contents for chapter in CHAPTERS)

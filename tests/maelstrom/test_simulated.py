@@ -16,7 +16,7 @@ from splitbrain.simulation.simulate import simulate
 from splitbrain.testing import ViolationFound, replay
 from splitbrain.testing import simulate as search
 
-ID_NODE = Path(__file__).parents[2] / "docs" / "examples" / "id_node.py"
+CHAPTER = Path(__file__).parents[2] / "docs" / "tutorial" / "7-a-python-program.md"
 
 
 def verdicts(path, workload, seeds, *settings):
@@ -71,8 +71,11 @@ def test_faults_are_stretched_to_a_slow_programs_timers(program):
 
 @pytest.mark.slow
 def test_a_race_is_found_shrunk_and_shown_in_a_test(tmp_path):
-    with pytest.raises(ViolationFound, match=r"id_node.py:16, where it was preempted") as found:
-        search(str(ID_NODE), workload="unique-ids", faults=(), shrink_seconds=2, directory=tmp_path)
+    node = tmp_path / "ids.py"
+    node.write_text(CHAPTER.read_text().partition("```python\n")[2].partition("```")[0])
+    node.chmod(0o755)
+    with pytest.raises(ViolationFound, match=r"ids.py:14, preempted") as found:
+        search(str(node), workload="unique-ids", faults=(), shrink_seconds=2, directory=tmp_path)
     with pytest.raises(ViolationFound, match="duplicate-id"):
         replay(found.value.path)
 

@@ -40,7 +40,7 @@ MOST_FIELDS = 5
 UNTOLD = frozenset({"type", "msg_id", "in_reply_to", BYTES, HEADER})
 """The fields of a body of which only the harness makes something."""
 PROGRAM_NOTES = {
-    "preempted": "resumes {thread} at {at}, where it was preempted for {ms} ms while other threads ran",
+    "preempted": "resumes {thread} at {at}, preempted for {ms} ms",
     "split_read": "reads only {bytes} of the {of} bytes that have come from {peer}",
     "exception": "survives {error} at {at}",
 }

@@ -76,6 +76,7 @@ def render_narrative(
         wrap("What happened (virtual time; >> marks what the violation rests on):", width),
         _timeline(events, width),
         _why(assessment.violations, events, width),
+        wrap(race, width) if assessment.violations and (race := _race(case, events)) else [],
     ]
     return "\n\n".join("\n".join(lines) for lines in paragraphs if lines) + "\n"
 
@@ -222,6 +223,16 @@ def _why(violations: Sequence[Violation], events: RunEvents, width: int) -> list
     if any(each.cited for each in events.operations):
         lines += wrap(f"#N is position N. {POSITIONS}", width)
     return lines
+
+
+def _race(case: RunSpec, events: RunEvents) -> str:
+    """Point at the preemptions that are left in a shrunk run, since the shrinker tries to turn them off."""
+    if case.operations is None or not case.settings.get("preemption"):
+        return ""
+    places = dict.fromkeys(each.fields.get("at", "") for each in events.notes if each.kind == "preempted")
+    if not places:
+        return ""
+    return f"Likely a race between threads: shrinking kept a preemption at {', '.join(list(places)[:5])}."
 
 
 def _noted(note: Mapping[str, object], width: int) -> list[str]:

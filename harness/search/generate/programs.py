@@ -34,7 +34,7 @@ TIMER_RANGE_NS = range(20 * MILLISECOND, 10 * SECOND + MILLISECOND)
 """Shorter timers poll, and longer ones keep a program alive."""
 
 MAX_TIME_SCALE = 32
-LONGEST_START_SECONDS = 40.0
+LONGEST_START_SECONDS = 20.0
 
 PILOT_STEPS = 2_000
 """No further pilot run begins after this many steps. Steps, unlike seconds, are the same on every machine."""
@@ -47,14 +47,14 @@ def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, int]:
     """
     quiet = replace(
         case,
-        plan=Plan(case.seed, duration=0.3, recovery=0.0),
+        plan=Plan(case.seed, duration=LONGEST_START_SECONDS, recovery=0.0),
         environment=EVEN,
         overrides=(),
         crash_points=(),
         settings=space.settings,
         rate=10.0,
         operation_timeout=2.0,
-        patience=LONGEST_START_SECONDS,
+        patience=0.0,
     )
     outcome = simulate(
         quiet,

@@ -11,6 +11,7 @@ from splitbrain.main import main
 from splitbrain.search.generate.cases import draw, survey
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.coverage import measure
 from splitbrain.simulation.simulate import simulate
 from splitbrain.testing import simulate as search
 
@@ -35,6 +36,12 @@ def test_a_correct_service_serves_and_repeats_its_trace(style):
     assert one.trace.digest() == other.trace.digest()
     assert assess(space.resolve(case), one).valid is True
     assert sum(line["type"] == "ok" for line in one.lines) > 50
+
+
+def test_measuring_coverage_leaves_a_service_as_it_is():
+    space = open_space(f"{STYLES}:Selector", (), Limits())
+    case = draw(space, 0)
+    assert measure(case, space.resolve(case))[0].lines == simulate(case, space.resolve(case)).lines
 
 
 @pytest.mark.nightly
