@@ -41,6 +41,7 @@ OPTION = "--allow"
 NAME_SYSTEMS = ("run", "explore", "ci", "maelstrom")
 """The subcommands that take their system from the command line, but see `systems_come_from_a_file`."""
 
+BUILD_OPTION = re.compile(r"--(?:allow|image|program|upgrade-to|setting=server\.\w+)=(.+)")
 IMAGE = re.compile(r"(?!.*\.(py|toml):)[^:]+:.+")
 """How `--allow` tells the name of an image from a misspelt path."""
 
@@ -54,13 +55,13 @@ class Guard:
     Args:
         references: those on the command line, "./mine.py:Class" or "package.module:Class".
         names_system: whether the system can only come from the command line, and so an executable does.
-        words: the values on the command line, among which images and paths of servers may be.
+        builds: the images and paths of servers on the command line.
     """
 
     def __init__(
-        self, references: Iterable[str], *, names_system: bool = False, words: Iterable[str] = ()
+        self, references: Iterable[str], *, names_system: bool = False, builds: Iterable[str] = ()
     ) -> None:
-        self._builds = set(words)
+        self._builds = set(builds)
         self.names_system = names_system
         self._named: set[Path] = set()
         self._modules: set[str] = set()
@@ -143,9 +144,9 @@ class Guard:
             UsageError: it was not.
         """
         name = build.partition("@sha256:")[0]
-        named = not self._builds.isdisjoint({build, name}) or (
-            named_by and self._is_named(named_by.resolve())
-        )
+        is_in_allowed_folder = build.startswith(("/", ".")) and self._is_named(Path(build).resolve())
+        is_adapters = named_by is not None and self._is_named(named_by.resolve())
+        named = is_in_allowed_folder or is_adapters or not self._builds.isdisjoint({build, name})
         known = _build_key(build) in self._remembered and not needs_fetching
         if not (named or known or self.names_system):
             verb = "fetched and run" if needs_fetching else "run"
@@ -188,7 +189,7 @@ def guard(arguments: Sequence[str]) -> Iterator[None]:
     found = Guard(
         _references(arguments),
         names_system=bool(arguments) and arguments[0] in NAME_SYSTEMS,
-        words=(each.rpartition("=")[2] for each in arguments),
+        builds=_builds(arguments),
     )
     token, compiled = _GUARD.set(found), sys.pycache_prefix
     try:
@@ -321,6 +322,14 @@ def _references(arguments: Sequence[str]) -> Iterator[str]:
                 yield place
             elif part.lower().endswith(".toml"):  # a server without a class
                 yield part
+
+
+def _builds(arguments: Sequence[str]) -> Iterator[str]:
+    """Yield the values of the options that name or allow a server's image or path."""
+    for before, argument in zip(("", *arguments), arguments, strict=False):
+        for text in (f"{before}={argument}", argument):
+            if found := BUILD_OPTION.fullmatch(text):
+                yield found[1]
 
 
 def _state() -> Path:

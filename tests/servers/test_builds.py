@@ -223,7 +223,8 @@ def test_a_stored_run_gets_the_image_that_it_had_or_none(here, tmp_path):
 def test_a_program_that_a_stored_run_names_has_to_be_allowed(here):
     stored = prepare(options(here, program=here / "v1")).spec
     adapter = f"{here}/adapter.py:Reporter"
-    with guard(["replay", adapter]), pytest.raises(UsageError, match=f"add --allow {here}/v1"):
+    as_the_run = f"{here}/v1"  # a run's own folder may hold the program that it names
+    with guard(["replay", as_the_run, adapter]), pytest.raises(UsageError, match=f"add --allow {here}/v1"):
         prepare_again(stored)
     for allowed in (["--allow", f"{here}/v1"], []):  # it is remembered
         with guard(["replay", adapter, *allowed]):
