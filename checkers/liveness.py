@@ -200,9 +200,9 @@ def _violation(stall: _Stall, history: History, bound: int, waits: Sequence[str]
     count, nodes = len(stall.waiting), stall.span.nodes
     positions = [history.invoke[index] for index in stall.waiting]
     summary = (
-        f"For {_seconds(stall.end - stall.start)} from {_seconds(stall.start)} on {', '.join(nodes)}"
-        f" {'was' if len(nodes) == 1 else 'were'} up and connected,"
-        f" {count} {'operation' if count == 1 else 'operations'} waited, none was served."
+        f"No operation was served from {_seconds(stall.start)} to {_seconds(stall.end)}, though"
+        f" {', '.join(nodes)} {'was' if len(nodes) == 1 else 'were'} up and connected and"
+        f" {count} {'operation' if count == 1 else 'operations'} waited."
     )
     certificate = {
         "kind": "stall",

@@ -82,6 +82,20 @@ def test_a_whole_read_of_a_long_set_names_the_added_element_that_it_lacks(operat
     )
 
 
+def test_a_stall_blames_no_operation_and_names_the_fault_before_it(operation):
+    evidence = {
+        "from": 2 * 10**9,
+        "to": 9 * 10**9,
+        "bound": 1,
+        "waiting": [0],
+        "operations": [operation(0, 1, 0, "read", None)],
+    }
+    kill = {"fault": "kill", "nodes": ["n1"], "effect": "n1", "began": 1.0, "ended": 1.5}
+    witness = witness_of({"evidence": evidence}, {"faults": [kill]})
+    assert witness.blamed is None
+    assert witness.where == "The stall began at 2.000 s, after kill (n1), which ended at 1.500 s."
+
+
 def test_notes_show_their_nodes_and_fields(two_leaders):
     assert render_witness(two_leaders["evidence"]).split("\n")[:3] == [
         "node",

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..text import as_json, printable
 from .labels import ADDS, OBSERVERS, label_of, step_text, steps_of, tokens_of
-from .where import Fault, clock, faults_around, where_and_when
+from .where import Fault, clock, faults_around, stall_in_words, where_and_when
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -111,7 +111,8 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
     )
     mentioned = tokens_of([summary, *story, *(edge.text for edge in edges)])
     placed = {each["position"]: each for each in context.get("operations", ())}
-    blamed = None if any(edge.why in DEPENDENCIES for edge in cycle) else _blamed(evidence)
+    stall = "waiting" in evidence and "bound" in evidence
+    blamed = None if stall or any(edge.why in DEPENDENCIES for edge in cycle) else _blamed(evidence)
     added = [each.get("value") for each in evidence.get("operations", ()) if each.get("f") in ADDS]
     elements = evidence.get("elements", added)
     operations = [
@@ -130,7 +131,12 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
         cited.sort(key=lambda each: each.time or 0.0)
     events = [*operations, *cited] or _crash(evidence)
     faults = [Fault.of(each) for each in context.get("faults", ())]
-    where, moment = where_and_when(events, edges, faults if "faults" in context else None)
+    known = faults if "faults" in context else None
+    where, moment = (
+        stall_in_words(evidence["from"] / SECOND, evidence["to"] / SECOND, events, known)
+        if stall
+        else where_and_when(events, edges, known)
+    )
     plain = not operations and "notes" not in evidence
     return Witness(
         kind=printable(str(violation.get("kind"))),

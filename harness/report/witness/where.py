@@ -90,6 +90,16 @@ def where_and_when(
     return sentence, moment
 
 
+def stall_in_words(
+    begin: float, end: float, events: Sequence[Event], faults: Sequence[Fault] | None
+) -> tuple[str, float]:
+    """Return the same for a stall: no node is to blame, and it shows at its end."""
+    if faults is None:
+        return "", end
+    since = [Event("", time=begin), *events]
+    return f"The stall began at {clock(begin)}, {_faults_then(begin, end, [], since, faults)}.", end
+
+
 def _end(event: Event) -> float:
     """Return when an operation returned; for a note, or an operation that never did, when it began."""
     return (event.end_time if event.complete is not None else None) or event.time or 0.0

@@ -63,7 +63,8 @@ def test_operations_that_nobody_serves_for_the_bound_convict_a_calm_cluster():
     (violation,) = result.violations
     assert (result.valid, violation.kind, result.checker) == (False, "LIVE", "liveness")
     assert violation.summary == (
-        "For 10.0 s from 4.2 s on n1, n2, n3 were up and connected, 10 operations waited, none was served."
+        "No operation was served from 4.2 s to 14.2 s, though n1, n2, n3 were up and connected and"
+        " 10 operations waited."
     )
 
 
@@ -82,7 +83,8 @@ def test_one_node_and_one_operation_are_spoken_of_as_one():
     (violation,) = check([healthy(0, 12, ("n1",))], [Op(1, None)]).violations
     assert (
         violation.summary
-        == "For 12.0 s from 0.0 s on n1 was up and connected, 1 operation waited, none was served."
+        == "No operation was served from 0.0 s to 12.0 s, though n1 was up and connected and"
+        " 1 operation waited."
     )
 
 
