@@ -34,7 +34,9 @@ def state_of(finding: Finding) -> str:
 
 def rate_of(finding: Finding) -> str:
     """Say how rare a finding is."""
-    return f"{finding.runs:,} of {finding.of:,} runs ({number(round(finding.per_1000, 2))} in 1,000)"
+    common = finding.per_1000 >= 10
+    rate = f"{finding.per_1000 / 10:.0f} %" if common else f"{number(round(finding.per_1000, 2))} in 1,000"
+    return f"{finding.runs:,} of {finding.of:,} runs ({rate})"
 
 
 def seen(when: Sighting) -> str:

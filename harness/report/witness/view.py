@@ -133,7 +133,7 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
     faults = [Fault.of(each) for each in context.get("faults", ())]
     known = faults if "faults" in context else None
     where, moment = (
-        stall_in_words(evidence["from"] / SECOND, evidence["to"] / SECOND, events, known)
+        stall_in_words(evidence["from"] / 1e9, evidence["to"] / 1e9, events, known)
         if stall
         else where_and_when(events, edges, known)
     )

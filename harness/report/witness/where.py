@@ -96,7 +96,7 @@ def stall_in_words(
     """Return the same for a stall: no node is to blame, and it shows at its end."""
     if faults is None:
         return "", end
-    since = [Event("", time=begin), *events]
+    since = [each._replace(time=begin) for each in events]
     return f"The stall began at {clock(begin)}, {_faults_then(begin, end, [], since, faults)}.", end
 
 
