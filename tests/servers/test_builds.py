@@ -164,6 +164,21 @@ def test_faults_reach_a_server_in_an_image_which_has_its_user_and_environment(
         assert ran == [("/usr/bin/reporter", "reporter 1", first), ("/reporter", "reporter 2", second)]
 
 
+@pytest.mark.slow
+@pytest.mark.cluster
+def test_an_image_runs_read_only_where_bubblewrap_has_no_overlay(here, toys, tmp_path, monkeypatch):
+    builds = settings(
+        image=build_image(tmp_path / "layout", here / "v1/bin/reporter", "--config.volume=/etc")
+    )
+    older = tmp_path / "bwrap"
+    older.write_text(f'#!/bin/sh\ncase "$*" in *overlay*) exit 1;; esac\nexec {shutil.which("bwrap")} "$@"\n')
+    older.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    with toys(f"{here}/adapter.py:Reporter", on="local", settings=builds) as cluster:
+        assert upgrade(cluster, upgraded=False)["stopped"] == "exit status 0"
+        assert cluster.state("n1").items() >= {"sees_host": 0, "terminated": 1}.items()
+
+
 @pytest.mark.cluster
 @pytest.mark.parametrize(
     ("upgrade_to", "said"), [("v1/bin", "would change nothing"), ("v3", "neither a program nor a folder")]

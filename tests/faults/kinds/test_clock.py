@@ -7,6 +7,7 @@ import pytest
 from splitbrain.backends.base import SetClock
 from splitbrain.errors import UsageError
 from splitbrain.faults.base import Room
+from splitbrain.faults.evidence import Observation, observation_to_json
 from splitbrain.faults.kinds.clock import too_small
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.faults.plan import Plan, PlannedFault
@@ -173,13 +174,12 @@ def test_a_true_clock_is_never_hit(faults):
 
 @pytest.mark.parametrize(
     ("settings", "negligible"),
-    [([(1.0, 0.001), (1.0, -0.1)], 2), ([(1.0, 0.001), (1.0, -60.0)], 0), ([(1.01, 0.001)], 0), ([], 0)],
+    [([(1.0, 0.001), (1.0, -0.1)], 2), ([(1.0, 0.001), (1.0, -60.0)], 0), ([(1.01, 0.0)], 0), ([], 0)],
 )
 def test_clock_faults_are_no_evidence_for_a_server_if_all_of_a_kind_are_tiny(settings, negligible):
+    lines = [observation_to_json(Observation("begin", SetClock("n1", *each), {})) for each in settings]
     records = [
-        FaultRecord(
-            f"f{number}", "clock-skew", took_effect=True, evidence=({"rate": rate, "offset": offset},)
-        )
-        for number, (rate, offset) in enumerate(settings)
+        FaultRecord(f"f{number}", "clock-skew", took_effect=True, evidence=(line,))
+        for number, line in enumerate(lines)
     ]
     assert len(too_small(records)) == negligible
