@@ -111,7 +111,7 @@ def test_a_simulated_run_is_shrunk_into_its_own_directory_and_repeated_to_the_by
     write_record(
         RunDirectory(first.run), replace(record, outcome=replace(record.outcome, trace="of older code"))
     )
-    assert "The trace is another" in splitbrain("replay", first.run).err
+    assert "The trace differs" in splitbrain("replay", first.run).err
     shrunk = splitbrain("shrink", first.run, "--runs", 150)
     assert shrunk.code == 1
     assert (first.run / "shrunk-LIN.json").exists()
