@@ -86,7 +86,7 @@ def check_case(case: RunSpec, resolved: Resolved) -> None:
 def _check_operations(case: RunSpec, resolved: Resolved) -> None:
     """Check that the data type knows what a script asks for, and that the client can ask for it."""
     for number, each in enumerate(case.operations or ()):
-        known = resolved.workload.functions
+        known = (*resolved.workload.functions, *resolved.workload.other_functions)
         if each.f not in known:
             raise UsageError(
                 f"operation {number} is {each.f!r}, and the workload {case.workload} has only "

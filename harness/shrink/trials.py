@@ -16,6 +16,7 @@ from ..runner.resolve import resolve
 from ..simulation.check_case import assess
 from ..simulation.simulate import simulate
 from ..support.workers import Pool, WorkerDiedError
+from .fairness import had_time_to_converge, keeps_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -33,7 +34,12 @@ def fails(case: RunSpec, resolved: Resolved, kind: str, finding: str = "") -> bo
     """Tell whether a case shows a violation of that kind (and finding); one that can't be run does not."""
     try:
         check_case(case, resolved)
-        assessment = assess(resolved, simulate(case, resolved))
+        if not keeps_names(case, resolved):
+            return False
+        outcome = simulate(case, resolved)
+        if not had_time_to_converge(case, resolved, outcome):
+            return False
+        assessment = assess(resolved, outcome)
         return kind in assessment.kinds and finding in ("", assessment.finding(resolved.system.name))
     except (UsageError, HarnessError):
         return False

@@ -74,7 +74,16 @@ def check_simulable_programs(system: type[System], settings: Mapping[str, Any]) 
             "If it speaks the lockstep protocol and not Maelstrom's, name it as PATH:lockstep."
         )
     if has_python_programs(system):
+        _check_settings(system, settings)
         pin_hash_seed()
+
+
+def _check_settings(system: type[System], settings: Mapping[str, Any]) -> None:
+    for name, most in (("preemption", 1), ("split_reads", 1), ("time_scale", 64)):
+        if not 0 <= settings.get(name, 0) <= most:
+            raise UsageError(f"The setting {name} must be from 0 to {most}, not {settings[name]}.")
+    if settings.get("latency") and issubclass(system, ProgramSystem):
+        raise UsageError("The simulator draws its own latencies; leave out `latency`, or run it --on local.")
 
 
 def simulated_classes(case: RunSpec, resolved: Resolved) -> Mapping[str, type[BaseNode]]:

@@ -13,7 +13,7 @@ from ..crash import program_line
 if TYPE_CHECKING:
     from .process import Process
 
-SHOW_VARIABLE = "SPLITBRAIN_SHOW_OUTPUT"
+SHOW_OUTPUT = "SPLITBRAIN_SHOW_OUTPUT"
 """If this environment variable is set, the log goes to the real standard error."""
 
 KEPT_LINES = 5
@@ -24,7 +24,7 @@ class Output:
 
     def __init__(self, process: Process) -> None:
         self._process = process
-        self._shown_on = sys.stderr if os.environ.get(SHOW_VARIABLE) else None
+        self._shown_on = sys.stderr if os.environ.get(SHOW_OUTPUT) else None
         self._noted: set[tuple[str, str]] = set()
         self.last_lines: deque[str] = deque(maxlen=KEPT_LINES)
 

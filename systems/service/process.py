@@ -192,6 +192,10 @@ class Process:
             main()
         except (ImportError, SyntaxError) as error:
             raise Unsupported(self.node.explain_load_failure(error)) from None
+        except (Exception, SystemExit) as error:
+            if self.output.last_lines:
+                error.add_note(f"Its output ends with: {' | '.join(self.output.last_lines)[-500:]}")
+            raise
 
     def exit(self, error: BaseException) -> NoReturn:
         """Crash the node at once, from any thread."""

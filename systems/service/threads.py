@@ -139,7 +139,11 @@ class Scheduler:
 
     def read_clock(self, sleep_ns: int) -> int:
         if sleep_ns > 1:
+            thread = current()
+            empty_polls = thread.empty_polls
             wait(None, sleep_ns / SECOND)
+            if sleep_ns <= SLICE_NS:
+                thread.empty_polls = empty_polls  # with so short a sleep, it still spins
         elif sleep_ns:  # `sleep(0)`
             self.count_poll()
             self.block(current(), None, 0)

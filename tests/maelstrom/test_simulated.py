@@ -9,8 +9,10 @@ from pathlib import Path
 import pytest
 
 from splitbrain.maelstrom.system import WORKLOADS
+from splitbrain.runner.resolve import resolve
 from splitbrain.search.generate.cases import draw, survey
 from splitbrain.search.generate.space import Limits, open_space
+from splitbrain.shrink.shrinker import shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 from splitbrain.testing import ViolationFound, replay
@@ -37,11 +39,46 @@ def test_each_workload_passes_a_correct_program_and_fails_a_broken_one(program, 
         assert False in verdicts(node, workload, range(3), f"args={json.dumps([*arguments, 'alone'])}")
 
 
+ECHO = """
+import asyncio, concurrent.futures, fileinput, select
+def handle(line):
+    global me
+    message = json.loads(line)
+    me = message["dest"]
+    reply(message, echo=message["body"].get("echo"))
+async def through_a_pipe():
+    reader = asyncio.StreamReader()
+    protocol = asyncio.StreamReaderProtocol(reader)
+    await asyncio.get_running_loop().connect_read_pipe(lambda: protocol, sys.stdin)
+    async for line in reader:
+        handle(line)
+async def through_a_thread():
+    while True:
+        handle(await asyncio.to_thread(input))
+"""
+
+
+@pytest.mark.parametrize(
+    "loop",
+    [
+        "for line in fileinput.input(): handle(line)",
+        "for line in open(0, 'rb'): handle(line)",
+        "while select.select([0], [], []): [*map(handle, os.read(0, 1 << 20).splitlines())]",
+        "for line in sys.stdin: concurrent.futures.ThreadPoolExecutor().submit(handle, line)",
+        "asyncio.run(through_a_pipe())",
+        "asyncio.run(through_a_thread())",
+    ],
+)
+def test_any_way_of_reading_standard_input_works(program, loop):
+    assert list(verdicts(program(ECHO + loop), "echo", [0])) == [True]
+
+
 @pytest.mark.parametrize(
     ("source", "sentence"),
     [
         ("print('hello', flush=True)", "printed 'hello', which is not JSON"),
         ("print('{}'); sys.stdin.read()", "did not answer `init`. Flush standard output"),
+        ("print('usage', file=sys.stderr); sys.exit(2)", "Its output ends with: usage"),
         ("import no_such_package", "can't load its program"),
         ("os.system('true')", "uses a subprocess (node, line 21)"),
     ],
@@ -50,6 +87,18 @@ def test_a_program_that_cannot_be_simulated_gets_a_sentence(program, splitbrain,
     ended = splitbrain("explore", program(source), "--workload", "echo", "--seeds", 1)
     assert ended.code == 64
     assert sentence in ended.reason
+
+
+@pytest.mark.parametrize(
+    ("handler", "why"), [("reply(message, type='error', code=10)", "error 10"), ("body['key']", "KeyError")]
+)
+def test_a_wrong_workload_is_undecided_and_no_violation(program, splitbrain, handler, why):
+    ended = splitbrain(
+        "explore", program(f"for message, body in messages(): {handler}"), "--workload", "echo"
+    )
+    assert ended.code == 2
+    assert "No operation of the workload echo succeeded" in ended.reason
+    assert why in ended.reason
 
 
 def test_faults_are_stretched_to_a_slow_programs_timers(program):
@@ -78,6 +127,33 @@ def test_a_race_is_found_shrunk_and_shown_in_a_test(tmp_path):
         search(str(node), workload="unique-ids", faults=(), shrink_seconds=2, directory=tmp_path)
     with pytest.raises(ViolationFound, match="duplicate-id"):
         replay(found.value.path)
+
+
+GOSSIP = """
+import threading, time
+seen, lock = set(), threading.Lock()
+def gossip():
+    while time.sleep(1) is None:
+        with lock:
+            for node in nodes:
+                send(node, {{"type": "gossip", "messages": {shared}}})
+threading.Thread(target=gossip, daemon=True).start()
+for message, body in messages():
+    with lock:
+        seen.update(body.get("messages", ()), [body["message"]] if "message" in body else ())
+        if "msg_id" in body:
+            reply(message, messages=list(seen))
+"""
+
+
+@pytest.mark.slow
+def test_shrinking_leaves_nodes_the_time_to_converge(program):
+    node = str(Path(program(GOSSIP.format(shared="[each for each in seen if each != 3]"))).absolute())
+    shrunk = shrink(draw(open_space(node, (), Limits("3", "broadcast")), 0), runs=250, seconds=None).case
+    assert len(shrunk.operations) <= 4
+    assert shrunk.names == ("n0", "n1")
+    program(GOSSIP.format(shared="list(seen)"))
+    assert assess(resolve(shrunk), simulate(shrunk, resolve(shrunk))).kinds == ()
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from splitbrain.systems.external import External
 from splitbrain.systems.service import Service
 
-from ...errors import HarnessError
+from ...errors import HarnessError, UsageError
 from ...support.random_streams import below, stream
 from ..base import LinkPolicy, NodeExited
 from .actions import Actions
@@ -112,12 +112,15 @@ class SimulatedCluster:
 
         Raises:
             HarnessError: a node raised before it was first ready.
+            UsageError: a whole program did.
         """
         for host in self.processes.hosts.values():
             # One that a crash point hit in its first step comes back by itself.
             if not self.processes.start(host) and not host.returning:
                 exits = [event for event in self.queue.events if isinstance(event, NodeExited)]
                 status = exits[-1].status if exits else "its log is corrupt"
+                if exits and isinstance(self._network, ProgramNetwork):
+                    raise UsageError(f"{host.name} did not start: it {status}.\n{exits[-1].log.rstrip()}")
                 raise HarnessError(f"The simulated node {host.name} did not come up: {status}.")
 
     def draw_anew(self, seed: int, environment: Environment) -> None:

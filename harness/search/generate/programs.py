@@ -7,15 +7,17 @@ its cases are multiplied by that: the setting `time_scale`.
 from __future__ import annotations
 
 import math
+from collections import Counter
 from statistics import median
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from splitbrain.systems.client import ATTEMPT_TIMEOUT
 from splitbrain.systems.contract import MILLISECOND, SECOND
+from splitbrain.systems.service.output import SHOW_OUTPUT
 
 from ...backends.sim.environment import EVEN
+from ...errors import UndecidedError
 from ...faults.plan import Plan
 from ...maelstrom.workloads import Converging
 from ...runner.resolve import TIME_SCALE, scaled_recovery
@@ -25,6 +27,7 @@ from .distributions import draws
 if TYPE_CHECKING:
     from ...backends.sim.environment import Environment
     from ...runner.spec import RunSpec
+    from ...simulation.simulate import Outcome
     from .space import Space
 
 USUAL_START_SECONDS, USUAL_TIMER_SECONDS = 0.5, 0.25
@@ -35,6 +38,7 @@ TIMER_RANGE_NS = range(20 * MILLISECOND, 10 * SECOND + MILLISECOND)
 
 MAX_TIME_SCALE = 32
 LONGEST_START_SECONDS = 20.0
+LONGEST_SETTLE_SECONDS = 25.0
 
 PILOT_STEPS = 2_000
 """No further pilot run begins after this many steps. Steps, unlike seconds, are the same on every machine."""
@@ -44,6 +48,9 @@ def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, int]:
     """Run a case without faults until it has served; return the scale of its start, and the largest.
 
     The largest may only be that of timeouts, so some cases keep the smaller one, and a denser load.
+
+    Raises:
+        UndecidedError: no operation succeeded.
     """
     quiet = replace(
         case,
@@ -63,6 +70,7 @@ def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, int]:
         keep="entries",
         enough=lambda history, _notes: _first_write(history.lines) is not None,
     )
+    _check_served(outcome, case.workload)
     assert outcome.trace is not None
     delays = [
         each.fields[1]
@@ -73,6 +81,21 @@ def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, int]:
     start = (_first_write(outcome.lines) or 0) / SECOND
     least = _power_of_two(start / USUAL_START_SECONDS)
     return least, max(least, _power_of_two(median(timers or [0]) / USUAL_TIMER_SECONDS))
+
+
+def _check_served(outcome: Outcome, workload: str) -> None:
+    """Stop before a wrong workload, or a mistake in `request`, is blamed on the program's liveness."""
+    if outcome.aborted or any(each["type"] == "ok" for each in outcome.lines):
+        return
+    errors = Counter(str(each["error"]) for each in outcome.lines if each.get("error"))
+    why = [f"{each.node} {each.status}" for each in outcome.exits] or [
+        each for each, _ in errors.most_common(1)
+    ]
+    raise UndecidedError(
+        f"No operation of the workload {workload} succeeded in a run without faults, so nothing was "
+        f"searched: {next(iter(why), 'none was answered')}. Is it the program's workload? "
+        f"{SHOW_OUTPUT}=1 shows what the program logs."
+    )
 
 
 def _power_of_two(slowness: float) -> int:
@@ -94,12 +117,15 @@ def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
     factor = recovery / space.described.recovery if lasting else scale
     settings = {**case.settings, TIME_SCALE: max(scales)}
     if "attempt_timeout" in space.described.settings and "attempt_timeout" not in space.settings:
-        settings["attempt_timeout"] = space.described.settings.get("attempt_timeout", ATTEMPT_TIMEOUT) * scale
+        settings["attempt_timeout"] = space.described.settings["attempt_timeout"] * scale
     every_node_reads = issubclass(resolved.workload, Converging)
+    options = {**case.workload_options, **resolved.system.defaults.get("workload_options", {})}
+    if "settle" in options and "settle" not in space.settings:
+        options["settle"] = max(options["settle"], min(2 * recovery, LONGEST_SETTLE_SECONDS))
     return replace(
         case,
         settings=settings,
-        workload_options={**case.workload_options, **resolved.system.defaults.get("workload_options", {})},
+        workload_options=options,
         concurrency=max(case.concurrency, len(case.members) if every_node_reads else 1),
         rate=round(case.rate / factor, 2),
         operation_timeout=round(case.operation_timeout * scale, 3),

@@ -70,7 +70,7 @@ def open_space(options: RunOptions) -> Space:
         variations={
             name: values
             for name, values in sorted(system.variations.items())
-            if name in system.settings and name not in spec.settings
+            if name in system.settings and name not in (*spec.settings, "preemption", "split_reads")
         },
         faults=_faults(options.faults, first),
         usual={each: prepare(replace(quiet, workload=each)) for each in workloads},

@@ -1,0 +1,39 @@
+"""Keeps the shrinker from making a case that a correct program would fail too."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
+from ..maelstrom.clients import FINAL_READ
+from ..maelstrom.system import Executable
+from ..maelstrom.workloads import Converging
+
+if TYPE_CHECKING:
+    from ..runner.resolve import Resolved
+    from ..runner.spec import RunSpec
+    from ..simulation.simulate import Outcome
+
+
+def keeps_names(case: RunSpec, resolved: Resolved) -> bool:
+    """Tell whether a Maelstrom program's nodes are n0, n1 and so on, which it may rely on."""
+    expected = tuple(f"n{number}" for number in range(len(case.names)))
+    return case.names == expected or not issubclass(resolved.system, Executable)
+
+
+def had_time_to_converge(case: RunSpec, resolved: Resolved, outcome: Outcome) -> bool:
+    """Tell whether the final reads began `settle` seconds after the last update and the last fault."""
+    if not issubclass(resolved.workload, Converging):
+        return True
+    invoked = [each for each in outcome.lines if each["type"] == "invoke"]
+    first_read = min((each["time"] for each in invoked if each["f"] == FINAL_READ), default=None)
+    if first_read is None:
+        return True
+    updates = [each["time"] for each in invoked if each["f"] == resolved.workload.functions[0]]
+    reach = outcome.reach[-1]
+    if reach.silent or reach.impaired:
+        return False
+    quiet_since = max(reach.time, outcome.settled or 0, *updates)
+    settle: float = resolved.workload().settle(case.workload_options)["settle"]
+    return bool(first_read - quiet_since >= settle * SECOND)
