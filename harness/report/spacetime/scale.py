@@ -21,6 +21,8 @@ LEAST, STEP, MOST = 4.0, 5.0, 22.0
 """Pixels between two instants: at least, for each doubling of the time between them, and at most."""
 BREAK = 100_000_000
 """A stretch without anything drawn that is at least this long is marked as broken."""
+SHORTEST, MAX_STRETCH = 500.0, 3.0
+"""A diagram of fewer pixels is stretched, by this factor at most."""
 TALLEST = 9_000.0
 """Pixels; a taller diagram is scaled down, and hardly readable any more."""
 
@@ -42,10 +44,11 @@ class Scale:
             max(min(LEAST + STEP * log2(1 + (later - earlier) / UNIT), MOST), (room or {}).get(earlier, 0.0))
             for earlier, later in pairwise(self._times)
         ]
-        shrink = min(1.0, TALLEST / sum(steps)) if steps else 1.0
+        total = sum(steps) or 1.0
+        factor = min(TALLEST / total, max(1.0, min(SHORTEST / total, MAX_STRETCH)))
         self._heights = [top]
         for step in steps:
-            self._heights.append(self._heights[-1] + step * shrink)
+            self._heights.append(self._heights[-1] + step * factor)
         self.bottom = self._heights[-1]
 
     def y(self, time: int) -> float:
