@@ -35,6 +35,9 @@ class ZooKeeper(Servers):
             "org.apache.zookeeper.server.quorum.QuorumPeerMain", node.home / "zoo.cfg",
         ]  # fmt: skip
 
+    def version_command(self, node: ServerNode) -> list[str]:
+        return ["java", "-cp", JAR, "org.apache.zookeeper.version.VersionInfoMain"]
+
     def connect(self, node: ServerNode, timeout: float) -> KazooClient:
         db = KazooClient(f"{node.address}:{node.port}", timeout=4)
         db.start(timeout)
