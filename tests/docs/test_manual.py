@@ -7,6 +7,7 @@ import click
 import pytest
 
 from splitbrain.cli import command as cli
+from splitbrain.faults.kinds.upgrade import Upgrade
 from splitbrain.plugins import registry
 from splitbrain.runner.measurements import REQUIRABLE
 from splitbrain.systems import System
@@ -73,7 +74,7 @@ def test_the_page_on_run_has_every_option_and_bound():
 
 
 def test_the_page_on_faults_has_every_fault():
-    assert first_column("docs/faults.md", "# Faults") == set(registry.names("faults"))
+    assert first_column("docs/faults.md", "# Faults") == {*registry.names("faults"), Upgrade.name}
 
 
 def test_the_glossary_has_every_kind_of_violation():
