@@ -1,9 +1,9 @@
-"""Reference systems under test, and all that is needed to write one.
+"""Reference systems under test, and the API for writing one.
 
     from splitbrain.systems import Node, Role, System
 
-Standard library only, and no import of the harness: this package is shipped to a host as one zipapp and runs
-there alone. `node` says what a node is.
+This package imports only the standard library, never the harness, because it is shipped to a host as one
+zipapp and runs there alone. See `node.py` for how to write a node.
 """
 
 from importlib import import_module

@@ -1,33 +1,31 @@
-"""How clients ask: which requests stand for which operations, and a session that sees each one to its end.
+"""Clients: the mapping from operations to requests, and a session that retries each request.
 
-A system declares its clients: `client = Requests("txn")`. An operation becomes one
-request under one `msg_id`, sent as often as it takes to a node at a time; each sending is an *attempt*. So
-a request is known by its session, its `msg_id` and its type, and a node can tell a copy from a new one.
+A system declares its clients with `client = Requests("txn")`. An operation becomes one request with one
+`msg_id`. The request is sent to one node at a time, as often as needed; each send is an *attempt*. A request
+is identified by its session, `msg_id` and type, so a node can recognise a retry.
 
-The hard part is the outcome, which must never claim too much:
+The outcome must never claim more than is known:
 
-- *ok* as soon as any attempt is answered with the result, however late that attempt was.
-- *fail* only if no attempt can take effect, now or later: each one was answered with a definite
-  error or found the node unreachable. One attempt that timed out, met an indefinite error or lost
-  its connection leaves the operation in doubt, whatever other nodes say.
+- *ok* as soon as any attempt is answered with the result, however late.
+- *fail* only if no attempt can take effect, now or later: each one got a definite error or found the node
+  unreachable. A single attempt that timed out, got an indefinite error or lost its connection leaves the
+  operation in doubt, whatever other nodes answer.
 - *info* at the deadline otherwise.
 
-Which errors are definite stands in `errors.py`. Refusals are counted against the attempts on the node that
-refused, so a late refusal of the first attempt is not taken for one of the second. That count trusts the
-transport not to duplicate client lines, which TCP keeps; under duplication a refused copy says nothing
-about its twin.
+`errors.py` lists the definite errors. Refusals are counted against the attempts on the refusing node, so a
+late refusal of the first attempt does not settle the second. The count assumes that the transport does not
+duplicate client lines, which TCP guarantees. With duplication, a refused copy proves nothing about the other.
 
-A refusal that says "try again" (`again_on`, such as an aborted transaction) begins a new request under a new
-`msg_id`, for which no earlier attempt may be in doubt: it could still take effect beside the new one.
+A retryable refusal (`again_on`, such as an aborted transaction) starts a new request with a new `msg_id`.
+This requires that no earlier attempt is in doubt, because it could take effect in addition to the new one.
 
-Some requests may only be asked of one node (`unrepeatable`): two nodes that both serve a write would carry it
-out twice, unless the system recognises a copy wherever it comes. While an attempt of such a request is in
-doubt there is no other one, and its answer is awaited until the deadline.
+Some requests may be sent to only one node (`unrepeatable`): two nodes that both serve a write would apply it
+twice, unless the system deduplicates across nodes. While an attempt of such a request is in doubt, the
+session makes no other and waits for the answer until the deadline.
 
-The session starts each operation at its preferred node, so that clients of a minority stay there
-at first. An answer 11 may name the `leader`, which is asked at once unless it was asked already
-since the last pause; all else waits for a pause that doubles, so that nodes that refuse at once,
-or point at each other, are never asked in a tight loop.
+Each operation starts at the session's preferred node, so that clients of a minority try it first. Error 11
+may name the `leader`, which is tried at once unless it was already tried since the last pause. All other
+retries use exponential backoff, so nodes that refuse at once or redirect to each other cause no tight loop.
 """
 
 from __future__ import annotations
@@ -67,15 +65,15 @@ WAKE = "wake"
 
 
 class Requests:
-    """The requests that a system's clients send.
+    """Maps a system's operations to client requests.
 
-    `functions` are the operations that it takes (none: any). `again_on` are error codes after which a new
-    request is worth trying. `unrepeatable` are operations that no second node may be asked for while the
-    first one may still carry them out.
+    `functions` are the supported operations (none: any). `again_on` are error codes after which the operation
+    is retried as a new request. `unrepeatable` are operations that must not be sent to a second node while
+    the first may still apply them.
 
-    An operation `f` on `key` with `value` is sent as `{"type": f, "key", "value"}`, and its result is the
-    `value` of the answer, or the operation's own if the answer has none. Override `request` and `result`
-    for another form.
+    An operation `f` on `key` with `value` is sent as `{"type": f, "key", "value"}`. Its result is the `value`
+    of the answer, or the operation's own value if the answer has none. Override `request` and `result` to use
+    another format.
     """
 
     def __init__(
@@ -102,13 +100,13 @@ class Requests:
         return {"type": f, "key": key, "value": value}
 
     def result(self, f: str, value: Json, answer: Body) -> Complete | None:
-        """Return what an operation saw, or None if the answer is no result."""
+        """Return the operation's completion, or None if the answer is not a result."""
         del f
         return None if answer["type"] == "error" else Complete("ok", answer.get("value", value))
 
 
 class _Operation(NamedTuple):
-    """What is fixed for the open operation."""
+    """The open operation and its request."""
 
     invoke: Invoke
     request: Mapping[str, Json]
@@ -141,10 +139,10 @@ class SessionClient(Client):
         self._error: Json = None
 
     def step(self, event: ClientEvent, now: int) -> list[ClientEffect]:
-        """Take one event at steady time `now` and return the effects, in order.
+        """Handle one event at steady time `now` and return the effects, in order.
 
         Raises:
-            ValueError: an operation is invoked that has no request, or while another is open.
+            ValueError: the invoked operation has no request, or another operation is still open.
         """
         if type(event) is Received:
             return self._received(event.src, event.body, now)
@@ -158,10 +156,9 @@ class SessionClient(Client):
             return self._disconnected(event.dest, now)
         raise ValueError(f"A client session knows no event {event!r}.")
 
-    # The life of an operation.
+    # Event handlers.
 
     def _invoked(self, invoke: Invoke, now: int) -> list[ClientEffect]:
-        """Open the operation and ask the preferred node."""
         if self._operation is not None:
             raise ValueError(f"Session {self.name} has an operation open; end it before the next one.")
         self._ask_anew(invoke)
@@ -171,14 +168,14 @@ class SessionClient(Client):
         return self._attempt(self.preferred, now)
 
     def _ask_anew(self, invoke: Invoke) -> None:
-        """Make a request for the operation, of which nothing was sent yet."""
+        """Create a new request for the operation, with no attempts yet."""
         self._msg_id += 1
         body = self._requests.request(invoke.f, invoke.key, invoke.value)
         self._operation = _Operation(invoke, {**body, "msg_id": self._msg_id})
         self._undecided = {}
 
     def _received(self, src: str, body: Body, now: int) -> list[ClientEffect]:
-        """Take an answer to the open operation, whichever attempt it answers."""
+        """Handle an answer to any attempt of the open operation."""
         operation = self._operation
         if operation is None or body.get("in_reply_to") != self._msg_id:
             return []
@@ -191,7 +188,7 @@ class SessionClient(Client):
         return self._refused(src, body, now) if kind == "error" else []
 
     def _refused(self, src: str, body: Body, now: int) -> list[ClientEffect]:
-        """Take an error: settle the attempt if it is definite, and go on elsewhere if that can help."""
+        """Handle an error: settle the attempt if the error is definite, and retry if that can help."""
         code = body.get("code")
         self._error = refusal(code, src, body.get("text", ""))
         assert self._operation is not None
@@ -212,9 +209,9 @@ class SessionClient(Client):
         return self._rest(now)
 
     def _unreachable(self, event: Unreachable, now: int) -> list[ClientEffect]:
-        """An attempt on `dest` never left: settle it and go on elsewhere.
+        """Settle an attempt that was never delivered, and retry elsewhere.
 
-        Late news of an earlier operation's attempt says nothing about this one's.
+        A late report about an earlier operation's attempt is ignored.
         """
         dest = event.dest
         if self._operation is None or event.msg_id not in (None, self._msg_id):
@@ -224,14 +221,14 @@ class SessionClient(Client):
         return self._rest(now) if dest == self._target and not self._pausing else []
 
     def _disconnected(self, dest: str, now: int) -> list[ClientEffect]:
-        """What was sent to `dest` stays in doubt: go on elsewhere."""
+        """Retry elsewhere. Attempts on `dest` stay in doubt."""
         if self._operation is None or dest != self._target or self._pausing:
             return []
         self._error = f"the connection to {dest} broke"
         return self._rest(now)
 
     def _woken(self, now: int) -> list[ClientEffect]:
-        """The deadline, the end of a pause, or an attempt that was not answered in time."""
+        """Handle the timer: the deadline, the end of a pause, or an attempt's timeout."""
         if self._operation is None:
             return []
         if now >= self._operation.invoke.deadline:
@@ -242,7 +239,7 @@ class SessionClient(Client):
         return self._attempt(self._next_node(), now)
 
     def _expire(self) -> list[ClientEffect]:
-        """End at the deadline: fail if every attempt was refused, else nobody knows."""
+        """Complete at the deadline: "fail" if every attempt was refused, otherwise "info"."""
         outcome = "info" if self._undecided else "fail"
         return self._complete(Complete(outcome, error=self._error or "timeout"))
 
@@ -251,7 +248,7 @@ class SessionClient(Client):
     def _attempt(self, node: str, now: int) -> list[ClientEffect]:
         assert self._operation is not None
         if self._undecided and self._operation.invoke.f in self._requests.unrepeatable:
-            self._pausing = False  # a refusal that still comes lets it go on
+            self._pausing = False  # so that a late refusal resumes the retries
             return [self._wake_after(self._operation.invoke.deadline - now, now)]
         self._target = node
         self._pausing = False
@@ -274,7 +271,7 @@ class SessionClient(Client):
         return self.nodes[(self.nodes.index(self._target) + 1) % len(self.nodes)]
 
     def _settle(self, node: str) -> None:
-        """One attempt on `node` certainly has no effect."""
+        """Record that one attempt on `node` definitely had no effect."""
         left = self._undecided.get(node, 0) - 1
         if left > 0:
             self._undecided[node] = left

@@ -1,25 +1,21 @@
-"""The ground under every system: events in, effects out.
+"""The sans-IO contract between a node and its driver: events in, effects out.
 
-A node is a deterministic value: `step(event, now)` changes the node's own state and
-returns effects; it reads no clock, no file, no socket and no unseeded randomness, starts
-no thread, and iterates over no set when it decides. The process runtime and the simulator
-drive the same node, and a crash is simply the loss of the object.
+A node is deterministic: `step(event, now)` changes the node's own state and returns effects. It uses no
+clock, file, socket, thread or unseeded randomness, and no decision depends on the iteration order of a set.
+The process runtime and the simulator drive the same node, and a crash simply discards the object.
 
-Systems are written one layer above this, as handlers and verbs (`node.py`). What stands here is
-what a driver has to know.
+Systems are written one layer above this, with handlers (`node.py`). This module is the drivers' interface.
 
-Persistence is structure, not discipline. `Persist` appends a record and carries an id of
-the node's choosing, rising by one; the driver answers `Persisted(id)` once that record *and
-every earlier one* is durable. A send, reply or note names in `after` the record that it
-waits for, and leaves as soon as that is durable (`outbox.py`).
+Durability is enforced by the driver. `Persist` appends a record under an id that the node chooses, increasing
+by one. The driver answers `Persisted(id)` once that record *and every earlier one* is durable. A send, reply
+or note names the record that it waits for in `after`, and is released once that is durable (`outbox.py`).
 
-Events and effects are named tuples: immutable, cheap to make by the million, and plain data.
-Bodies are JSON-native values and are never changed after they are sent. A record is JSON text: what
-a later life reads is what JSON gives back, never an object that this life still changes. Times are
-integer nanoseconds.
+Events and effects are named tuples, which are immutable and cheap to create. Bodies are JSON-native values
+and are never changed after they are sent. A record is JSON text, so a restarted node reads a decoded copy,
+never an object that was changed after the write. Times are integer nanoseconds.
 
-The shape follows the sans-IO cores of h11 and etcd's raft (entries to persist and messages
-to send come out as data).
+The design follows the sans-IO cores of h11 and etcd's raft, which return entries to persist and messages to
+send as data.
 """
 
 from __future__ import annotations
@@ -48,9 +44,9 @@ class Now(NamedTuple):
 
 
 class Member(NamedTuple):
-    """One node of a deployed system: its name, its role, its group and its settings.
+    """One node of a deployed system: its name, role, group and settings.
 
-    A group is a set of nodes that decides by itself, such as a shard; "" where a role has only one.
+    A group is a set of nodes that decides independently, such as a shard. It is "" if the role has only one.
     """
 
     name: str
@@ -59,15 +55,15 @@ class Member(NamedTuple):
     settings: Mapping[str, Json]
 
 
-# Events: what a driver tells a node.
+# Events, from the driver to the node.
 
 
 class Started(NamedTuple):
-    """The first event after the process came up.
+    """The first event after the process starts.
 
-    `records` are those that survived, oldest first. `torn` is the text of a last record that
-    was only partly written, which recovery left out of `records`: a node must not use it as
-    data. `seed` feeds all randomness of this life of the node.
+    `records` are the surviving records, oldest first. `torn` is the text of a partly written last record,
+    which recovery left out of `records`; a node must not use it as data. `seed` seeds all randomness of this
+    incarnation.
     """
 
     records: Sequence[Json]
@@ -83,7 +79,7 @@ class Received(NamedTuple):
 
 
 class TimerFired(NamedTuple):
-    """The timer of that name ran out; it is no longer set."""
+    """The named timer expired and is no longer set."""
 
     name: str
 
@@ -97,11 +93,11 @@ class Persisted(NamedTuple):
 Event: TypeAlias = Started | Received | TimerFired | Persisted
 
 
-# Effects: what a node asks of its driver. `after` names the persist that an effect waits for.
+# Effects, from the node to the driver. `after` is the id of the record that an effect waits for.
 
 
 class Send(NamedTuple):
-    """Send `body` to the peer (or client) named `dest`; it may be lost, late or doubled."""
+    """Send `body` to the peer (or client) named `dest`; it may be lost, delayed or duplicated."""
 
     dest: str
     body: Body
@@ -118,20 +114,20 @@ class Reply(NamedTuple):
 
 
 class SetTimer(NamedTuple):
-    """Fire `TimerFired(name)` after `delay` nanoseconds; setting it again moves it."""
+    """Fire `TimerFired(name)` after `delay` nanoseconds. Setting the timer again reschedules it."""
 
     name: str
     delay: int
 
 
 class CancelTimer(NamedTuple):
-    """Forget the timer of that name, if it is set."""
+    """Cancel the named timer, if it is set."""
 
     name: str
 
 
 class Persist(NamedTuple):
-    """Append one record to the node's log under `id`: a JSON object as text, whose `type` it repeats."""
+    """Append `record`, a JSON object as text, to the node's log under `id`. `type` is the record's type."""
 
     id: int
     type: str
@@ -146,11 +142,11 @@ class Replace(NamedTuple):
 
 
 class Note(NamedTuple):
-    """Tell the outside what the node believes; it has no meaning to the protocol.
+    """Report the node's state or an action to the harness. A note has no effect on the protocol.
 
-    Promises, gates ("an election happened") and coverage read notes, and faults learn from them who
-    leads. Each system documents its kinds. `again` marks what was noted before a crash and is noted
-    once more when the log is replayed.
+    Promises, sanity checks ("an election happened") and coverage read notes, and faults use them to find the
+    leader. Each system documents its kinds. `again` marks a note that is repeated when the log is replayed
+    after a crash.
     """
 
     kind: str
@@ -169,7 +165,7 @@ class BaseNode(ABC):
     """
 
     def __init__(self, me: Member, members: Sequence[Member]) -> None:
-        """Know oneself and all members of the system, oneself included, in a fixed order."""
+        """Store this member and the list of all members, which includes it and has a fixed order."""
         self.me = me
         self.name = me.name
         self.settings = me.settings
@@ -179,11 +175,11 @@ class BaseNode(ABC):
             for each in members
             if (each.role, each.group) == (me.role, me.group) and each.name != me.name
         )
-        """The other members of one's own role and group."""
+        """The other members of this node's role and group."""
 
     @abstractmethod
     def step(self, event: Event, now: Now) -> list[Effect]:
-        """Take one event, change this node's state and return the effects, in order."""
+        """Handle one event, update this node's state and return the effects, in order."""
 
 
 # Clients are sans-IO too: the same client runs against processes and in simulation.
@@ -201,8 +197,8 @@ class Invoke(NamedTuple):
 class Unreachable(NamedTuple):
     """A message to `dest` definitely was not delivered (the connection was refused).
 
-    `msg_id` is that of the message, where the driver knows it: the news may come late, when the session
-    has sent another one over a new connection.
+    `msg_id` identifies the message, if the driver knows it. The event may arrive late, after the session has
+    sent another message over a new connection.
     """
 
     dest: str
@@ -221,9 +217,9 @@ ClientEvent: TypeAlias = Invoke | Received | TimerFired | Unreachable | Disconne
 class Complete(NamedTuple):
     """End the open operation.
 
-    `type` is "ok" (it happened, and `value` is what it returned), "fail" (it definitely did
-    not happen) or "info" (it may or may not happen, at any later time). `fields` go into the
-    history line as they are, such as `{"applied": False}` for a cas that compared unequal.
+    `type` is "ok" (it happened and returned `value`), "fail" (it definitely did not happen) or "info" (it may
+    or may not happen, at any later time). `fields` are copied into the history line, such as `{"applied":
+    False}` for a cas that compared unequal.
     """
 
     type: str
@@ -236,10 +232,10 @@ ClientEffect: TypeAlias = Send | SetTimer | CancelTimer | Complete
 
 
 class Client(ABC):
-    """One client session: its name is the `src` of every request it sends.
+    """One client session. Its name is the `src` of every request it sends.
 
-    One operation is open at a time. The driver that retires a session (after an info) drops
-    the object; late replies to it are discarded.
+    One operation is open at a time. After an info outcome the driver discards the session and any late
+    replies to it.
     """
 
     def __init__(self, name: str, nodes: Sequence[str], preferred: str, settings: Mapping[str, Json]) -> None:
@@ -251,4 +247,4 @@ class Client(ABC):
 
     @abstractmethod
     def step(self, event: ClientEvent, now: int) -> list[ClientEffect]:
-        """Take one event at steady time `now` and return the effects, in order."""
+        """Handle one event at steady time `now` and return the effects, in order."""

@@ -1,4 +1,4 @@
-"""What a node's own code raised, in one line that names the author's line."""
+"""One-line descriptions of exceptions raised by a node, with the location in the system's own code."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ import traceback
 from pathlib import Path
 
 GROUND = "splitbrain.systems."
-"""Where the modules under every system stand; the systems of this package are folders beside them."""
+"""Prefix of the framework's modules. The reference systems are subpackages under the same prefix."""
 
 PROGRAM_MARK = "__splitbrain_call__"
-"""A global that only the own modules of a simulated program have (`service/instrument.py`)."""
+"""A global that marks the modules of a simulated program (`service/instrument.py`)."""
 
 
 def describe_crash(error: BaseException) -> str:
-    """Return what was raised and where, such as `KeyError: 'x' (mine.py, line 12, in serve_read)`.
+    """Return the exception and its location, such as `KeyError: 'x' (mine.py, line 12, in serve_read)`.
 
-    The place is the innermost one in a system's own code: what it called there may have raised it.
+    The location is the innermost frame in the system's own code, even if a function called from there raised.
     """
     text = f"{type(error).__name__}: {error}".removesuffix(": ")
     frames = list(traceback.walk_tb(error.__traceback__))
@@ -30,7 +30,7 @@ def describe_crash(error: BaseException) -> str:
 
 
 def program_line(error: BaseException) -> str:
-    """Return the innermost line of a simulated program that an exception passed, as `node.py:12`."""
+    """Return the innermost line of a simulated program in an exception's traceback, as `node.py:12`."""
     places = [
         f"{Path(frame.f_code.co_filename).name}:{line}"
         for frame, line in traceback.walk_tb(error.__traceback__)
@@ -40,14 +40,14 @@ def program_line(error: BaseException) -> str:
 
 
 def returned_nothing(machine: object) -> TypeError:
-    """Return what is wrong where the `step` of a node or client ended without a `return`."""
+    """Return the error for a node or client whose `step` returned None."""
     code = inspect.unwrap(type(machine).step).__code__  # type: ignore[attr-defined]  # it was called just now
     where = f"{Path(code.co_filename).name}, line {code.co_firstlineno}"
     return TypeError(f"step returned None instead of a list of effects ({where})")
 
 
 def is_authors(module: str) -> bool:
-    """Tell whether a module belongs to a system, and not to what is under it."""
+    """Return whether a module belongs to a system rather than to the framework or the standard library."""
     if module.startswith(GROUND):
         folder, _, rest = module.removeprefix(GROUND).partition(".")
         return bool(rest) and folder not in ("runtime", "library", "lockstep", "service")

@@ -1,4 +1,4 @@
-"""The error codes of an answer (Maelstrom's), and which of them say that nothing happened."""
+"""Maelstrom's error codes, and which of them are definite."""
 
 from __future__ import annotations
 
@@ -17,19 +17,19 @@ PRECONDITION_FAILED = 22
 CONFLICT = 30
 
 DEFINITE = frozenset({1, 10, 11, 12, 14, 20, 21, 22, 30})
-"""The codes that say: this request did not and will not take effect. Any other leaves it in doubt."""
+"""Codes that mean the request did not and will not take effect. Any other code leaves it in doubt."""
 
 DECISIONS = frozenset({ABORT, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, CONFLICT})
-"""The codes with which a system that serves decides against a request: a transaction conflicts, say."""
+"""Codes with which an available system rejects a request, for example a conflicting transaction."""
 
 
 def refusal(code: Json, src: str, text: Json) -> str:
-    """Return the reason that a client's session gives for an operation that was refused."""
+    """Return the error text that a client session records for a refused operation."""
     return f"error {code} from {src}: {text}"
 
 
 def was_decided(reason: Json) -> bool:
-    """Tell whether such a reason is a decision of the system, and not that it could not serve."""
+    """Return whether a `refusal` text has one of the `DECISIONS` codes, as opposed to unavailability."""
     return isinstance(reason, str) and reason.startswith(tuple(f"error {code} from " for code in DECISIONS))
 
 

@@ -1,7 +1,7 @@
-"""The base of nodes that run somebody else's code: a library (`library`) or a program (`lockstep`).
+"""Base class of nodes that run external code: a library (`library`) or a program (`lockstep`).
 
-An ordinary node is only a Python object, and a crash is the loss of that object. These also own a process or
-a folder, so their driver has to prepare for them and clean up after them.
+An ordinary node is only a Python object, which a crash discards. External nodes also own a process or a
+folder, so their driver has to set them up and clean up after them.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 class ExternalError(Exception):
     """The code behind a node can't be used, or failed.
 
-    `last_words` is what it printed before. That may differ from run to run, so it is kept out of the trace.
+    `last_words` is its last output. That may differ from run to run, so it is kept out of the trace.
     """
 
     def __init__(self, sentence: str, last_words: str = "") -> None:
@@ -36,7 +36,7 @@ class External(BaseNode):
 
     @classmethod
     def prepare_nodes(cls) -> None:
-        """Do what has to be done before the first node starts. Called for every run, on the controller.
+        """Prepare before the first node starts. Called for every run, on the controller.
 
         Raises:
             ExternalError: no node of this class can run.
@@ -44,16 +44,16 @@ class External(BaseNode):
 
     @classmethod
     def complete_system(cls, system: type) -> None:
-        """Add defaults to a subclass of `System` that has this class in a role, as it is defined."""
+        """Add defaults to a newly defined `System` subclass that uses this class in a role."""
 
     @classmethod
     def usual_size(cls) -> tuple[int | None, bool]:
-        """Return the number of nodes of this class as a system by itself, and whether it is fixed."""
+        """Return the node count for use without a `System`, and whether that count is fixed."""
         return None, False
 
     def release_resources(self) -> None:
-        """Give up what this node owns: it has crashed, or the simulated run is over."""
+        """Release this node's resources after a crash or at the end of a simulated run."""
 
     def waiting_for(self) -> str:
-        """Say what an unfinished step waits for, if Python's own stack does not show it."""
+        """Describe what an unfinished step is waiting for, if the Python stack does not show it."""
         return ""

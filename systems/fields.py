@@ -1,16 +1,15 @@
-"""What the parameters of a handler say about a message: which fields it has, and of what types.
+"""Message validation: derives a message's fields and their types from its handler's signature.
 
     def on_vote(self, src: str, txn: str, yes: bool) -> None
 
-takes bodies that have exactly the fields `txn`, a string, and `yes`, true or false. A parameter with a
-default may be missing. A parameter without a type, or with one that JSON doesn't know, takes any value.
+accepts bodies with exactly the fields `txn`, a string, and `yes`, a boolean. A parameter with a default is
+optional. A parameter without a type, or with a non-JSON type, accepts any value.
 
-Peers are believed that a list holds what it should. Clients are not: what they send is looked at as deep as
-the parameter's type goes, so a handler of `value: list[tuple[str, int]]` gets pairs of a string and an
-integer.
+The contents of a peer's lists are trusted. Client requests are checked to the full depth of the annotation,
+so a handler with `value: list[tuple[str, int]]` gets pairs of a string and an integer.
 
-Reading a message is on the way of every one of them, so each handler gets a function of its own, made once
-from its signature: that is twice as fast as looking at the parameters each time.
+Every message is validated, so a reader function is generated once for each handler. That is twice as fast as
+inspecting the parameters each time.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ if TYPE_CHECKING:
     from .contract import Body, Json
 
 RESERVED = frozenset(f"{word}_" for word in (*keyword.kwlist, *dir(builtins), "after", "delay"))
-"""Parameters that stand for fields which Python, or a verb, has another use for."""
+"""Parameter names with a trailing underscore, for fields whose names Python or `Node`'s methods reserve."""
 
 TYPES: Mapping[str, tuple[type, ...]] = {
     "None": (type(None),),
@@ -42,16 +41,16 @@ TYPES: Mapping[str, tuple[type, ...]] = {
     "dict": (dict,),
     "Mapping": (dict,),
 }
-"""What JSON gives back for the types that a handler may name."""
+"""The decoded JSON types that match each annotation."""
 
 
 class Fields:
-    """The fields that one handler takes: its parameters behind the first `skip`."""
+    """The fields that one handler accepts: its parameters after the first `skip`."""
 
     def __init__(self, handler: Callable[..., None], skip: int) -> None:
         parameters = list(inspect.signature(handler).parameters.values())[skip:]
         self.types = {_plain(each.name): _text(each.annotation) for each in parameters}
-        """The type of each field, as the handler writes it."""
+        """The annotation of each field, as text."""
         self._types = {_plain(each.name): _types(each.annotation) for each in parameters}
         self._defaults = {
             _plain(each.name): each.default for each in parameters if each.default is not each.empty
@@ -65,10 +64,10 @@ class Fields:
             if "[" in _text(each.annotation)
         }
         self.read = self._reader()
-        """Return the handler's arguments out of a body, or None if the body doesn't fit."""
+        """Return the handler's arguments from a body, or None if the body doesn't match."""
 
     def explain(self, body: Body) -> str:
-        """Say what is wrong with a body that doesn't fit."""
+        """Describe why `read` rejected a body."""
         for name, types in self._types.items():
             if name not in body:
                 if name not in self._defaults:
@@ -79,7 +78,7 @@ class Fields:
         return f"takes no {more[0]!r}"
 
     def misfit(self, body: Body) -> str | None:
-        """Say what is wrong inside the fields of a body that fits, if anything is."""
+        """Describe a type error nested inside the fields of a body that `read` accepted, or return None."""
         for name, (text, fits) in self._inside.items():
             if name in body and not fits(body[name]):
                 return f"needs {name!r} as {text}"
@@ -97,7 +96,7 @@ class Fields:
                 lines.append(f"  v{at} = body[{name!r}]")
             if self._types[name]:
                 wrong = [f"type(v{at}) is not {each.__name__}" for each in self._types[name]]
-                if name in self._defaults:  # which may be of another type
+                if name in self._defaults:  # the default may have another type
                     wrong.append(f"v{at} is not default{at}")
                 tests.append(" and ".join(wrong))
         tests.append("not known.issuperset(body)" if self._defaults else f"len(body) != {len(names) + 1}")
@@ -120,7 +119,7 @@ class Fields:
 
 
 class Handler(NamedTuple):
-    """A method with the fields that it takes, and how to read them out of a message."""
+    """A handler method, its fields, and the function that reads them from a message."""
 
     call: Callable[..., None]
     fields: Fields
@@ -158,15 +157,15 @@ def _plain(name: str) -> str:
 
 
 def _text(annotation: Any) -> str:
-    """Return an annotation as text: not all can be imported."""
+    """Return an annotation as text, because not every annotation can be evaluated."""
     if isinstance(annotation, str):
         return annotation
     return annotation.__name__ if type(annotation) is type else str(annotation)
 
 
 def _inside(annotation: ast.expr) -> Callable[[Json], bool]:
-    """Return a test of values against a type, to its full depth."""
-    if isinstance(annotation, ast.BinOp):  # one or the other
+    """Return a predicate that checks a value against an annotation, to its full depth."""
+    if isinstance(annotation, ast.BinOp):  # a union
         left, right = _inside(annotation.left), _inside(annotation.right)
         return lambda value: left(value) or right(value)
     parts: list[ast.expr] = []
@@ -190,7 +189,7 @@ def _inside(annotation: ast.expr) -> Callable[[Json], bool]:
 
 
 def _types(annotation: Any) -> tuple[type, ...]:
-    """Return what a value may be; () is anything."""
+    """Return the types that an annotation allows; () allows any."""
     found: list[type] = []
     for part in _alternatives(_text(annotation)):
         if part not in TYPES:
@@ -200,7 +199,7 @@ def _types(annotation: Any) -> tuple[type, ...]:
 
 
 def _alternatives(text: str) -> list[str]:
-    """Return the types that are joined by `|`, each without what stands in its brackets."""
+    """Return the members of a `|` union, without their type arguments."""
     names, depth, name = [], 0, ""
     for letter in text:
         depth += (letter == "[") - (letter == "]")

@@ -1,23 +1,23 @@
-"""A failure detector by heartbeats: who was heard of lately counts as alive.
+"""A heartbeat failure detector: a member is alive if it was heard from recently.
 
-It suspects, and can't know: a slow member, or one behind a cut link, looks like a dead one (Chandra & Toueg
-1996). So no protocol may rest its safety on it, only its progress.
+A slow or partitioned member looks like a dead one (Chandra & Toueg 1996). A protocol may therefore rely on
+the detector for progress, but never for safety.
 """
 
 from __future__ import annotations
 
 
 class Heartbeats:
-    """When each member was heard of last. It is alive if that is at most `patience` seconds ago."""
+    """Tracks heartbeats. A member is alive if its last one is at most `patience` seconds old."""
 
     def __init__(self, patience: float) -> None:
         self.patience = patience
         self.heard: dict[str, float] = {}
 
     def hear(self, name: str, now: float) -> None:
-        """Take a sign of life."""
+        """Record a heartbeat."""
         self.heard[name] = now
 
     def alive(self, now: float) -> list[str]:
-        """Return who is alive, in the order in which they were first heard of."""
+        """Return the members that are alive, in the order of their first heartbeats."""
         return [name for name, heard in self.heard.items() if now - heard <= self.patience]

@@ -1,7 +1,7 @@
-"""JSON as nodes speak and store it: what is accepted can be written again.
+"""Strict JSON encoding and parsing for messages and records: every accepted value can be encoded again.
 
-So there is no NaN, no infinity (`1e999` either) and no nesting so deep that an encoder runs out of stack. A
-key that is a number comes back as a string.
+This excludes NaN, infinity (including `1e999`) and nesting deep enough to overflow the encoder's stack. A
+numeric key is decoded as a string.
 """
 
 from __future__ import annotations
@@ -28,15 +28,15 @@ def _finite(text: str) -> float:
 
 
 def encoder(*, sort_keys: bool = False) -> Callable[[Json], str]:
-    """Return a function that returns the text of a JSON value, on one line.
+    """Return a function that encodes a JSON value on one line.
 
-    `JSONEncoder.encode` makes its C part anew for each value, which takes half of the time. Here it is kept.
+    `JSONEncoder.encode` rebuilds its C encoder for each value, which takes half of the time. This reuses it.
     """
     usual = json.JSONEncoder(
         separators=(",", ":"), check_circular=False, allow_nan=False, sort_keys=sort_keys
     )
     module: Any = json.encoder
-    if module.c_make_encoder is None:  # another Python than CPython
+    if module.c_make_encoder is None:  # not CPython
         return usual.encode
     in_parts = module.c_make_encoder(
         None, usual.default, module.encode_basestring_ascii, None, ":", ",", sort_keys, False, False
@@ -56,10 +56,10 @@ _scan = _decoder.scan_once
 
 
 def reread(text: str) -> Json:
-    """Return the value of a text that `encode` made: it is `parse` without the checks that others' need."""
+    """Decode text that `encode` produced, skipping the checks that `parse` applies to untrusted input."""
     return _scan(text, 0)[0]
 
 
 def frozen(value: Json) -> Json:
-    """Return a copy of a value, as JSON gives it back."""
+    """Return a copy of a value, made by a JSON round trip."""
     return reread(encode(value))

@@ -42,16 +42,16 @@ OPERANDS: Mapping[str, tuple[str, ...]] = {
     "append": ("key", "value"),
     "delete": ("key",),
 }
-"""The operations and the members that each must have."""
+"""The required fields of each operation."""
 
 
 _encode = encoder(sort_keys=True)
 
 
 def canonical(value: Json) -> str:
-    """Return the one text of a JSON value: equal texts are equal values.
+    """Return the canonical text of a JSON value: values are equal if their texts are.
 
-    Strings, the commonest keys, are marked rather than encoded; no other JSON text begins so.
+    Strings, the most common keys, only get a leading quote. No other JSON text starts with one.
     """
     if type(value) is str:
         return '"' + value
@@ -65,12 +65,12 @@ class KeyValueMachine:
         self._values: dict[str, Json] = {}
 
     def is_read(self, command: Body) -> bool:
-        """Tell whether an operation changes nothing: a read does, and what will only be refused."""
+        """Return whether an operation changes nothing: it is a read, or unknown and will be refused."""
         return command.get("type") in ("read", None) or command["type"] not in OPERANDS
 
     def apply(self, operation: Body, at: int = 0) -> dict[str, Json]:
         """Apply one operation and return the body of its answer. Never raises for a bad operation."""
-        del at  # values don't age
+        del at  # values don't expire
         kind = operation.get("type")
         operands = OPERANDS.get(kind) if isinstance(kind, str) else None
         if operands is None:
@@ -92,11 +92,11 @@ class KeyValueMachine:
         return answer
 
     def snapshot(self) -> dict[str, Json]:
-        """Return the state as a JSON object, equal for equal states whatever led to them."""
+        """Return the state as a JSON object. Equal states have equal snapshots, whatever their history."""
         return {key: self._values[key] for key in sorted(self._values)}
 
     def restore(self, snapshot: Mapping[str, Json]) -> None:
-        """Take over the state that `snapshot` returned."""
+        """Restore the state that `snapshot` returned."""
         self._values = dict(snapshot)
 
     def _read(self, key: str) -> dict[str, Json]:
@@ -149,14 +149,14 @@ REQUESTS: Mapping[str, str] = {
     "append": "append",
     "delete": "delete",
 }
-"""A workload's function to the type of its request."""
+"""Maps a workload's function to its request type."""
 
 
 class KeyValueRequests(Requests):
-    """The operations of registers and key-value stores as requests.
+    """Maps register and key-value operations to requests.
 
-    Some errors are results: a read of a missing key saw null, and a cas that was answered 20 or 22 ran and
-    compared unequal.
+    Some errors are results: a read of a missing key returns null, and a cas answered with error 20 or 22 ran
+    and compared unequal.
     """
 
     def request(self, f: str, key: Json, value: Json) -> dict[str, Json]:
@@ -177,7 +177,7 @@ class KeyValueRequests(Requests):
         return body
 
     def result(self, f: str, value: Json, answer: Body) -> Complete | None:
-        """Return what an operation saw, or None if the answer is no result."""
+        """Return the operation's completion, or None if the answer is not a result."""
         kind, code = REQUESTS[f], answer.get("code")
         if answer["type"] == "error":
             if code == KEY_DOES_NOT_EXIST and kind in ("read", "delete"):

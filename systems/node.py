@@ -1,27 +1,27 @@
-"""Handlers and verbs, so that a system reads like its paper.
+"""`Node`, the base class for writing a protocol as message, request, timer and record handlers.
 
-A system is written as methods that are named after what calls them:
+Handlers are methods named after what triggers them:
 
-    on_TYPE(src, *fields)         a message of a peer
-    serve_TYPE(request, *fields)  a request of a client
+    on_TYPE(src, *fields)         a message from a peer
+    serve_TYPE(request, *fields)  a request from a client
     when_NAME(*args)              a timer
     wrote_TYPE(*fields)           a record: when it is written, and again at each restart
 
-The fields of a message are the parameters of its handler, by name; one named like a reserved word has an
-underscore behind it here (`from_` is "from"). What doesn't fit these parameters never reaches the handler: a
-client is told, a peer's message is dropped, and the first of its type noted.
+A message's fields are passed to the handler's parameters by name. A field named like a reserved word gets a
+trailing underscore (`from_` is "from"). A message that doesn't match the parameters never reaches the
+handler: a client gets an error, and a peer's message is dropped, with a note for the first of each type.
 
-The verbs are `send`, `answer`, `refuse`, `note`, `persist`, `timer` and `cancel`.
+Handlers act by calling `send`, `answer`, `refuse`, `note`, `persist`, `timer` and `cancel`.
 
-*A record's meaning stands in one place.* `persist` writes it and calls `wrote_TYPE`, which changes the
+*Each record is interpreted in one place.* `persist` writes it and calls `wrote_TYPE`, which changes the
 state, notes, answers and sets timers. A restart calls the same methods for the whole log, so recovery needs
-no code of its own. Answers are not sent again then, but kept for a client that asks again.
+no separate code. During replay, answers are not sent but cached for clients that retry.
 
-*Waiting for the disk is the default.* What is sent, answered or noted waits for all records that were
-written before, in this handler or any earlier one. `after=record` waits for an earlier one, `after=None`
-for nothing. Timers never wait.
+*Effects wait for the disk by default.* A message, answer or note waits for all records written before it, in
+this handler or an earlier one. `after=record` waits for an earlier record, `after=None` for nothing. Timers
+never wait.
 
-`Node` turns this into the events and effects of `contract.py`; `fields.py` reads the parameters of handlers.
+`Node` translates this to the events and effects of `contract.py`. `fields.py` reads the handlers' signatures.
 """
 
 from __future__ import annotations
@@ -58,17 +58,17 @@ if TYPE_CHECKING:
 
 
 class _Newest:
-    """The record written last, whichever that is."""
+    """Sentinel for `after`: wait for the most recently written record."""
 
 
 NEWEST = _Newest()
 
 _new = tuple.__new__
-"""Half the cost of calling the class of an effect, thousands of times a run."""
+"""Creates an effect at half the cost of calling its class, thousands of times per run."""
 
 
 class Request(NamedTuple):
-    """Who asked, under which number, and for what. JSON makes a list of it, which the verbs take too."""
+    """A request's client, id and type. JSON turns it into a list, which `Node`'s methods also accept."""
 
     client: str
     msg_id: int
@@ -76,7 +76,7 @@ class Request(NamedTuple):
 
 
 class _Asked:
-    """The newest request of a client: how many copies of it are unanswered, and the answer."""
+    """A client's newest request: the number of unanswered copies, and the cached answer."""
 
     __slots__ = ("answer", "msg_id", "open")
 
@@ -87,28 +87,28 @@ class _Asked:
 
 
 ADMINISTRATOR = "admin"
-"""How the names of administrators' sessions begin. Nobody else gets a token for one."""
+"""Prefix of administrators' session names. Other clients get no token for such a name."""
 
 
 class Node(contract.BaseNode):
     """A node made of handlers."""
 
     administration: Collection[str] = ()
-    """The requests that administrators alone may make."""
+    """The request types that only administrators may send."""
 
     once = True
-    """Whether a request that comes again is answered again, instead of being served again."""
+    """Whether a retried request gets the cached answer instead of being served again."""
 
     def __init__(self, me: Member, members: Sequence[Member]) -> None:
         super().__init__(me, members)
         self.clock = Now(0, 0)
-        """The node's clock as this step began, in nanoseconds."""
+        """The node's clock at the start of this step, in nanoseconds."""
         self.effects: list[Effect] = []
         self.random = Random(0)
         self.newest: int | None = None
-        """The record written last in this life."""
+        """The number of the last record written in this incarnation."""
         self.dropped: dict[str, int] = {}
-        """How many messages of peers were dropped, by type."""
+        """The number of dropped peer messages, by type."""
         self._replaying = False
         self._incarnation = self._ids = 0
         self._names = frozenset(each.name for each in members)
@@ -118,40 +118,40 @@ class Node(contract.BaseNode):
         self._on, self._serve, self._wrote = table["on_"], table["serve_"], table["wrote_"]
         self.setup()
 
-    # What a system defines, beside its handlers.
+    # Hooks that a system may override.
 
     def setup(self) -> None:
-        """Make the state of a node that knows nothing yet."""
+        """Create the initial state, before any record is replayed."""
 
     def started(self) -> None:
-        """Begin a life, after all records were replayed."""
+        """Run at each start, after all records were replayed."""
 
     def synced(self, record: int) -> None:
-        """Learn that this record and all before it are durable."""
+        """Run when this record and all earlier ones have become durable."""
 
     def end_step(self) -> None:
-        """Do what is due after each event."""
+        """Run after each event."""
 
     def before_message(self, src: str, body: Body) -> None:
-        """Look at a peer's message before its handler does."""
+        """Inspect a peer's message before its handler runs."""
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
         """Serve a request that has no handler: `operation` is its body, without `msg_id`."""
         self.refuse(request, NOT_SUPPORTED, f"there is no operation {operation['type']!r}", after=None)
 
     def may_answer(self) -> bool:
-        """Tell whether an answer that is known may be given again: it may stem from another node's log."""
+        """Return whether a cached answer may be sent again. It may come from another node's log."""
         return True
 
     def surviving(self, started: Started) -> Sequence[Json]:
-        """Return the records to replay: the whole ones. A torn one was never synced, so nobody knows it."""
+        """Return the records to replay: the complete ones. No effect depends on a torn, unsynced record."""
         return started.records
 
-    # Verbs.
+    # Actions for handlers to call.
 
     @property
     def now(self) -> float:
-        """The node's own steady clock in seconds, as this step began."""
+        """The node's own steady clock in seconds, at the start of this step."""
         return self.clock.steady / SECOND
 
     def of_role(self, role: str, group: str | None = None) -> tuple[str, ...]:
@@ -162,7 +162,7 @@ class Node(contract.BaseNode):
         self, dest: str | Iterable[str], kind: str, /, *, after: int | _Newest | None = NEWEST, **fields: Json
     ) -> None:
         """Send a message to a member, or the same one to several."""
-        # The verb that is used most, by far: what it would call stands here.
+        # By far the most frequent action, so `body_of` is inlined.
         body = {"type": kind, **(fields if RESERVED.isdisjoint(fields) else plain(fields))}
         wait = None if after is None else self._wait(after)
         if type(dest) is str:
@@ -186,22 +186,23 @@ class Node(contract.BaseNode):
         after: int | _Newest | None = NEWEST,
         **fields: Json,
     ) -> None:
-        """Answer a request with an error (the codes stand in `errors.py`)."""
+        """Answer a request with an error (see `errors.py` for the codes)."""
         self.reply(request, error_body(code, text, **fields), after=after)
 
     def redirect(self, request: Sequence[Json], leader: str | None = None) -> None:
-        """Have a client ask again elsewhere, at the leader if it is known; nothing was done."""
+        """Refuse a request without effect, so that the client retries elsewhere: at `leader`, if given."""
         hint = {"leader": leader} if leader and leader != self.name else {}
         body = error_body(TEMPORARILY_UNAVAILABLE, f"{self.name} can't serve this now", **hint)
         self.reply(request, body, after=None)
 
     def reply(self, request: Sequence[Json], body: Body, /, *, after: int | _Newest | None = NEWEST) -> None:
-        """Answer a request with a whole body, such as a state machine's.
+        """Answer a request with a complete body, such as a state machine's.
 
-        What was asked elsewhere, or in an earlier life, is not sent but kept for a client that asks here.
+        If the request was sent to another node or an earlier incarnation, the answer is only cached for a
+        retry.
 
         Raises:
-            ContractError: it was answered before.
+            ContractError: the request was already answered.
         """
         client, msg_id, _ = request
         asked = self._asked.get(client)
@@ -215,24 +216,24 @@ class Node(contract.BaseNode):
             if not asked.open:
                 if asked.answer is not None or not self.once:
                     raise ContractError(f"{self.name} answers request {list(request)} twice")
-                asked.answer = body  # whoever asked was told to try again, and may come back
+                asked.answer = body  # the client was told to retry, and may come back
                 return
             asked.open -= 1
-            # Who was told to try again may do so, and is served then.
+            # "Try again" is not cached, so that the client's retry is served.
             asked.answer = body if body.get("code") != TEMPORARILY_UNAVAILABLE else None
         self.effects.append(_new(Reply, (client, msg_id, body, self._wait(after))))
 
     def note(self, kind: str, /, *, after: int | _Newest | None = NEWEST, **fields: Json) -> None:
-        """Tell the outside what one believes or did. It means nothing to the protocol."""
+        """Report the node's state or an action to the harness. A note has no effect on the protocol."""
         told = fields if RESERVED.isdisjoint(fields) else plain(fields)
         wait = None if after is None else self._wait(after)
         self.effects.append(_new(Note, (kind, told, wait, self._replaying)))
 
     def persist(self, kind: str, /, **fields: Json) -> int:
-        """Write a record, call `wrote_TYPE` with what it says, and return its number, for `after`.
+        """Write a record, call `wrote_TYPE` with its fields, and return its number, for use as `after`.
 
         Raises:
-            ContractError: records are being replayed, or the record doesn't fit its handler.
+            ContractError: records are being replayed, or the record doesn't match its handler.
         """
         if self._replaying:
             raise ContractError(f"{self.name} writes {kind!r} while its log is replayed; do so in `started`")
@@ -243,9 +244,9 @@ class Node(contract.BaseNode):
         return number
 
     def replace_log(self, records: Iterable[tuple[str, Mapping[str, Json]]]) -> int:
-        """Replace the whole log by records that lead to the present state; return the number of this write.
+        """Replace the whole log by records that reproduce the current state, and return this write's number.
 
-        Each is a type and its fields. Nothing is called: the state is what they say.
+        Each record is a type and its fields. No handler is called, since the state already matches them.
         """
         incarnation = [("life", {"number": self._incarnation})] if self._incarnation else []
         texts = [encode(body_of(kind, dict(fields))) for kind, fields in (*incarnation, *records)]
@@ -254,7 +255,7 @@ class Node(contract.BaseNode):
         return number
 
     def start_over(self, records: Sequence[tuple[str, Mapping[str, Json]]]) -> int:
-        """Forget everything and take over another node's log as one's own; return the number of the write."""
+        """Reset the state and adopt another node's log. Return the number of the write."""
         number = self.replace_log(records)
         self._asked.clear()
         self.setup()
@@ -262,26 +263,26 @@ class Node(contract.BaseNode):
         return number
 
     def timer(self, name: str, *args: Json, delay: float) -> None:
-        """Call `when_NAME(*args)` after so many seconds. The same name and arguments again move it."""
+        """Call `when_NAME(*args)` after `delay` seconds, replacing a timer with that name and arguments."""
         key = f"{name} {encode(args)}" if args else name
         self._timers[key] = getattr(self, f"when_{name}"), args
         self.effects.append(_new(SetTimer, (key, round(delay * SECOND))))
 
     def cancel(self, name: str, *args: Json) -> None:
-        """Forget a timer, if it is set."""
+        """Cancel a timer, if it is set."""
         key = f"{name} {encode(args)}" if args else name
         if self._timers.pop(key, None) is not None:
             self.effects.append(CancelTimer(key))
 
     def new_id(self) -> str:
-        """Return a name that no life of any node has used or will use."""
+        """Return an id that is unique across all nodes and restarts."""
         if not self._ids:
             self.persist("life", number=self._incarnation + 1)
         self._ids += 1
         return f"{self.name}.{self._incarnation}.{self._ids}"
 
     def wrote_life(self, number: int) -> None:
-        """Count the lives that gave names. A name leaves this node when its life is on disk."""
+        """Count the incarnations that issued ids. An id leaves the node only after this record is durable."""
         self._incarnation = number
 
     def _wait(self, after: int | _Newest | None) -> int | None:
@@ -291,10 +292,10 @@ class Node(contract.BaseNode):
             raise ContractError(f"{self.name} waits for record {after}, which it never wrote")
         return after  # type: ignore[return-value]  # as above
 
-    # From events to handlers.
+    # Event dispatch.
 
     def step(self, event: Event, now: Now) -> list[Effect]:
-        """Take an event to its handler and return the effects, in order."""
+        """Dispatch an event to its handler and return the effects, in order."""
         self.clock = now
         self.effects = []
         kind = type(event)
@@ -322,7 +323,7 @@ class Node(contract.BaseNode):
         return self.effects
 
     def _drop(self, src: str, body: Body, handler: Handler | None) -> None:
-        """Count a message that fits no handler, and note the first of its type."""
+        """Count a message that matches no handler, and note the first of each type."""
         kind = body["type"]
         self.dropped[kind] = self.dropped.get(kind, 0) + 1
         if self.dropped[kind] == 1:
@@ -330,15 +331,15 @@ class Node(contract.BaseNode):
             self.note("dropped", after=None, message=kind, src=src, why=why)
 
     def receive_request(self, client: str, body: Body) -> None:
-        """Take what a client sent: whatever it is, a client can only ask."""
+        """Deduplicate, validate and dispatch a client's message. It is always treated as a request."""
         if "msg_id" not in body:
-            return  # nobody waits for an answer
+            return  # the client expects no answer
         request = Request(client, body["msg_id"], body["type"])
         asked = self._asked.get(client)
         if asked is None or request.msg_id > asked.msg_id:
             self._asked[client] = _Asked(request.msg_id)
         elif request.msg_id < asked.msg_id:
-            return  # its client has given it up and asked for something else since
+            return  # the client has abandoned it and sent a newer request
         elif not self.once or not (asked.open or asked.answer):
             asked.open += 1
         else:
@@ -362,7 +363,7 @@ class Node(contract.BaseNode):
         found.call(self, request, *fields)
 
     def malformed(self, request: Request, why: str) -> None:
-        """Refuse a request whose fields no handler takes."""
+        """Refuse a request whose fields don't match its handler."""
         self.refuse(request, MALFORMED_REQUEST, why, after=None)
 
     def _recover(self, event: Started) -> None:
@@ -371,10 +372,10 @@ class Node(contract.BaseNode):
         self.started()
 
     def _replay(self, records: Sequence[Json]) -> None:
-        """Take what an earlier life, or another node, wrote down."""
+        """Apply records written by an earlier incarnation or by another node."""
         self._replaying = True
         for record in records:
-            # Who asked for it then may ask again, and must not be served anew.
+            # The client may retry the record's request, which must not be served a second time.
             request = record.get("request")
             asked = None if request is None else self._asked.get(request[0])
             if request is not None and (asked is None or request[1] > asked.msg_id):
@@ -394,7 +395,7 @@ class Node(contract.BaseNode):
 
 
 def serves_clients(node: type[contract.BaseNode]) -> bool:
-    """Tell whether a node takes any request of clients."""
+    """Return whether a node class serves any client request."""
     if not issubclass(node, Node):
-        return True  # it has no handlers to tell by
+        return True  # it has no handlers to inspect
     return bool(handlers_of(node)["serve_"]) or node.serve_any is not Node.serve_any

@@ -1,11 +1,11 @@
-"""What a node wrote, and what waits for it: one ordering for real processes and for simulation.
+"""Holds back a node's effects until their records are durable, in both the runtime and the simulator.
 
-An effect that names a record leaves as soon as that record, and so every earlier one, is durable. Those
-that become free together leave in the order in which the node made them. An effect that names none
-leaves at once, and may overtake those that wait.
+An effect with `after` is released as soon as that record, and so every earlier one, is durable. Effects that
+are released together keep the order in which the node made them. An effect without `after` leaves at once,
+and may overtake waiting ones.
 
-The outbox does no input or output. Its driver asks `holds` of each effect, tells it what was written
-and synced, and takes out of `free` what may leave.
+The outbox does no I/O. The driver calls `holds` for each effect, reports writes and syncs, and takes the
+released effects from `free`.
 """
 
 from __future__ import annotations
@@ -24,17 +24,17 @@ if TYPE_CHECKING:
     Waiting: TypeAlias = Send | Reply | Note
 
 _new = tuple.__new__
-"""Half the cost of calling the class of an effect."""
+"""Creates an effect at half the cost of calling its class."""
 
 
 class ContractError(Exception):
-    """A node did what no node may do; the text says what."""
+    """A node violated the node contract."""
 
 
 class Outbox:
-    """The effects of one life of one node that wait for its disk.
+    """The effects of one incarnation that are waiting for the disk.
 
-    `freeze` returns a copy of a body: what leaves later is what the node said, whatever it has changed since.
+    `freeze` copies a body, so that the node's later changes to it don't alter a waiting effect.
     """
 
     __slots__ = ("_freeze", "_waiting", "durable", "free", "written")
@@ -43,22 +43,22 @@ class Outbox:
         self._freeze = freeze
         self._waiting: list[Waiting] = []
         self.free: deque[Waiting] = deque()
-        """What may leave now, in order."""
+        """Released effects, in order."""
         self.written = -1
         self.durable = -1
 
     def write(self, identity: int) -> None:
-        """Take into account that the node wrote a record.
+        """Register a record that the node wrote.
 
         Raises:
-            ContractError: its id doesn't follow the last one.
+            ContractError: its id is not greater than the last one.
         """
         if identity <= self.written:
             raise ContractError(f"record {identity} was written after record {self.written}")
         self.written = identity
 
     def holds(self, effect: Waiting) -> bool:
-        """Keep an effect until its record is durable; tell whether it was kept.
+        """Hold an effect until its record is durable, and return whether it was held.
 
         Raises:
             ContractError: it waits for a record that was never written.
@@ -80,7 +80,7 @@ class Outbox:
         return True
 
     def sync(self, identity: int) -> None:
-        """Take into account that all records up to this one are durable."""
+        """Mark all records up to this one as durable, and release their effects."""
         self.durable = identity
         if self._waiting:
             self.free.extend([effect for effect in self._waiting if (effect.after or 0) <= identity])
@@ -88,9 +88,9 @@ class Outbox:
 
 
 def label(effect: Effect) -> str:
-    """Name what an effect does, for faults that wait for it: `send vote`, `answer txn`, `persist commit`.
+    """Return the label by which triggers match an effect: `send vote`, `answer txn`, `persist commit`.
 
-    An error is `refuse`, a replaced log `replace log`, a note `note KIND`. Timers have no name.
+    An error is `refuse`, a replaced log `replace log`, a note `note KIND`. Timers have no label.
     """
     if type(effect) is Send:
         return f"send {effect.body['type']}"
@@ -105,12 +105,12 @@ def label(effect: Effect) -> str:
 
 
 def is_named(name: str, wanted: str) -> bool:
-    """Tell whether `wanted` means an effect of that name: `persist` alone means a record of any type."""
+    """Return whether `wanted` matches a label. `persist` alone matches a record of any type."""
     return wanted in (name, name.partition(" ")[0])
 
 
 def fields_of(effect: Effect) -> Body:
-    """Return the fields by which a fault may choose among effects of one name."""
+    """Return the fields by which a trigger can select among effects with the same label."""
     if isinstance(effect, Send | Reply):
         return effect.body
     if isinstance(effect, Note):

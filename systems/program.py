@@ -3,12 +3,12 @@
     class Store(Program):
         command = ("/opt/store/node", "--quorum", "2")
 
-The program works in the node's data folder, and its standard error is the node's log. One in Python can
+The program runs in the node's data folder, and its standard error is the node's log. A Python program can
 also be simulated (`maelstrom/simulated.py`).
 
 On one machine the supervisor runs it directly (`agent/programs`), and only `command` is used. On other hosts,
-or beside Python nodes, the class below carries its messages. The program is then a child of the node's
-process and in its group, so what kills or pauses the node hits it too.
+or together with Python nodes, the class below relays its messages. The program is then a child of the node's
+process and in its process group, so killing or pausing the node affects it too.
 """
 
 from __future__ import annotations
@@ -28,16 +28,16 @@ if TYPE_CHECKING:
     from .contract import Body, Effect, Event, Json, Now
 
 INITIATOR = "c-init"
-"""The client that tells a program who it is."""
+"""The client that sends a program its `init` request."""
 
 WRAPPED = "splitbrain-wrapped"
-"""The type of a message that carries another one, which links between nodes would refuse as it is."""
+"""The type of an envelope for messages that peer links would otherwise reject."""
 
 TOLERATED = ("partition", "pause", "slow", "lossy")
-"""The faults that a program must survive unless it claims more. Like Maelstrom, they ask for no disk."""
+"""The faults that a program must tolerate by default. As in Maelstrom, they require no persistence."""
 
 SIMULATION_SETTINGS = {"preemption": 0.0, "time_scale": 0}
-"""The share of places at which a thread is held up; how much longer than usual faults last (0: measured)."""
+"""The fraction of preemption points that delay a thread, and a factor on fault durations (0: measured)."""
 
 SIMULATION_VARIATIONS = {"preemption": (0.03, 0.1, 0.3)}
 
@@ -45,11 +45,11 @@ EXPECTED = 'expected {"src": ..., "dest": ..., "body": {...}} on one line; write
 
 
 class ProgramError(Exception):
-    """The program ended, or wrote something that is no message."""
+    """The program exited, or printed something that is not a message."""
 
 
 class Message(NamedTuple):
-    """A message of Maelstrom's protocol. `text` is its line as it was printed, if that can be passed on."""
+    """A message of Maelstrom's protocol. `text` is the line as printed, if it can be forwarded unchanged."""
 
     src: str
     dest: str
@@ -63,12 +63,12 @@ class Message(NamedTuple):
 
 
 def is_client(name: str) -> bool:
-    """Tell whether a name is a client's, by Maelstrom's rule."""
+    """Return whether a name is a client's, by Maelstrom's rule."""
     return name.startswith("c")
 
 
 def init_request(node: str, names: Sequence[str]) -> dict[str, Json]:
-    """Return the request that tells a program who it is, without its `msg_id`."""
+    """Return a program's `init` request, without its `msg_id`."""
     return {"type": "init", "node_id": node, "node_ids": list(names)}
 
 
@@ -76,7 +76,7 @@ def read_message(line: bytes, node: str) -> Message | None:
     """Return the message on a line that `node` printed, or None if the line is empty.
 
     Raises:
-        ProgramError: it is no message; the text quotes the line and says what was expected.
+        ProgramError: the line is not a message. The text quotes it and describes the expected format.
     """
     line = line.strip()
     if not line:
@@ -98,10 +98,10 @@ def read_message(line: bytes, node: str) -> Message | None:
 
 
 class Program(BaseNode):
-    """Passes messages to and from a program. Any event but a message says that there is output to read."""
+    """Relays messages to and from a program. Any event other than a message means that output is ready."""
 
     command: ClassVar[tuple[str, ...]]
-    """The program, by its whole path or on the PATH of each host, and its arguments."""
+    """The program, as an absolute path or a name on each host's PATH, and its arguments."""
 
     def launch(self, folder: Path) -> int:
         """Start the program, and return the descriptor of its output.
@@ -122,20 +122,20 @@ class Program(BaseNode):
         self._asked: dict[str, Json] = {}
         """The `msg_id` of each client's last request to this node."""
         self._early: list[Message] | None = []
-        """Requests of clients that wait for `init_ok`; None once that came."""
+        """Client requests that wait for `init_ok`; None once it has arrived."""
         self._input: SimpleQueue[bytes] = SimpleQueue()
-        # Were we to wait for it to read while it waits for us to, neither would go on.
+        # Write from a thread: blocking on its input while it blocks on its output would deadlock.
         Thread(target=self._feed, daemon=True).start()
         return self._output
 
     def step(self, event: Event, now: Now) -> list[Effect]:
-        """Pass a message on, or return those that the program wrote."""
+        """Forward a message to the program, or return the messages that it wrote."""
         if type(event) is Received:
             return self._received(event.src, event.body)
         if type(event) is not Started:
             return self._read()
         self._tell(Message(INITIATOR, self.name, {**init_request(self.name, self._names), "msg_id": 1}))
-        # A program that talks to a peer before `init_ok` may be waiting for its answer, so the node goes on.
+        # Stop waiting if the program sends to a peer before `init_ok`: it may need the peer's answer first.
         sent: list[Effect] = []
         while self._early is not None and not sent:
             sent = self._read()
@@ -163,7 +163,7 @@ class Program(BaseNode):
     def _feed(self) -> None:
         pipe = self._process.stdin
         assert pipe is not None
-        with suppress(BrokenPipeError):  # its output tells that it has ended
+        with suppress(BrokenPipeError):  # its exit is detected on its output
             while True:
                 pipe.write(self._input.get())
                 pipe.flush()
@@ -191,13 +191,13 @@ class Program(BaseNode):
         if dest in self._names:
             plain = src == self.name and _is_plain(body)
             return [Send(dest, body if plain or dest not in (self.name, *self.peers) else wrapped)]
-        # "Try again" stays here: passed on, the client could take it for the answer to a later attempt.
+        # "Try again" is not forwarded: the client could mistake it for the answer to a later attempt.
         if not is_client(dest) or self._waits_here(dest, body) or body.get("code") == TEMPORARILY_UNAVAILABLE:
             return [Send(dest, body)]
         return [Send(peer, wrapped) for peer in self.peers]
 
 
 def _is_plain(body: Body) -> bool:
-    """Tell whether links between nodes take a body as it is (`runtime/wire.py`)."""
+    """Return whether peer links accept a body unwrapped (`runtime/wire.py`)."""
     numbers = (body.get("msg_id", 0), body.get("in_reply_to", 0))
     return type(body.get("type")) is str and all(type(each) is int for each in numbers)

@@ -1,8 +1,7 @@
-"""What a promise is: a claim about a whole run, and how it is shown to be broken.
+"""The `Promise` API: a property of a whole run, and the evidence for a violation of it.
 
-A promise looks at everything that a run left behind: the operations of its clients, the notes of its nodes,
-the faults, the members and the processes that ended. It yields what contradicts it, with the lines that
-prove it:
+A promise inspects everything that a run recorded: client operations, node notes, faults, members and process
+exits. It yields each violation with the lines that prove it:
 
     class OneOwner(Promise):
         name = "one-owner"
@@ -10,16 +9,16 @@ prove it:
 
         def check(self, run):
             for note in run.noted("owns"):
-                ... yield Broken("OWNER", f"{a.node} and {b.node} both own {shard}.", ((a, "it owns"), (b,
-                "so does it")))
+                ...
+                cited = ((a, "it owns"), (b, "so does it"))
+                yield Broken("OWNER", f"{a.node} and {b.node} both own {shard}.", cited)
 
-Times are nanoseconds since the run began, on the controller's clock. What a node on another host says it
-noted at one instant happened somewhere in an interval around it, so ask `run.before(a, b)`, which is true
-only if it is certain. A note that is missing proves nothing across a crash, since the last ones of a life
-may be lost with it. So nodes note again what they recovered, and these notes say so (`again`).
+Times are nanoseconds since the run began, on the controller's clock. The time of a note from another host is
+only known within a margin, so use `run.before(a, b)`, which is true only if the order is certain. A missing
+note proves nothing across a crash, which may lose the last notes. Nodes therefore repeat notes for the state
+that they recover, marked with `again`.
 
-This module stands beside the systems, and imports nothing else, because a system's own promises are part of
-it.
+This module is in `systems`, and imports nothing outside it, because a system includes its own promises.
 """
 
 from __future__ import annotations
@@ -34,14 +33,15 @@ if TYPE_CHECKING:
     from .contract import Json, Member
 
     Field = type | tuple[Json, ...]
-    """What a field of a note holds: a type of JSON's (`object` for any), or one of these values."""
+    """The allowed content of a note's field: a JSON type (`object` for any), or one of a tuple of values."""
     Reads = Mapping[str, Mapping[str, Field]]
 
 
 class NodeNote(NamedTuple):
-    """One note of one node, as its `notes.jsonl` holds it: `line` is the line in that file, from zero.
+    """One note from a node's `notes.jsonl`. `line` is its line number there, from zero.
 
-    `time` is the node's steady clock, brought to the controller's. `again` marks what a restart repeats.
+    `time` is the node's steady clock, converted to the controller's. `again` marks a note repeated on
+    restart.
     """
 
     node: str
@@ -53,31 +53,31 @@ class NodeNote(NamedTuple):
 
 
 class ClientOperation(Protocol):
-    """One operation of a client; `histories.Operation` is what a run has."""
+    """One client operation. Runs supply `histories.Operation` objects."""
 
     @property
     def process(self) -> int:
-        """Who asked for it. A client whose operation had no known outcome goes on as another process."""
+        """The client process. After an unknown outcome, a client continues as a new process."""
 
     @property
     def f(self) -> str:
-        """What was asked for."""
+        """The function, such as "read"."""
 
     @property
     def key(self) -> Json:
-        """The key it was about."""
+        """The key."""
 
     @property
     def value(self) -> Json:
-        """What it was invoked with."""
+        """The argument."""
 
     @property
     def result(self) -> Json:
-        """What it returned."""
+        """The returned value."""
 
     @property
     def status(self) -> str:
-        """How it ended: "ok", "fail" (it did not happen) or "info" (nobody knows)."""
+        """The outcome: "ok", "fail" (it did not happen) or "info" (unknown)."""
 
     @property
     def invoke(self) -> int:
@@ -97,7 +97,7 @@ class ClientOperation(Protocol):
 
 
 class FaultSpan(NamedTuple):
-    """A fault that was on from `began` until `ended`, when all that it did was undone (None: never)."""
+    """A fault that was active from `began` until `ended`, when it was fully healed (None: never)."""
 
     id: str
     fault: str
@@ -107,14 +107,14 @@ class FaultSpan(NamedTuple):
 
 
 class Exit(NamedTuple):
-    """A node's process that ended by itself."""
+    """A node's process that exited by itself."""
 
     node: str
     status: str
 
 
 class Disturbance(NamedTuple):
-    """From `time` on these members didn't run as they should, and these links were cut, slow or lossy."""
+    """From `time` on, the `silent` members did not run normally; `impaired` links were cut, slow or lossy."""
 
     time: int
     silent: frozenset[str]
@@ -123,7 +123,7 @@ class Disturbance(NamedTuple):
 
 @dataclass(frozen=True)
 class Run:
-    """Everything that a run left behind."""
+    """Everything that a run recorded."""
 
     members: Sequence[Member]
     operations: Sequence[ClientOperation]
@@ -132,17 +132,17 @@ class Run:
     exits: Sequence[Exit] = ()
     ended: int = 0
     epoch: int | None = None
-    """True time when the run began, in nanoseconds, as wall clocks tell it. Only simulated runs know it."""
+    """The true wall-clock time when the run began, in nanoseconds. Known only for simulated runs."""
     disturbances: Sequence[Disturbance] = ()
     margins: Mapping[str, int] = field(default_factory=dict)
-    """How far a node's clock may be off, in nanoseconds, where it isn't the controller's own."""
+    """The uncertainty of each node's clock, in nanoseconds, if it is not the controller's clock."""
 
     def noted(self, kind: str, **where: Json) -> Iterator[NodeNote]:
-        """Yield the notes of a kind with these fields, node by node, without those that a restart repeats."""
+        """Yield the notes of a kind with these fields, node by node, excluding those repeated on restart."""
         return (note for note in self.known(kind, **where) if not note.again)
 
     def known(self, kind: str, **where: Json) -> Iterator[NodeNote]:
-        """Yield the same with those that a restart repeats: a crash may have lost the first one."""
+        """Like `noted`, but include notes repeated on restart, since a crash may have lost the original."""
         for notes in self.notes.values():
             for note in notes:
                 if note.kind == kind:
@@ -151,13 +151,13 @@ class Run:
                         yield note
 
     def before(self, one: NodeNote, other: NodeNote) -> bool:
-        """Tell whether one note was certainly made before another."""
+        """Return whether one note was certainly made before another."""
         if one.node == other.node:
             return one.line < other.line
         return one.time + self.margins.get(one.node, 0) < other.time - self.margins.get(other.node, 0)
 
     def undisturbed(self, start: int, end: int, *names: str) -> int:
-        """Return for how long, between two times, nothing kept these members from running and talking."""
+        """Return how long, between two times, these members were all running and able to communicate."""
         total, since = 0, start
         free = True
         for each in self.disturbances:
@@ -173,10 +173,10 @@ class Run:
 
 
 class Broken(NamedTuple):
-    """A broken promise: its kind, a sentence, and what proves it, each note or operation with what it says.
+    """A violation: its kind, a sentence, and the notes or operations that prove it, each with a remark.
 
-    The kind is a word of the field, such as ATOM; LIVE is a promise of progress. Nobody knows for certain
-    that nothing kept a real system from going on, so there a broken one makes the run inconclusive.
+    The kind is a short code such as ATOM. LIVE means a lack of progress. In a real run something outside the
+    test may have blocked progress, so there a LIVE violation makes the run inconclusive.
     """
 
     kind: str
@@ -185,41 +185,43 @@ class Broken(NamedTuple):
 
 
 class Promise(ABC):
-    """What a system claims of every run. It is built without arguments."""
+    """A property that a system claims for every run. It is constructed without arguments."""
 
     name: ClassVar[str]
     summary: ClassVar[str]
     reads: ClassVar[Reads] = {}
-    """The kinds of notes that it reads, with their fields. Without the first kind a run tested nothing of it,
-    and one such note that doesn't fit leaves it undecided."""
+    """The note kinds that it reads, with their fields.
+
+    A run without the first kind did not test the promise. A malformed note leaves the promise undecided.
+    """
     method: ClassVar[str] = "notes"
-    """What it is decided from: "notes", or "operations" if it needs no note of any node."""
+    """The evidence that it uses: "notes", or "operations" if it needs no notes."""
 
     @abstractmethod
     def check(self, run: Run) -> Iterable[Broken]:
-        """Yield what breaks the promise, the clearest first."""
+        """Yield the violations, the clearest first."""
 
     def check_so_far(self, run: Run) -> Iterable[Broken]:
-        """Yield what breaks the promise whatever is still to come: `--fail-fast` ends a run at it.
+        """Yield the violations that no later event can undo. `--fail-fast` ends a run at the first.
 
-        The run has only members, operations and notes so far. Operations that are still open are "info" and
-        not `complete`, and the notes of one node may be further on than those of another. So lines that
-        contradict each other count, and an answer or a note that is missing doesn't.
+        The run contains only the members, operations and notes so far. Open operations are "info" and have no
+        `complete`, and one node's notes may be ahead of another's. So contradictions count as violations, but
+        a missing answer or note does not.
         """
         del run
         return ()
 
     def untested(self, run: Run) -> str:
-        """Say why a run tested nothing of it, or "" if it did."""
+        """Return why a run did not test the promise, or "" if it did."""
         about = next(iter(self.reads), None)
         return f"No node noted {about!r}" if about and next(run.known(about), None) is None else ""
 
     def unjudged(self, run: Run) -> str:
-        """Say in a sentence for the verdict which part of it a run can't show, or "" if there is none."""
+        """Return a sentence for the verdict on which part of the promise the run can't check, or ""."""
         del run
         return ""
 
     def measure(self, run: Run) -> Mapping[str, float]:
-        """Return what is worth telling of a run that kept it, in seconds or counts, by name."""
+        """Return named statistics, in seconds or counts, for a run that kept the promise."""
         del run
         return {}

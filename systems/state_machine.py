@@ -1,8 +1,8 @@
-"""What a system can replicate: any deterministic function of the commands applied to it.
+"""The interface of deterministic state machines that a system can replicate.
 
-Replicas that apply one sequence of commands hold one state, and a log of commands replays to the state
-it was written from. Commands and answers are message bodies. A machine sends nothing: a node that
-replicates it acts when a command was applied.
+Replicas that apply the same commands have the same state, and replaying a log of commands reproduces it.
+Commands and answers are message bodies. A machine sends nothing; the node that replicates it acts after a
+command is applied.
 """
 
 from __future__ import annotations
@@ -15,27 +15,27 @@ if TYPE_CHECKING:
 
 
 class StateMachine(Protocol):
-    """A state that changes by commands. It is built without arguments."""
+    """A state that commands change. It is constructed without arguments."""
 
     def apply(self, command: Body, at: int) -> dict[str, Json]:
         """Apply a command and return the body of its answer. Never raises for a bad command.
 
-        `at` is the time of the node that took the command, in nanoseconds. It is stored with the command, so
-        it is the same on every replica: leases are counted by it. Clocks differ, so it may fall when another
-        node takes the commands.
+        `at` is the time, in nanoseconds, on the node that accepted the command. It is stored with the
+        command, so it is the same on every replica and can be used for leases. Clocks differ, so it may go
+        backwards when another node takes over.
         """
         ...
 
     def is_read(self, command: Body) -> bool:
-        """Tell whether a command changes nothing, so that it need not be written down."""
+        """Return whether a command changes nothing, and so need not be logged."""
         ...
 
     def snapshot(self) -> Json:
-        """Return the state as a JSON value, equal for equal states whatever led to them."""
+        """Return the state as a JSON value. Equal states have equal snapshots, whatever their history."""
         ...
 
     def restore(self, snapshot: Json) -> None:
-        """Take over the state that `snapshot` returned."""
+        """Restore the state that `snapshot` returned."""
         ...
 
 
@@ -43,7 +43,7 @@ class PlainMachine:
     """A machine whose attributes are JSON values, and whose commands all change them."""
 
     def is_read(self, command: Body) -> bool:
-        """Have every command written down."""
+        """Return False, so that every command is logged."""
         del command
         return False
 
@@ -52,6 +52,6 @@ class PlainMachine:
         return deepcopy(vars(self))
 
     def restore(self, snapshot: Json) -> None:
-        """Take over another one's attributes."""
+        """Restore the attributes from a snapshot."""
         state: dict[str, Any] = deepcopy(snapshot)
         vars(self).update(state)

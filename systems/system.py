@@ -1,7 +1,7 @@
-"""What a system says about itself: plain data that the harness reads beside the nodes' code.
+"""`System` and `Bug`: the declarative description of a system under test.
 
-A system of one's own is a subclass of `System` in a file, a folder or a package, given on the command line
-as `./mine.py:Class`. It is shipped to the nodes as it is, and may import `splitbrain.systems` and any package
+A user's system is a subclass of `System` in a file, folder or package, given on the command line as
+`./mine.py:Class`. It is shipped to the nodes unchanged, and may import `splitbrain.systems` and any package
 that is installed on their hosts.
 """
 
@@ -32,7 +32,7 @@ class NotePattern:
     where: Mapping[str, Json] = field(default_factory=dict)
 
     def matches(self, kind: str, fields: Mapping[str, Json]) -> bool:
-        """Tell whether a note of `kind` with `fields` fits."""
+        """Return whether a note of `kind` with `fields` matches."""
         return kind == self.kind and all(
             name in fields and fields[name] == value for name, value in self.where.items()
         )
@@ -40,10 +40,10 @@ class NotePattern:
 
 @dataclass(frozen=True)
 class Leader(NotePattern):
-    """How to tell from notes which member leads its group.
+    """Identifies the leader of a group from notes.
 
-    The newest note of that kind on a member says whether it leads: it does if the note matches. Of several
-    claimants the one with the highest `rank_by` field (a term, say) wins.
+    A member claims leadership if its newest note of this kind matches. Among several claimants, the one with
+    the highest `rank_by` field (a term, for example) wins.
     """
 
     rank_by: str | None = None
@@ -53,12 +53,11 @@ class Leader(NotePattern):
 class Bug:
     """A seeded bug: subclasses of some roles' nodes that each remove exactly one rule.
 
-    `verdicts` are the violation kinds that convict it. `plan` is the file name of the fault
-    plan (in the `plans` folder beside the system's file) under which it is convicted; without one
-    a run has to name faults or a plan. `options` are further
-    defaults of `run` for this bug, such as `{"time_limit": 10}`. Several bugs can be combined if they
-    override different methods. One that changes nothing shows a faithful protocol under faults that it
-    doesn't claim to survive.
+    `verdicts` are the violation kinds that detect it. `plan` is the file name of a fault plan that exposes
+    it, in the `plans` folder next to the system's file; without one, a run has to name faults or a plan.
+    `options` are further defaults of `run` for this bug, such as `{"time_limit": 10}`. Bugs can be combined
+    if they override different methods. A bug without `changes` shows the correct protocol under faults that
+    it doesn't claim to tolerate.
     """
 
     name: str
@@ -79,42 +78,42 @@ class System:
     name: ClassVar[str]
     summary: ClassVar[str]
     roles: ClassVar[Mapping[str, Role]]
-    """The kinds of members, fixed when the system is deployed. Who leads is elected: see `leaders`."""
+    """The kinds of members, fixed at deployment. For elected positions, see `leaders`."""
     client: ClassVar[Requests | type[Client]] = KeyValueRequests()
     workloads: ClassVar[tuple[str, ...]] = ("register", "kv")
-    """The workloads that its client speaks, the default first."""
+    """The workloads that its client supports, the default first."""
     settings: ClassVar[Mapping[str, Json]] = {}
     """Defaults of the nodes' and clients' settings, such as timeouts."""
     promises: ClassVar[tuple[str, ...]] = ("linearizable",)
-    """What it promises: names of promises, or `./promises.py:Class` beside the system."""
+    """The properties that it claims: names of promises, or `./promises.py:Class` next to the system."""
     recovery: ClassVar[float] = 3.0
     """Seconds within which it claims to serve again after a fault began or ended."""
     tolerates_outsiders: ClassVar[bool] = False
-    """Whether enough members serve although others, which they can't reach, still reach them."""
+    """Whether a quorum keeps serving while it receives messages from members that it can't reach."""
     leaders: ClassVar[Mapping[str, Leader]] = {}
-    """Who can lead a group, such as `{"leader": Leader(...)}`; faults can aim at them."""
+    """The elected positions in a group, such as `{"leader": Leader(...)}`. Faults can target them."""
     progress: ClassVar[tuple[NotePattern, ...]] = ()
-    """Notes without which a run tested nothing of the protocol."""
+    """Notes that a run must contain to count as a test of the protocol."""
     milestones: ClassVar[Mapping[str, NotePattern]] = {}
-    """What a campaign ought to have seen at least once ("election"), by the notes that show it."""
+    """Events that a campaign should cover at least once ("election"), with the notes that show them."""
     variations: ClassVar[Mapping[str, tuple[Json, ...]]] = {}
-    """Values worth trying for some settings: a simulated run draws one, or leaves the default."""
+    """Alternative values for some settings. A simulated run draws one or keeps the default."""
     tolerates: ClassVar[tuple[str, ...]] = (
         *("partition", "kill", "pause", "power-cut"),
         *("slow", "lossy", "duplicate"),
     )
     """The faults under which it claims to keep its promises; exploration draws from them."""
     clock_bound: ClassVar[float] = 0.0
-    """How much faster or slower than true time its nodes' clocks may run, as a share (0.05 is 5 %)."""
+    """The maximum clock drift that it tolerates, as a fraction of true time (0.05 is 5 %)."""
     membership: ClassVar[bool] = False
-    """Whether it takes `{"type": "remove_server" | "add_server", "server": name}`, answered `..._ok`."""
+    """Whether it accepts `{"type": "remove_server" | "add_server", "server": name}`, answered `..._ok`."""
     placement: ClassVar[bool] = False
-    """Whether it takes `{"type": "leave" | "join", "group": name}`, answered `..._ok`, which moves shards."""
+    """Whether it accepts `{"type": "leave" | "join", "group": name}`, answered `..._ok`, to move shards."""
     bugs: ClassVar[tuple[Bug, ...]] = ()
     defaults: ClassVar[Mapping[str, Json]] = {}
     """Defaults of `run`: `faults`, `time_limit`, `rate`, `concurrency`, `operation_timeout` and the like."""
     skipped_gates: ClassVar[tuple[str, ...]] = ()
-    """The gates that say nothing about a run of this system."""
+    """The sanity checks that don't apply to this system."""
 
     def __init_subclass__(cls) -> None:
         roles = vars(cls).get("roles")
@@ -125,13 +124,13 @@ class System:
 
     @classmethod
     def for_run(cls, workload: type, settings: Mapping[str, Json]) -> type[System]:
-        """Return the system as it is under a workload class and changed settings; most stay the same."""
+        """Return the system adapted to a workload class and changed settings. By default it is unchanged."""
         del workload, settings
         return cls
 
     @classmethod
     def promised(cls, workload: str, settings: Mapping[str, Json]) -> tuple[str, ...]:  # noqa: ARG003  for subclasses
-        """Return what a run is checked for, where that depends on its workload or its settings."""
+        """Return the promises to check. Override this if they depend on the workload or the settings."""
         return cls.promises
 
     @classmethod
@@ -141,14 +140,14 @@ class System:
 
     @classmethod
     def obstacle(cls, fault: str, abilities: Collection[str], on: str) -> str:  # noqa: ARG003  for subclasses
-        """Say why a fault would not reach the nodes on a backend; nothing if it would."""
+        """Return why a fault would not affect the nodes on a backend, or "" if it would."""
         return ""
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Tell whether the system claims to serve while exactly these members are up.
+        """Return whether the system claims to be available while exactly these members are up.
 
-        It must depend on nothing but `up`, and more members must never make it false. The default is a
+        The result must depend only on `up`, and more members must never make it false. The default requires a
         majority of each group.
         """
         return up.members.majority
@@ -201,12 +200,11 @@ USUAL_NODES = 3
 
 
 def system_of(node: type[BaseNode], client: Requests | type[Client] | None = None) -> type[System]:
-    """Describe a node class by itself, for those who have written no more than that.
+    """Return a default `System` for a bare node class.
 
-    It is taken to serve reads, writes and cas by key, and to promise what a `System` promises where it
-    says nothing else: linearizability under the usual faults, and service while a majority is up.
-
-    Of a program no more is asked than Maelstrom does: it needs no disk, and gets no request twice.
+    The node is assumed to serve reads, writes and cas by key, with the defaults of `System`: linearizability
+    under the usual faults, and availability while a majority is up. A `Program` only has to meet Maelstrom's
+    requirements: it needs no disk, and gets no request twice.
     """
     about: dict[str, object] = {} if client is None else {"client": client}
     if issubclass(node, Program):

@@ -1,10 +1,10 @@
-"""Who is in a system: roles, groups and members, and what of it is up.
+"""The topology of a system: roles, groups, members, and which members are up.
 
     roles = {"coordinator": Role(Coordinator, 1), "participant": Role(Participant, 3)}
 
-makes the members `coordinator`, `participant1`, `participant2` and `participant3`. The members of a system
-with a single role are `n1`, `n2` and so on. With `groups=2` a role has two groups of that many members
-each, `n1-1` to `n2-3`, and each decides by itself: quorums are counted within groups.
+creates the members `coordinator`, `participant1`, `participant2` and `participant3`. The members of a system
+with a single role are `n1`, `n2` and so on. With `groups=2` a role has two groups of `count` members each,
+`n1-1` to `n2-3`. Each group decides independently: quorums are counted within groups.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Role:
-    """A kind of member: its node class, how many there are by default, and how few there may be.
+    """A kind of member: its node class, its default `count`, and its minimum count (`least`).
 
     A `fixed` role always has `count` members. `settings` are added to the system's own.
     """
@@ -39,7 +39,7 @@ class Role:
 def members_of(
     roles: Mapping[str, Role], settings: Mapping[str, Json], counts: Mapping[str, int] | None = None
 ) -> tuple[Member, ...]:
-    """Return the members of a system, with `counts` members of some roles (a group) instead of the default.
+    """Return the members of a system. `counts` overrides the number of members per group, by role.
 
     Raises:
         ValueError: there is no such role, or it can't have that many members.
@@ -85,7 +85,7 @@ def _is(count: int) -> str:
 class Part:
     """The members of one role, or of the whole system, that are up.
 
-    True if any is. `all` and `majority` hold if they do in each group. `settings` are those of the role.
+    True if any member is up. `all` and `majority` must hold in each group. `settings` are those of the role.
     """
 
     def __init__(self, members: Sequence[Member], up: Collection[str]) -> None:
@@ -98,12 +98,12 @@ class Part:
 
     @property
     def count(self) -> int:
-        """How many are up."""
+        """The number of members that are up."""
         return self._up.total()
 
     @property
     def missing(self) -> int:
-        """How many are not."""
+        """The number of members that are down."""
         return self._total.total() - self._up.total()
 
     @property
@@ -123,9 +123,9 @@ class Part:
 
 
 class Up:
-    """The members that run, reach each other and are reached by clients: what `System.serves` is asked about.
+    """The argument of `System.serves`: the members that run and are reachable by each other and by clients.
 
-    `up.ROLE` is the part of a role, `up.members` that of the whole system, `up.names` are their names.
+    `up.ROLE` is the `Part` for a role, `up.members` the one for the whole system, and `up.names` the names.
     """
 
     def __init__(self, members: Sequence[Member], names: Collection[str]) -> None:
@@ -142,12 +142,12 @@ class Up:
 
 
 def is_majority(some: Sized, of: Sized) -> bool:
-    """Tell whether these are more than half of those: any two majorities share a member."""
+    """Return whether `some` is more than half the size of `of`."""
     return 2 * len(some) > len(of)
 
 
 def changed(node: type[BaseNode], changes: Sequence[tuple[str, type[BaseNode]]]) -> type[BaseNode]:
-    """Return a node class with the changes of several bugs in it; each is a subclass with the bug's name.
+    """Return a node class that combines several bugs, given as pairs of a bug's name and its subclass.
 
     Raises:
         ValueError: two of them override the same method, so that one would be lost.

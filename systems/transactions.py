@@ -1,10 +1,10 @@
-"""Transactions: what their actions do to a cell, and the requests by which clients ask for them.
+"""Transactions: the semantics of their actions, a state machine, and the client requests.
 
-A transaction is a list of actions [f, cell, argument] on the cells of one key, as the field writes them:
+A transaction is a list of actions [f, cell, argument] on the cells of one key, in the usual notation:
 
-    ["r", cell, null]          read; null becomes what was found
+    ["r", cell, null]          read; the result replaces null
     ["w", cell, value]         write
-    ["append", cell, value]    append to a list; a missing cell is an empty one
+    ["append", cell, value]    append to a list; a missing cell is an empty list
     ["add", cell, number]      add to a number; a missing cell is 0
 """
 
@@ -33,7 +33,7 @@ def act(f: str, value: Json, argument: Json) -> tuple[Json, Json]:
 
 
 class Transactions(Requests):
-    """Transactions as they are, and transfers between accounts and reads of balances as transactions."""
+    """Sends transactions unchanged, and bank transfers and balance reads as transactions."""
 
     def request(self, f: str, key: Json, value: Json) -> dict[str, Json]:
         """Return a transaction of actions on the cells of `key`."""
@@ -44,7 +44,7 @@ class Transactions(Requests):
         return {"type": "txn", "key": key, "value": value}
 
     def result(self, f: str, value: Json, answer: Body) -> Complete | None:
-        """Return what the actions saw."""
+        """Return the operation's completion, or None for an error."""
         if answer["type"] == "error":
             return None
         if f == "read":
@@ -53,10 +53,10 @@ class Transactions(Requests):
 
 
 class TransactionalMachine(KeyValueMachine):
-    """A key-value store that also carries out transactions: what is replicated as one command is atomic."""
+    """A key-value store that also runs transactions. Each is replicated as one command, so it is atomic."""
 
     def is_read(self, command: Body) -> bool:
-        """Tell whether an operation changes nothing."""
+        """Return whether an operation changes nothing."""
         if command.get("type") != "txn":
             return super().is_read(command)
         return all(f == "r" for f, _, _ in _actions(command))
@@ -92,7 +92,7 @@ def _actions(command: Body) -> list[tuple[str, Json, Json]]:
 
 
 def fits(f: str, found: Json, argument: Json) -> bool:
-    """Tell whether an action makes sense on what a cell holds."""
+    """Return whether an action is valid for a cell's current value."""
     if f == "append":
         return found is None or isinstance(found, list)
     return f != "add" or all(isinstance(each, (int, float)) for each in (found or 0, argument))
@@ -112,12 +112,12 @@ class TransactionalRequests(KeyValueRequests):
         return super().request(f, key, value)
 
     def result(self, f: str, value: Json, answer: Body) -> Complete | None:
-        """Return what an operation saw, or None if the answer is no result."""
+        """Return the operation's completion, or None if the answer is not a result."""
         if _is_transaction(f, value):
             return self._transactions.result(f, value, answer)
         return super().result(f, value, answer)
 
 
 def _is_transaction(f: str, value: Json) -> bool:
-    """Tell a read of balances, which names accounts, from the read of a key."""
+    """Return whether an operation is a transaction. A balance read has a list of accounts as its value."""
     return f in ("txn", "transfer") or (f == "read" and isinstance(value, list))

@@ -19,7 +19,7 @@ USUAL = 20 * MILLISECOND
 
 
 class ClockRunsBack(HybridClock):
-    """C1: who finds that its clock is far ahead sets it back, as NTP does beyond its step threshold."""
+    """C1: a clock that is far ahead is set back, as NTP does beyond its step threshold."""
 
     def choose(self, new: Reading) -> None:
         """Step back (removes: a clock that is ahead waits for true time to catch up)."""
@@ -29,10 +29,10 @@ class ClockRunsBack(HybridClock):
 
 
 class ErrorBoundIgnored(HybridClock):
-    """C2: a node claims what is true on a quiet network, however long an answer was under way."""
+    """C2: a node claims the error bound of a quiet network, however long the round trip was."""
 
     def uncertainty(self, round_trip: int) -> int:
-        """Count what is usual (removes: half of this round trip is uncertain)."""
+        """Assume the usual round trip (removes: half of the measured round trip is uncertain)."""
         return super().uncertainty(USUAL)
 
 
@@ -40,15 +40,15 @@ class LogicalPartDropped(HybridClock):
     """C3: a node gives the time of its own clock, whatever timestamp the client has seen."""
 
     def following(self, time: int, seen: list[int]) -> list[int]:
-        """Look only at one's own (removes: a timestamp is greater than the one in the request)."""
+        """Ignore the client's (removes: a timestamp is greater than the one in the request)."""
         return super().following(time, [0, 0])
 
 
 class ReservedInMemory(HybridClock):
-    """C4: a node doesn't write down how far it is ahead, and begins anew after a crash."""
+    """C4: a node doesn't persist its reserved timestamps, and forgets them in a crash."""
 
     def reserve(self, time: int) -> None:
-        """Only remember it (removes: a later life goes on behind this one)."""
+        """Keep it in memory (removes: a restarted node continues after its reservation)."""
         self.wrote_reserved(time)
 
 

@@ -1,7 +1,7 @@
 """Hybrid logical clocks (Kulkarni, Demirbas, Madappa, Avva & Leone 2014) over a synchronised clock.
 
-A timestamp is a pair: the latest time that was known where it was made, and a counter for those that have the
-same. So it is greater than all timestamps that led to it, and still close to true time.
+A timestamp is a pair: the latest time known to its node, and a counter that breaks ties. So it is greater
+than all timestamps that causally precede it, and still close to true time.
 """
 
 from .. import Json, Request
@@ -13,20 +13,19 @@ class HybridClock(Synchronised):
     """Gives timestamps and unique ids."""
 
     def setup(self) -> None:
-        """Have given no timestamp yet."""
         super().setup()
         self.last = [0, 0]
         self.reserved = 0
 
     def started(self) -> None:
-        """Go on behind every timestamp that an earlier life may have given."""
+        """Continue after every timestamp that an earlier incarnation may have issued."""
         self.last = [self.reserved, 0]
         if self.reserved:
             self.note("resumed", behind=self.reserved)
         super().started()
 
     def serve_stamp(self, request: Request, key: Json, value: tuple[int, int] | None) -> None:
-        """Give a timestamp behind `value`, which the client has from elsewhere, and tell its error."""
+        """Answer with a timestamp greater than the client's `value`, and its error bound."""
         error = self.advance(list(value or [0, 0]))
         if error is None:
             self.redirect(request)
@@ -34,17 +33,17 @@ class HybridClock(Synchronised):
             self.answer(request, value={"node": self.name, "time": self.last, "error": error})
 
     def serve_id(self, request: Request, key: Json, value: None) -> None:
-        """Give a name that nobody else gives: no node gives a timestamp twice."""
+        """Answer with a unique id, relying on no node issuing a timestamp twice."""
         if self.advance([0, 0]) is None:
             self.redirect(request)
         else:
             self.answer(request, value=f"{self.name}-{self.last[0]}-{self.last[1]}")
 
     def advance(self, seen: list[int]) -> int | None:
-        """Go on to the next timestamp and return its error, or None if there can't be one yet.
+        """Advance to the next timestamp and return its error bound, or None if none can be issued yet.
 
-        One that may be far from true time is not given. So nobody with a wrong clock, or who lies, takes the
-        others along into the future.
+        A timestamp that may be far from true time is refused, so that a wrong clock or a lying client can't
+        drag the others into the future.
         """
         if self.best is None:
             return None
@@ -61,13 +60,12 @@ class HybridClock(Synchronised):
         return error
 
     def following(self, time: int, seen: list[int]) -> list[int]:
-        """Return the least timestamp behind the last and the seen one, not before the clock (figure 5)."""
+        """Return the least timestamp after the last and the seen one, not before `time` (figure 5)."""
         return max([time, 0], [self.last[0], self.last[1] + 1], [seen[0], seen[1] + 1])
 
     def reserve(self, time: int) -> None:
-        """Write down which timestamps may be given, many at a time (Peng & Dabek 2010, section 2.3)."""
+        """Persist a limit for timestamps, reserving many at a time (Peng & Dabek 2010, section 2.3)."""
         self.persist("reserved", time=time)
 
     def wrote_reserved(self, time: int) -> None:
-        """Know up to where they are reserved."""
         self.reserved = time

@@ -1,11 +1,11 @@
-"""The time server (Cristian 1989): its clock follows an external reference, and it tells the time."""
+"""The time server (Cristian 1989), whose clock follows an external reference."""
 
 from .. import Node
 
 
 class Reference(Node):
-    """Tells what time it is."""
+    """Answers time requests."""
 
     def on_ask(self, src: str, asked: int) -> None:
-        """Answer with true time, and repeat when the question was asked, by the clock of who asked."""
+        """Answer with true time, and echo the sender's timestamp."""
         self.send(src, "tell", asked=asked, time=self.clock.wall)

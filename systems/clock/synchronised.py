@@ -18,18 +18,15 @@ class Reading(NamedTuple):
 
 
 class Synchronised(Node):
-    """A node that asks the time server again and again."""
+    """A node that polls the time server."""
 
     def setup(self) -> None:
-        """Know nothing of true time."""
         self.best: Reading | None = None
 
     def started(self) -> None:
-        """Begin to ask."""
         self.timer("ask", delay=0)
 
     def when_ask(self) -> None:
-        """Ask what time it is."""
         self.send(self.of_role("reference"), "ask", asked=self.clock.steady)
         self.timer("ask", delay=self.settings["interval"])
 
@@ -59,6 +56,6 @@ class Synchronised(Node):
             self.best = new
 
     def read(self, earlier: Reading) -> Reading:
-        """Return what an earlier reading says now."""
+        """Extrapolate an earlier reading to now."""
         passed = self.clock.steady - earlier.steady
         return Reading(earlier.time + passed, earlier.error + self.drift(passed), self.clock.steady)

@@ -1,4 +1,4 @@
-"""What the clocks say about themselves."""
+"""The `System` description of the clock service."""
 
 from .. import NotePattern, Requests, Role, System, Up
 from .bugs import BUGS
@@ -33,5 +33,5 @@ class Clocks(System):
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Serve while any clock can ask the time server: after a restart it has to."""
+        """Require the time server and any clock: a restarted clock has to synchronise."""
         return bool(up.reference and up.clock)

@@ -1,4 +1,4 @@
-"""A store whose replicas take writes alone and agree later; sessions see no step back meanwhile."""
+"""An eventually consistent key-value store with session guarantees."""
 
 from .system import EventualKv
 

@@ -17,7 +17,7 @@ PATIENCE = SECOND // 2
 
 
 class NoAntiEntropy(Replica):
-    """E1: replicas tell each other of new writes only. Who was away for longer never gets what it missed."""
+    """E1: replicas exchange only recent writes, so one that was away for longer never catches up."""
 
     def missed(self, seen: Vector) -> dict[str, Cell]:
         """Leave out what is old (removes: everything that the other one has not seen)."""
@@ -37,12 +37,12 @@ class TombstoneCollectedEarly(Replica):
     """E3: a delete is forgotten after a while, though some replica may not know of it yet."""
 
     def forgettable(self, deleted: Cell) -> bool:
-        """Look at its age (removes: everybody has seen it)."""
+        """Go by its age (removes: every replica has seen it)."""
         return bool(self.clock.wall - deleted[0] > PATIENCE)
 
 
 MANY_KEYS = {"rate": 200, "workload_options": {"keys": 100}}
-"""So that some keys rest from a partition until they are read."""
+"""So that some keys get no writes between a partition and their read."""
 
 BUGS = (
     Bug(

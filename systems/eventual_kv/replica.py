@@ -1,9 +1,9 @@
-"""Last-writer-wins replication: each replica serves alone, and they tell each other what they missed.
+"""Last-writer-wins replication: each replica serves alone, and replicas exchange missed writes.
 
-A write gets a stamp from the clock of whoever takes it, and of two values for a key the one with the higher
-stamp stays. A replica tells by a vector what it has seen: for each writer the stamp of the newest write, and
-so all before it. With these vectors replicas find out what to send each other (anti-entropy, as in Bayou;
-Petersen et al. 1997), and sessions whether a replica is new enough for them (Terry et al. 1994).
+A write is stamped by the clock of the replica that accepts it, and of two values for a key the higher stamp
+wins. A replica's version vector has the newest stamp that it has seen from each writer, which implies all
+earlier ones. Replicas use these vectors to find what to send each other (anti-entropy, as in Bayou; Petersen
+et al. 1997), and sessions to check that a replica is new enough for them (Terry et al. 1994).
 """
 
 from typing import TypeAlias
@@ -18,7 +18,7 @@ Cell: TypeAlias = list[Json]
 
 
 def covers(seen: Vector, other: Vector) -> bool:
-    """Tell whether whoever has seen the one knows all that the other one tells of."""
+    """Return whether the vector `seen` is at least `other` for every writer."""
     # A client may send anything in place of a stamp.
     return all(type(stamp) is int and seen.get(writer, 0) >= stamp for writer, stamp in other.items())
 
@@ -27,32 +27,27 @@ class Replica(Node):
     """Holds the newest value of each key that it knows of."""
 
     def setup(self) -> None:
-        """Know nothing."""
         self.cells: dict[str, Cell] = {}
         self.seen: Vector = {}
-        self.peers_seen: dict[str, Vector] = {}  # what each other replica has seen, and this one from it
+        self.peers_seen: dict[str, Vector] = {}  # each peer's vector, as of its last news
         self.waiting: list[tuple[Request, str, Vector, Json]] = []
 
     def started(self) -> None:
-        """Begin to ask the others for news."""
         self.timer("exchange", delay=self.settings["interval"])
 
     # Sessions (Terry et al. 1994).
 
     def serve_read(self, request: Request, key: str, session: Vector) -> None:
-        """Read a key."""
         self.access(request, key, session, None)
 
     def serve_write(self, request: Request, key: str, value: Json, session: Vector) -> None:
-        """Write a key."""
         self.access(request, key, session, value)
 
     def serve_delete(self, request: Request, key: str, session: Vector) -> None:
-        """Delete a key."""
         self.access(request, key, session, None)
 
     def access(self, request: Request, key: str, session: Vector, value: Json) -> None:
-        """Serve a session once this replica has seen all that the session has, and tell it what it saw."""
+        """Serve a session once this replica has seen all that the session has, and return the vector."""
         if not self.new_enough(session):
             self.waiting.append((request, key, session, value))
         elif request[2] == "read":
@@ -67,7 +62,7 @@ class Replica(Node):
         return covers(self.seen, session)
 
     def end_step(self) -> None:
-        """Serve those who can be served now."""
+        """Serve the waiting sessions that this replica has caught up with."""
         if any(self.new_enough(session) for _, _, session, _ in self.waiting):
             waiting, self.waiting = self.waiting, []
             for each in waiting:
@@ -80,7 +75,7 @@ class Replica(Node):
         return max(self.clock.wall, 1 + max(self.seen.values(), default=0))
 
     def wrote_news(self, cells: dict[str, Cell], seen: Vector, request: Request | None) -> None:
-        """Keep what is newer than one's own. What was seen before was replaced or deleted since."""
+        """Merge newer cells. Skip those already seen: they may have been replaced or deleted since."""
         for key, cell in cells.items():
             if cell[0] > self.seen.get(cell[1], 0) and cell[:2] > self.cells.get(key, [0, ""])[:2]:
                 self.cells[key] = cell
@@ -91,21 +86,19 @@ class Replica(Node):
     # Anti-entropy (Petersen et al. 1997; DeCandia et al. 2007, section 4.7).
 
     def when_exchange(self) -> None:
-        """Ask one of the others for news, whatever happened to it."""
+        """Ask a random peer for missed writes, whether or not it seems alive."""
         self.forget_deleted()
         self.send(self.random.choice(self.peers), "exchange", seen=self.seen)
         self.timer("exchange", delay=self.settings["interval"])
 
     def on_exchange(self, src: str, seen: Vector) -> None:
-        """Tell another one what it missed."""
         self.send(src, "news", cells=self.missed(seen), seen=self.seen)
 
     def missed(self, seen: Vector) -> dict[str, Cell]:
-        """Return everything that somebody else has not seen."""
+        """Return the cells that the vector `seen` does not cover."""
         return {key: cell for key, cell in self.cells.items() if cell[0] > seen.get(cell[1], 0)}
 
     def on_news(self, src: str, cells: dict[str, Cell], seen: Vector) -> None:
-        """Take over what is new."""
         if not covers(self.seen, seen):
             self.persist("news", cells=cells, seen=seen, request=None)
             self.note("caught-up", src=src, keys=len(cells))
@@ -120,6 +113,6 @@ class Replica(Node):
             self.note("forgot", key=key)
 
     def forgettable(self, deleted: Cell) -> bool:
-        """Tell whether everybody has seen a delete, and has told all that it wrote before."""
+        """Return whether every peer has seen a delete, and has sent all that it wrote before."""
         stamp, writer, _ = deleted
         return all(self.peers_seen.get(each, {}).get(writer, 0) >= stamp for each in self.peers)

@@ -31,7 +31,7 @@ class SessionRequests(KeyValueRequests):
         return super(SessionRequests, copy(self)).__call__(name, nodes, preferred, settings)
 
     def request(self, f: str, key: Json, value: Json) -> dict[str, Json]:
-        """Tell what the session has seen."""
+        """Add the session's vector to the request."""
         return {**super().request(f, key, value), "session": self.seen}
 
     def result(self, f: str, value: Json, answer: Body) -> Complete | None:

@@ -1,4 +1,4 @@
-"""What eventual-kv says about itself."""
+"""The `System` description of eventual-kv."""
 
 from .. import NotePattern, Role, System, Up
 from .bugs import BUGS
@@ -26,5 +26,5 @@ class EventualKv(System):
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Serve while anybody is up: a replica asks nobody."""
+        """Require any one replica: each serves alone."""
         return up.members.any

@@ -1,4 +1,4 @@
-"""KV: one durable node, the simplest system that there is, and the one to read first."""
+"""KV: a single durable key-value node. It is the simplest system, and the one to read first."""
 
 from .system import KvSystem
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class AckBeforeSync(KvNode):
-    """K1: answers don't wait for the log, so a power cut takes back what clients were told."""
+    """K1: answers don't wait for the log, so a power cut loses acknowledged writes."""
 
     def reply(self, request: Sequence[Json], body: Body, /, *, after: object = None) -> None:
         """Wait for nothing (removes: answers wait for what was written before them)."""
@@ -26,21 +26,21 @@ class AckBeforeSync(KvNode):
 
 
 class TornTailAsData(KvNode):
-    """K2: the torn record at the end of the log is repaired and replayed as if it were whole.
+    """K2: a torn record at the end of the log is repaired and replayed as if it were complete.
 
-    The repair is what lenient readers do: it keeps the members that can be read, cuts off a number
-    or string where the text ends, and takes a member that is missing for null. So a write survives
-    with another value than the one that was written, over a value that was acknowledged.
+    The repair imitates a lenient parser: it keeps the readable members, ends a number or string where the
+    text ends, and reads a missing member as null. So an acknowledged value is overwritten by one that no
+    client wrote.
     """
 
     def surviving(self, started: Started) -> Sequence[Json]:
-        """Use the torn record too (removes: a torn record is none)."""
+        """Use the torn record too (removes: a torn record is discarded)."""
         repaired = repair(started.torn or "")
         return started.records if repaired is None else [*started.records, repaired]
 
 
 class DiesOfGarbage(KvNode):
-    """X2: a request is taken to have what requests have, so one without a key ends the node."""
+    """X2: requests are not validated, so one without a key crashes the node."""
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
         """Look at the key first (removes: a malformed request is refused)."""

@@ -1,13 +1,13 @@
-"""One durable key-value node: it writes an operation to its log before it answers.
+"""A durable key-value node that logs each operation before it answers.
 
-An operation is written down with who asked for it, applied, and answered when the log is synced. A read
-writes nothing, but its answer waits too: it may have seen a write that is not durable yet, and a power cut
-must not take back what somebody read.
+An operation is logged with its request, applied, and answered when the log is synced. A read logs nothing,
+but its answer waits too: it may have seen a write that is not durable yet, and a power cut must not undo a
+value that a client has read.
 
-The state is the replay of the log. So is the memory of who was answered what: a client that heard nothing
-asks again, and gets the same answer without a second effect.
+Replaying the log restores both the state and the cached answers, so a client that retries gets the same
+answer without a second effect.
 
-The log is never compacted: a test run is short.
+The log is never compacted, since test runs are short.
 """
 
 from __future__ import annotations
@@ -26,11 +26,10 @@ class KvNode(Node):
     """A single node that keeps a key-value map durable."""
 
     def setup(self) -> None:
-        """Begin with an empty map."""
         self.machine = KeyValueMachine()
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
-        """Write an operation down, unless it changes nothing; then answer it."""
+        """Answer a read, and log any other operation."""
         if self.machine.is_read(operation):
             self.reply(request, self.machine.apply(operation))
         else:

@@ -1,4 +1,4 @@
-"""What KV says about itself."""
+"""The `System` description of KV."""
 
 from __future__ import annotations
 

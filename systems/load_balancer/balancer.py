@@ -1,9 +1,9 @@
-"""A load balancer: it spreads requests over the healthy ones of its servers.
+"""A load balancer that spreads requests over its healthy servers.
 
-Any request may change something, so it must not be carried out twice. A server that doesn't answer may have
-carried it out all the same. So each request belongs to one server, which is written down before that hears
-of it, and is only ever sent again to the same one. (nginx doesn't try another server either, since 1.9.13, if
-the request isn't idempotent.) Without the record a restarted balancer would choose again.
+Requests are not idempotent, and a server that doesn't answer may still have executed one. So each request is
+assigned to one server, and is only ever resent to that one. (Since 1.9.13, nginx doesn't retry such requests
+at another server either.) The assignment is persisted before the request is forwarded, because a restarted
+balancer would otherwise choose again.
 """
 
 from __future__ import annotations
@@ -32,7 +32,6 @@ class Balancer(Node):
     """Chooses a server for each request, and passes on its answer."""
 
     def setup(self) -> None:
-        """Have nothing under way."""
         self.sent: dict[str, Sent] = {}  # by client, since each has one request at a time
         self.turn = 0
         if self.settings["policy"] not in POLICIES:
@@ -41,7 +40,7 @@ class Balancer(Node):
             raise ValueError("weights have to be above 0")
 
     def started(self) -> None:
-        """Take all servers for healthy, until they prove otherwise, and ask after what was under way."""
+        """Assume that all servers are healthy, and resend the requests that were in flight."""
         servers, weights = self.of_role("server"), self.settings["weights"]
         equal = self.settings["policy"] != "weighted"
         self.weights = {
@@ -59,7 +58,7 @@ class Balancer(Node):
     # Requests.
 
     def serve_request(self, request: Request, key: Json, value: Json) -> None:
-        """Choose a server, and write down which one it is before it hears of the request."""
+        """Choose a server, persist the choice, and forward the request."""
         among = self.candidates()
         if not among:
             self.redirect(request)
@@ -70,11 +69,11 @@ class Balancer(Node):
         self.forward(request.client)
 
     def wrote_assigned(self, request: Request, key: Json, value: Json, server: str) -> None:
-        """Remember whom a request belongs to. Its client has got the answer to the one before."""
+        """Record a request's server, replacing the client's previous request."""
         self.sent[request[0]] = Sent(request, key, value, server)
 
     def forward(self, client: str) -> None:
-        """Send a request to its server, and look after it in a while."""
+        """Send a request to its server, and schedule a retry."""
         request, key, value, server = self.sent[client]
         self.send(server, "request", request=request, key=key, value=value)
         self.timer("unanswered", client, delay=self.settings["retry"])
@@ -111,11 +110,10 @@ class Balancer(Node):
     # Health.
 
     def on_alive(self, src: str) -> None:
-        """Hear a heartbeat."""
         self.heartbeats.hear(src, self.now)
 
     def when_check(self) -> None:
-        """Eject who was silent for too long, and readmit who is heard again."""
+        """Eject the servers that were silent for too long, and readmit those heard again."""
         alive = self.heartbeats.alive(self.now)
         for server in self.weights:
             if server not in alive and server not in self.ejected:
@@ -125,7 +123,6 @@ class Balancer(Node):
         self.timer("check", delay=self.settings["heartbeat"])
 
     def eject(self, server: str) -> None:
-        """Take a server out."""
         self.ejected.append(server)
         self.note("ejected", server=server)
 

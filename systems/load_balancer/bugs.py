@@ -22,7 +22,7 @@ class IgnoreHeartbeats(Balancer):
     """H2: requests go on to a server that is gone, and their clients wait in vain."""
 
     def healthy(self) -> list[str]:
-        """Return all (removes: who was silent for too long gets nothing new)."""
+        """Return all (removes: a silent server gets no new requests)."""
         return list(self.weights)
 
 

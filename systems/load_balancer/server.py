@@ -14,16 +14,14 @@ class Server(Node):
     """Counts what it was asked for: an effect that would show if it came twice."""
 
     def setup(self) -> None:
-        """Have served nobody."""
         self.total = 0
         self.results: dict[str, tuple[int, Json]] = {}  # the newest request of each client, and its result
 
     def started(self) -> None:
-        """Show that this server is there."""
         self.timer("heartbeat", delay=0)
 
     def when_heartbeat(self) -> None:
-        """Send a sign of life. It waits for nothing, as a busy disk is no death."""
+        """Send a heartbeat without waiting for the disk, so that a busy disk doesn't look like a crash."""
         self.send(self.of_role("balancer"), "alive", after=None)
         self.timer("heartbeat", delay=self.settings["heartbeat"])
 
@@ -37,7 +35,6 @@ class Server(Node):
             self.send(src, "result", request=request, value=self.results[client][1])
 
     def wrote_executed(self, request: Request, key: Json, value: Json) -> None:
-        """Do what was asked for."""
         client, number, _ = request
         self.total += 1
         self.results[client] = number, self.total

@@ -1,4 +1,4 @@
-"""What the load balancer says about itself."""
+"""The `System` description of the load balancer."""
 
 from .. import NotePattern, Requests, Role, System, Up
 from .balancer import Balancer
@@ -31,5 +31,5 @@ class LoadBalancer(System):
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Serve with any server: whoever is silent gets nothing new."""
+        """Require the balancer and any server: silent servers get no new requests."""
         return up.balancer.all and up.server.any

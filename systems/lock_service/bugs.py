@@ -1,4 +1,4 @@
-"""Seeded bugs of the lock service and of those who use it: each removes one rule by overriding one method."""
+"""Seeded bugs of the lock service and its users: each removes one rule by overriding one method."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ class LeaseNotRechecked(Worker):
 
 
 class NoFencing(Resource):
-    """L2: the resource takes whatever comes, however late."""
+    """L2: the resource accepts every request, however late."""
 
     def is_valid(self, file: str, token: int) -> bool:
-        """Believe everybody (removes: a sequencer is compared with the newest one)."""
+        """Accept any token (removes: a sequencer is compared with the newest one)."""
         return True
 
 
@@ -30,15 +30,15 @@ class LockByDeadSession(Worker):
     """L3: a worker that has lost its session opens another one, and takes its lock along."""
 
     def end_session(self) -> None:
-        """Go on where one was (removes: a lock is lost with its session)."""
+        """Stay in the current stage (removes: a lock is lost with its session)."""
         self.started()
 
 
 class LocksOfAnyone(Locks):
-    """Locks that anybody releases."""
+    """Locks that any session can release."""
 
     def may_release(self, session: str, lock: str) -> bool:
-        """Ask only whether the lock is held (removes: nobody but its holder releases it)."""
+        """Check only that the lock is held (removes: only its holder may release it)."""
         return lock in self.holders
 
 
@@ -49,10 +49,10 @@ class AclUnchecked(LockServer):
 
 
 class LeasesOfFormerMaster(Locks):
-    """Leases that are counted on by whoever leads."""
+    """Leases that keep the expiry times of an earlier master's clock."""
 
     def extend_leases(self, term: int, until: int) -> None:
-        """Compare one's own clock with the times of another's (removes: leases begin again)."""
+        """Keep the old expiry times (removes: a new master restarts all leases)."""
 
 
 class LeasesNotExtended(LockServer):
@@ -65,7 +65,7 @@ class LeaseWithoutMargin(Worker):
     """L6: a worker trusts that its clock and the master's run alike."""
 
     def local_lease(self) -> int:
-        """Count on the whole lease (removes: what clocks may run apart is taken off)."""
+        """Rely on the whole lease (removes: the margin for clock drift)."""
         return int(self.settings["lease"] * SECOND)
 
 

@@ -1,7 +1,7 @@
-"""What the lock servers replicate: sessions and their locks (Burrows 2006).
+"""The lock servers' replicated state machine: sessions and their locks (Burrows 2006).
 
-A command is the wish of a session, with the master's term, its time `now`, and when a lease ends that begins
-now (`until`). These are readings of its steady clock, and mean nothing to another master.
+A command is a session's request, with the master's term, its time `now`, and the end of a lease that starts
+now (`until`). The times are from the master's steady clock, so they are meaningless to another master.
 """
 
 from collections.abc import Mapping
@@ -12,7 +12,7 @@ from ..state_machine import PlainMachine
 
 
 class Locks(PlainMachine):
-    """Which sessions there are, until when, and which locks they hold."""
+    """The sessions, their lease expiry times, and the locks that they hold."""
 
     def __init__(self) -> None:
         self.term = self.token = 0
@@ -20,7 +20,7 @@ class Locks(PlainMachine):
         self.holders: dict[str, tuple[str, int]] = {}  # which session holds a lock, and its token
 
     def apply(self, command: Mapping[str, Json], at: int = 0) -> dict[str, Json]:
-        """Let time pass, and fulfil a wish. One that comes again finds itself fulfilled."""
+        """Expire sessions, then apply a request. Requests are idempotent."""
         wish, session, lock = command["type"], command["session"], command["lock"]
         if command["term"] > self.term:
             self.extend_leases(command["term"], command["until"])
@@ -37,7 +37,7 @@ class Locks(PlainMachine):
         return {"type": f"{wish}_ok"}
 
     def extend_leases(self, term: int, until: int) -> None:
-        """Let all leases begin again with a new master: it can't tell what is left of them (2.9)."""
+        """Restart all leases under a new master, which can't know their remaining time (2.9)."""
         self.term, self.leases = term, dict.fromkeys(self.leases, until)
 
     def end_sessions(self, now: int) -> None:
@@ -56,5 +56,5 @@ class Locks(PlainMachine):
         return {"type": "acquire_ok", "token": token}
 
     def may_release(self, session: str, lock: str) -> bool:
-        """Let nobody but its holder release a lock: who comes late would release that of another."""
+        """Let only the holder release a lock: a late release must not free the next holder's."""
         return lock in self.holders and self.holders[lock][0] == session

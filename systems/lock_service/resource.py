@@ -1,4 +1,4 @@
-"""What the locks guard: files, each read and written as a whole by whoever shows its newest sequencer."""
+"""The resource that the locks guard: files, read and written whole, fenced by sequencers."""
 
 from .. import Json, Node
 
@@ -7,15 +7,14 @@ class Resource(Node):
     """A file server, which has no session with the lock service and needs none (Burrows 2006, 2.4)."""
 
     def setup(self) -> None:
-        """Begin without files."""
-        self.files: dict[str, tuple[int, dict[str, Json]]] = {}  # under the token that was shown last
+        self.files: dict[str, tuple[int, dict[str, Json]]] = {}
 
     def is_valid(self, file: str, token: int) -> bool:
-        """Tell whether nobody has shown a newer sequencer (2.4)."""
+        """Return whether no newer sequencer has been seen (2.4)."""
         return token >= self.files.get(file, (0, {}))[0]
 
     def on_fetch(self, src: str, file: str, token: int) -> None:
-        """Hand a file out, under a new token: what the last holder sends from now on comes too late."""
+        """Send a file and record the new token, which fences off the previous holder."""
         if self.is_valid(file, token):
             _, content = self.files.get(file, (0, {}))
             self.persist("file", file=file, token=token, content=content)
@@ -31,5 +30,4 @@ class Resource(Node):
             self.note("refused", lock=file, token=token)
 
     def wrote_file(self, file: str, token: int, content: dict[str, Json]) -> None:
-        """Know a file, and who had it last."""
         self.files[file] = token, content

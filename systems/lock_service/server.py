@@ -7,13 +7,13 @@ from .locks import Locks
 
 
 class LockServer(RaftNode):
-    """One of the replicas. Workers may use the locks, and nobody else."""
+    """One replica of the lock service. Only workers may use the locks."""
 
     machine = Locks
     serve_any = Node.serve_any  # refuses
 
     def on_ask(self, src: str, session: str, number: int, wish: str, lock: str) -> None:
-        """Replicate what a session wants, and when. All servers are asked, and the master listens."""
+        """Replicate a session's request with the current time. Only the master does; all are asked."""
         if wish == "acquire" and not self.has_access(src, lock):
             self.send(src, "denied", lock=lock, after=None)
         elif self.leadership is not None:
@@ -23,11 +23,11 @@ class LockServer(RaftNode):
             self.replicate(self.leadership, Request(session, number, wish), command)
 
     def has_access(self, worker: str, lock: str) -> bool:
-        """Give a lock that has an access list to nobody who isn't on it (2.3)."""
+        """Return whether a worker is on the lock's access list, if the lock has one (2.3)."""
         return worker in self.settings["access"].get(lock, [worker])
 
     def answer_from_session(self, request: Request) -> None:
-        """Tell a session the answer to its newest question. It begins with the name of its worker."""
+        """Send a session its newest answer. A session's name begins with its worker's."""
         session, (number, answer) = request.client, self.sessions[request.client]
         worker = session.partition(".")[0]
         self.send(worker, "told", session=session, number=number, answer=answer, after=None)

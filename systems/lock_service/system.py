@@ -1,4 +1,4 @@
-"""What the lock service, its workers and their resource promise together."""
+"""The `System` description of the lock service, its workers and their resource."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class LockService(RaftSystem):
     settings: ClassVar[Mapping[str, Json]] = {
         **RaftSystem.settings,
         "access": {},  # for a lock, the workers that may have it; one that isn't named is for all
-        "lease": 1.0,  # seconds that a session lasts without a sign of life
+        "lease": 1.0,  # seconds that a session lasts without a keep-alive
         "retry": 0.1,  # seconds until a step is tried again
     }
     variations: ClassVar[Mapping[str, tuple[Json, ...]]] = {
@@ -61,7 +61,7 @@ class LockService(RaftSystem):
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Serve while the locks, the files and, for each, anyone who may work on it are there."""
+        """Require a majority of lock servers, the resource, and a permitted worker for each lock."""
         permitted = all(up.names.intersection(each) for each in up.server.settings["access"].values())
         return up.server.majority and up.resource.all and bool(up.worker) and permitted
 

@@ -1,13 +1,13 @@
 """A worker changes files for its clients, each only while it holds the file's lock (Burrows 2006, 2.4, 2.8).
 
-It works on one file at a time, in these stages. What isn't answered is asked for again.
+It works on one file at a time, in these stages, and retries unanswered requests:
 
     acquire    the lock, which comes with a token
     fetch      the file
-    store      the file as the operations that wait for it leave it
+    store      the file, after applying the queued operations
     release    the lock; then the clients are answered
 
-Which operations were carried out stands in the file: its clients ask other workers, too.
+The file records which operations were applied, because clients may retry at other workers.
 """
 
 from .. import Json, KeyValueMachine, Node, Request
@@ -20,19 +20,18 @@ class Worker(Node):
     """A client of the lock service, with clients of its own."""
 
     def setup(self) -> None:
-        """Begin with nothing to do."""
         self.jobs: dict[str, dict[Request, dict[str, Json]]] = {}  # by file
         self.answers: dict[str, list[Json]] = {}  # the last one to each client, as the file has them
         self.number = self.token = 0
         self.begin_anew()
 
     def started(self) -> None:
-        """Open a session, under a name that none ever had."""
+        """Open a session with a unique name."""
         self.session, self.lease = self.new_id(), 0
         self.when_keep_alive()
 
     def when_keep_alive(self) -> None:
-        """Have the lease extended, long before it is over (2.8)."""
+        """Renew the lease, long before it expires (2.8)."""
         self.ask("keep_alive" if self.lease else "open")
         self.timer("keep_alive", delay=self.settings["lease"] / 6)
 
@@ -43,7 +42,7 @@ class Worker(Node):
         self.send(servers, "ask", session=session, number=self.number, wish=wish, lock=lock)
 
     def on_told(self, src: str, session: str, number: int, answer: dict[str, Json]) -> None:
-        """Take an answer of the lock service, unless it is too old to mean anything."""
+        """Handle an answer of the lock service, unless it is stale."""
         if session != self.session:
             return
         if answer.get("code") == PRECONDITION_FAILED and self.lease:
@@ -73,12 +72,12 @@ class Worker(Node):
         self.begin_anew()
 
     def local_lease(self) -> int:
-        """Return how long a lease lasts for certain, though clocks run apart (2.8)."""
+        """Return how long a lease certainly lasts despite clock drift (2.8)."""
         bound = self.settings["clock_bound"]
         return int(self.settings["lease"] * SECOND * (1 - bound) / (1 + bound))
 
     def holds_lease(self) -> bool:
-        """Look at the clock before each act: what was waited for may have taken too long (2.8)."""
+        """Check the lease before each action, since a wait may have taken too long (2.8)."""
         return self.clock.steady < self.lease
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
@@ -89,14 +88,14 @@ class Worker(Node):
             self.begin_anew()
 
     def begin_anew(self) -> None:
-        """Hold no lock, and listen to no answer to what was asked before."""
+        """Return to the acquire stage, and ignore answers to earlier requests."""
         self.began = self.number
         self.go_on("acquire")
 
     def go_on(self, stage: str, **fields: Json) -> None:
-        """Enter a stage with the file that has waited longest. Without a lease, only let go of the lock.
+        """Enter a stage for the file that has waited longest. Without a lease, only release.
 
-        Don't even ask for one: a session that isn't known to be open may end, and be opened again without it.
+        Even acquiring needs a lease: a session not known to be open may expire and reopen without its lock.
         """
         self.stage, self.fields = stage, fields
         if not self.jobs:
@@ -116,7 +115,7 @@ class Worker(Node):
         self.go_on(self.stage, **self.fields)
 
     def on_fetched(self, src: str, file: str, token: int, content: dict[str, Json]) -> None:
-        """Carry out what waits for this file, each operation once."""
+        """Apply the file's queued operations, each at most once."""
         if (self.stage, self.token) != ("fetch", token):
             return
         machine, self.answers = KeyValueMachine(), dict(content.get("answers", {}))
@@ -127,12 +126,11 @@ class Worker(Node):
         self.go_on("store", content={"values": machine.snapshot(), "answers": self.answers})
 
     def on_stored(self, src: str, token: int) -> None:
-        """Let go of the lock."""
         if (self.stage, self.token) == ("store", token):
             self.go_on("release")
 
     def finish(self) -> None:
-        """Answer whose operation the file has seen; who came later waits for the next turn."""
+        """Answer the operations that were stored. Later ones wait for the next turn."""
         file = next(iter(self.jobs))
         for request, operation in self.jobs.pop(file).items():
             msg_id, answer = self.answers.get(request.client, (0, {}))

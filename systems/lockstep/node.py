@@ -79,7 +79,7 @@ class Lockstep(External):
         """Pass an event to the program and return its effects.
 
         Raises:
-            ExternalError: the program ended, or gave an invalid answer.
+            ExternalError: the program exited or gave an invalid answer.
         """
         if isinstance(event, Started):
             self.random.seed(f"{event.seed} {self.name}")
@@ -94,7 +94,7 @@ class Lockstep(External):
         return self.exchange(event_fields(event, self.me, self.members) | about)
 
     def exchange(self, event: dict[str, Json]) -> list[Effect]:
-        """Send an event as the protocol has it, and return the effects."""
+        """Send an event in the protocol's format, and return the effects."""
         assert self._process is not None
         return self._process.step(event)
 
@@ -145,7 +145,7 @@ def _owner(node: type[Lockstep], attribute: str) -> type[Lockstep]:
 
 @cache
 def _folder(owner: type[Lockstep]) -> Path:
-    """Return the folder of a class's file. On a host, that is where it was before it was shipped."""
+    """Return the folder of a class's file. For a shipped class, return its original folder."""
     folder = Path(inspect.getfile(owner)).parent
     shipped = sys.modules.get("extensions")
     if shipped is not None and hasattr(shipped, "ORIGIN") and folder.is_relative_to(shipped.__path__[0]):

@@ -53,7 +53,7 @@ class Process:
     def __init__(self, command: Sequence[str], folder: Path, *, isolated: bool = True) -> None:
         self.name = shlex.join(command)
         self.open_event: Mapping[str, Json] | None = None
-        """The event that it has not answered properly. With one, it can't be used again."""
+        """The event that the program has not validly answered. If set, the process can't be reused."""
         self._stderr = tempfile.TemporaryFile("a+b", buffering=0) if isolated else None  # noqa: SIM115  see `kill`
         self._unread = b""
         try:
@@ -75,7 +75,7 @@ class Process:
         self._input, self._output = self._child.stdin, self._child.stdout
         try:
             self.reusable = self._greet()
-            """Whether it forgets everything at a `start` event, so that it can be another node later."""
+            """Whether the program resets all state at a `start` event, so that another node can reuse it."""
         except BaseException:
             self.kill()
             raise
@@ -97,12 +97,12 @@ class Process:
         return effects
 
     def exits_at_end_of_input(self) -> bool:
-        """Close its input, and tell whether it exits then."""
+        """Close the program's input, and return whether it then exits."""
         self._input.close()
         return self._exit_code() is not None
 
     def kill(self) -> None:
-        """End it, with any processes that it started."""
+        """Kill the program and any processes that it started."""
         if self._child.returncode is None:
             with suppress(ProcessLookupError, PermissionError):
                 (os.kill if self._stderr is None else os.killpg)(self._child.pid, signal.SIGKILL)
@@ -122,7 +122,7 @@ class Process:
     def _exchange(self, event: Mapping[str, Json], seconds: float | None) -> bytes:
         self.open_event = event
         data = f"{encode(event)}\n".encode()
-        with suppress(BrokenPipeError):  # it has ended, which its output shows
+        with suppress(BrokenPipeError):  # its exit is detected on its output
             while data:
                 data = data[self._input.write(data) :]
         line, newline, rest = self._unread.partition(b"\n")

@@ -1,4 +1,4 @@
-"""The node contract as JSON: an event for each line to the program, a list of effects for each answer."""
+"""The lockstep protocol: encodes events as JSON and decodes a program's effects."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def event_fields(event: Event, me: Member, members: Sequence[Member]) -> dict[st
 
 
 class _Type(NamedTuple):
-    """What the value of a field must be: in words, and as a test."""
+    """The type of a field: a description and a predicate."""
 
     words: str
     fits: Callable[[Any], bool]
@@ -85,14 +85,14 @@ EFFECTS: Mapping[str, tuple[Callable[..., Effect], Mapping[str, _Type]]] = {
         {"kind": _STRING, "fields": _OBJECT, "after": _AFTER, "again": _AGAIN},
     ),
 }
-"""For each effect, what makes it and the fields that it takes, in order. A missing field is null."""
+"""Each effect's constructor and its fields, in order. A missing field is null."""
 
 
 def read_effects(answer: Json, step: int) -> list[Effect]:
     """Return the effects in the answer to a step.
 
     Raises:
-        ValueError: it is not one; the text says what was expected.
+        ValueError: the answer is invalid. The message describes what was expected.
     """
     if type(answer) is not dict or "effects" not in answer or answer.get("step") != step:
         raise ValueError(f'{{"step": {step}, "effects": [...]}}')

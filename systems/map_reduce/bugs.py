@@ -8,7 +8,7 @@ from .worker import Worker
 
 
 class BothCommit(Coordinator):
-    """M1: a straggler's output is there beside that of its backup task."""
+    """M1: the outputs of both a straggler and its backup task are kept."""
 
     def file_name(self, number: int, worker: str) -> str:
         """Give each execution a file of its own (removes: all rename theirs to the same name)."""
@@ -24,7 +24,7 @@ class LostMapOutput(Coordinator):
 
 
 class NoAtomicRename(Worker):
-    """M3: a worker that crashed while it wrote its output takes what is there for all of it."""
+    """M3: a worker that crashed while writing its output treats the partial file as complete."""
 
     def wrote_create(self, job: str, number: int) -> None:
         """Write to the final file at once (removes: output is renamed when it is complete)."""
@@ -60,7 +60,7 @@ BUGS = (
         verdicts=("LOST",),
         changes={"worker": NoAtomicRename},
         plan="no-atomic-rename.json",
-        # Whoever asked has to wait until the worker is back, and on a busy machine that takes seconds.
+        # The client has to wait until the worker is back, which takes seconds on a busy machine.
         options={"time_limit": 8, "operation_timeout": 5.0},
     ),
 )

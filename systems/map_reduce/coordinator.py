@@ -1,7 +1,7 @@
 """The coordinator of MapReduce, called master in the paper (Dean & Ghemawat 2004, section 3).
 
-It splits a job's input, hands out map tasks, then reduce tasks, and answers with their output. Workers do
-the rest. It writes nothing down: if it fails its jobs are aborted, and whoever wants one asks again (3.3).
+It splits a job's input, assigns map tasks, then reduce tasks, and answers with their output. It persists no
+jobs: if it fails they are aborted, and clients retry (3.3).
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ class Task:
 
     kind: str
     number: int
-    running: dict[str, float] = field(default_factory=dict)  # by whom, and since when
+    running: dict[str, float] = field(default_factory=dict)  # worker -> start time
     completed: bool = False
     place: str = ""  # the worker that has the output of a map task
 
@@ -44,22 +44,20 @@ class Coordinator(Node):
     """Keeps every task of every job going until it is completed."""
 
     def setup(self) -> None:
-        """Know of no job, and of no worker."""
         self.workers = Heartbeats(self.settings["patience"])
         self.jobs: dict[str, Job] = {}
 
     def started(self) -> None:
-        """Find out who is there."""
         self.timer("ping", delay=0)
 
-    # The life of a job (section 3.1).
+    # Running a job (section 3.1).
 
     def serve_run(self, request: Request, program: str, lines: list[str]) -> None:
         """Split the input into one piece for each map task, unless too many jobs are under way."""
         if program not in PROGRAMS or not all(isinstance(line, str) for line in lines):
             self.refuse(request, MALFORMED_REQUEST, f"it takes lines of text, for {', '.join(PROGRAMS)}")
         elif len(self.jobs) >= self.settings["most_jobs"]:
-            self.redirect(request)  # each ping repeats the tasks of all jobs, also of those nobody waits for
+            self.redirect(request)  # each ping resends the tasks of all jobs, even abandoned ones
         else:
             maps, reduces = self.settings["maps"], self.settings["reduces"]
             self.jobs[self.new_id()] = Job(
@@ -145,7 +143,6 @@ class Coordinator(Node):
         self.timer("ping", delay=self.settings["ping"])
 
     def on_alive(self, src: str) -> None:
-        """Hear of a worker."""
         self.workers.hear(src, self.now)
 
     def lose_output(self, task: Task) -> None:

@@ -1,4 +1,4 @@
-"""What users write: a map and a reduce function for each kind of job (Dean & Ghemawat 2004, section 2).
+"""The MapReduce programs: a map and a reduce function for each kind of job (Dean & Ghemawat 2004, section 2).
 
     map     (record)         -> pairs (key, value)
     reduce  (key, [values])  -> records of the output
@@ -38,12 +38,12 @@ def by_range(key: str, parts: int) -> int:
 
 
 def words(line: str) -> Iterator[tuple[str, Json]]:
-    """Word count (section 2.1): each word is there once."""
+    """Word count (section 2.1): emit a count of 1 for each word."""
     return ((word, 1) for word in line.split())
 
 
 def total(word: str, counts: list[Json]) -> Iterator[Json]:
-    """Add up how often a word was there."""
+    """Sum the counts of a word."""
     yield [word, sum(counts)]
 
 
@@ -53,7 +53,7 @@ def itself(line: str) -> Iterator[tuple[str, Json]]:
 
 
 def copies(line: str, times: list[Json]) -> Iterator[Json]:
-    """Return a line as often as it was there."""
+    """Return a line once for each occurrence."""
     return (line for _ in times)
 
 

@@ -1,4 +1,4 @@
-"""What MapReduce says about itself."""
+"""The `System` description of MapReduce."""
 
 from .. import Json, NotePattern, Requests, Role, System, Up
 from .bugs import BUGS
@@ -15,7 +15,7 @@ class Jobs(Requests):
 
 
 class MapReduce(System):
-    """Jobs over lines of text, whose output is that of a program that runs alone."""
+    """Jobs over lines of text, whose output equals that of a sequential run."""
 
     name = "map-reduce"
     summary = "MapReduce with backup tasks (Dean & Ghemawat 2004)"

@@ -1,9 +1,9 @@
-"""A worker of MapReduce: it executes map and reduce tasks (Dean & Ghemawat 2004, section 3.1).
+"""A worker of MapReduce, which executes map and reduce tasks (Dean & Ghemawat 2004, section 3.1).
 
-Its log is its disk. The intermediate file of a map task is one record, and so is there as a whole or not at
-all. The output of a reduce task has a record for each of its own, and a last one that closes the file.
+Its files are stored in its log. The intermediate file of a map task is one record, so it is written
+atomically. The output of a reduce task has one log record per output record, and a final one that commits it.
 
-Whatever it is told may come twice. A task that it has completed is answered at once, from disk.
+Any message may be duplicated. A completed task is answered at once, from disk.
 """
 
 from __future__ import annotations
@@ -34,14 +34,12 @@ class Worker(Node):
     """Holds intermediate files and output files, by the names of their tasks."""
 
     def setup(self) -> None:
-        """Have no files."""
         self.intermediate: dict[Task, list[Json]] = {}  # pairs, in one list for each reduce task
         self.reading: dict[Task, Reading] = {}
         self.temporary: dict[Task, list[Json]] = {}
         self.output: dict[Task, list[Json]] = {}
 
     def on_ping(self, src: str) -> None:
-        """Tell the coordinator that this worker is there."""
         self.send(src, "alive", after=None)
 
     # Map tasks: steps 3 and 4.
@@ -57,7 +55,6 @@ class Worker(Node):
         self.send(src, "mapped", job=job, number=number)
 
     def wrote_mapped(self, job: str, number: int, pairs: list[Json]) -> None:
-        """Keep an intermediate file."""
         self.intermediate[job, number] = pairs
 
     def on_read(self, src: str, job: str, number: int, part: int) -> None:
@@ -102,7 +99,7 @@ class Worker(Node):
         self.send(self.of_role("coordinator"), "reduced", job=job, number=number, output=output)
 
     def wrote_create(self, job: str, number: int) -> None:
-        """Begin a temporary file. A crash may have left an unfinished one, which nobody reads."""
+        """Start a temporary file, replacing any unfinished one that a crash left."""
         self.temporary[job, number] = []
 
     def wrote_output(self, job: str, number: int, record: Json) -> None:
@@ -110,5 +107,5 @@ class Worker(Node):
         self.temporary[job, number].append(record)
 
     def wrote_commit(self, job: str, number: int) -> None:
-        """Rename the file: now there is output, and all of it (section 3.3)."""
+        """Rename the complete file to its final name (section 3.3)."""
         self.output[job, number] = self.temporary.pop((job, number))

@@ -1,6 +1,6 @@
-"""The acceptor in a server (Lamport 2001, sections 2.2 and 3): one promise holds for all slots at once.
+"""The acceptor role of a server (Lamport 2001, sections 2.2 and 3). One promise covers all slots.
 
-Its memory is on disk. A ballot is [round, server], so no two servers share one.
+Its state is persistent. A ballot is [round, server], so no two servers share one.
 """
 
 from .. import Json, Node
@@ -9,10 +9,9 @@ Ballot = list[Json]
 
 
 class Acceptor(Node):
-    """Promises, and accepts."""
+    """Answers the prepare and accept requests of proposers."""
 
     def setup(self) -> None:
-        """Have answered nobody."""
         super().setup()
         self.promised: Ballot = [0, ""]
         self.accepted: dict[
@@ -33,14 +32,13 @@ class Acceptor(Node):
         if ballot < self.promised:
             self.send(src, "outbid", ballot=self.promised)
             return
-        if self.accepted.get(slot) != (ballot, command):  # and no copy
+        if self.accepted.get(slot) != (ballot, command):  # not a duplicate
             self.persist("accepted", ballot=ballot, slot=slot, command=command)
         self.send(src, "accepted", ballot=ballot, slot=slot)
 
     def wrote_promised(self, ballot: list[Json]) -> None:
-        """Remember a promise."""
         self.promised = ballot
 
     def wrote_accepted(self, ballot: list[Json], slot: int, command: Json) -> None:
-        """Remember a command. To accept it is to promise as much as its ballot does."""
+        """Record an accepted command, which implies a promise for its ballot."""
         self.promised, self.accepted[slot] = ballot, (ballot, command)

@@ -6,15 +6,15 @@ from .server import Server
 
 
 class ApplyPastGap(Server):
-    """P8: a server carries out what it knows, though it has missed a command that comes before."""
+    """P8: a server applies a command although it has missed an earlier one."""
 
     def next_to_do(self) -> int | None:
-        """Go on with the next slot that is known (removes: nothing goes before a gap)."""
+        """Apply the next known slot (removes: nothing is applied past a gap)."""
         return min((slot for slot in self.chosen if slot > self.done), default=None)
 
 
 class BlankSlate(Server):
-    """P9: a new leader gives slots to its own commands whose commands may have been chosen already."""
+    """P9: a new leader reuses slots whose commands may already have been chosen."""
 
     def take_over(self, accepted: list[tuple[int, Ballot, Json]]) -> None:
         """Ignore what others accepted (removes: what may have been chosen is proposed again)."""
@@ -69,7 +69,7 @@ BUGS = (
         verdicts=("LIVE",),
         changes={"server": GapLeftOpen},
         plan="gap-left-open.json",
-        # On real processes nobody knows for certain that nothing kept the system from answering.
+        # On real processes, something outside the test may have kept the system from answering.
         options={"time_limit": 11, "on": "sim"},
     ),
     Bug(

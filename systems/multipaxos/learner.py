@@ -1,9 +1,9 @@
-"""The learner in a server (Lamport 2001, sections 2.3 and 3): it carries out what was chosen, slot by slot.
+"""The learner role of a server (Lamport 2001, sections 2.3 and 3), which applies chosen commands in order.
 
-The leader learns first and tells the others. Who hears that the leader is ahead asks for what it missed.
+The leader learns first and informs the others. A server that is behind the leader asks for the missed slots.
 
-A command is [client, msg_id, operation, time], or null, which does nothing. A client that hears no answer
-asks again, so one request may be chosen for two slots. It is carried out in the first.
+A command is [client, msg_id, operation, time], or null for a no-op. A client that gets no answer retries, so
+one request may be chosen for two slots. It is applied only in the first.
 """
 
 from __future__ import annotations
@@ -18,33 +18,30 @@ if TYPE_CHECKING:
     from ..state_machine import StateMachine
 
 AT_ONCE = 100
-"""Commands that a server sends to one that asks."""
+"""The most commands in one catch-up message."""
 
 
 class Learner(Node):
     """Holds a replica of the state machine."""
 
     machine: ClassVar[type[StateMachine]] = KeyValueMachine
-    """What is replicated."""
+    """The replicated state machine."""
 
     def setup(self) -> None:
-        """Know of no command."""
         super().setup()
         self.state = self.machine()
         self.chosen: dict[int, Json] = {}
         self.done = 0  # the commands of all slots up to this one were carried out
         self.answers: dict[str, tuple[int, Body]] = {}  # client -> its last request, and the answer
-        self.waiting: dict[
-            int, Request
-        ] = {}  # slot -> who is to be answered when its command was carried out
+        self.waiting: dict[int, Request] = {}  # slot -> the request to answer once its command is applied
 
     def learn(self, slot: int, command: Json) -> None:
-        """Write down what was chosen for a slot. Nobody waits for that: a majority has it on disk."""
+        """Persist a chosen command. Nothing waits for this write: a majority has it on disk."""
         if slot not in self.chosen:
             self.persist("chosen", slot=slot, command=command)
 
     def wrote_chosen(self, slot: int, command: Json) -> None:
-        """Carry out what can be."""
+        """Apply all commands that are ready."""
         self.chosen[slot] = command
         self.note("chosen", slot=slot, value=command and command[:2], after=None)
         while (following := self.next_to_do()) is not None:
@@ -52,11 +49,11 @@ class Learner(Node):
             self.carry_out(following, self.chosen[following])
 
     def next_to_do(self) -> int | None:
-        """Return the slot whose command comes next, if that is known: nothing may go before a gap."""
+        """Return the next slot to apply, or None if there is a gap."""
         return self.done + 1 if self.done + 1 in self.chosen else None
 
     def carry_out(self, slot: int, command: Json) -> None:
-        """Change the state, unless the request did so before, and answer who waits for this slot."""
+        """Apply a command unless it is a duplicate, and answer the request that waits for this slot."""
         self.note("applied", slot=slot, value=command and command[:2], after=None)
         if command is not None:
             client, msg_id, operation, at = command
@@ -71,11 +68,10 @@ class Learner(Node):
             self.redirect(request)  # another leader's command took its slot, and it was proposed for no other
 
     def was_done(self, client: str, msg_id: int) -> bool:
-        """Recognise a request that was carried out."""
         return client in self.answers and msg_id <= self.answers[client][0]
 
     def answer_again(self, request: Request) -> None:
-        """Answer a client's last request. Nobody waits for the answers of those before."""
+        """Send the cached answer to a client's last request. Ignore older requests."""
         msg_id, answer = self.answers[request.client]
         if msg_id == request.msg_id:
             self.reply(request, answer, after=None)
@@ -83,7 +79,7 @@ class Learner(Node):
     # Catching up.
 
     def catch_up(self, src: str, done: int) -> None:
-        """Ask a server that is ahead for what one has missed."""
+        """Ask a server that is ahead for the missed commands."""
         if done > self.done:
             self.send(src, "missed", first=self.done + 1)
 

@@ -1,8 +1,8 @@
-"""A server, and the proposer in it (Lamport 2001, sections 2.4 and 3): one of them leads.
+"""A Multi-Paxos server and its proposer role (Lamport 2001, sections 2.4 and 3).
 
-A leader needs phase 1 only once, for all slots whose commands it doesn't know. From then on a command takes
-one round of messages. Only progress depends on there being one leader: two of them outbid each other, and
-decide nothing wrong.
+A leader runs phase 1 only once, for all slots whose commands it doesn't know. After that a command takes one
+round of messages. Only progress depends on there being one leader: two leaders outbid each other, but never
+violate safety.
 """
 
 from __future__ import annotations
@@ -28,10 +28,9 @@ class Server(Acceptor, Learner):
     once = False  # which requests were carried out is a part of the replicated state
 
     def setup(self) -> None:
-        """Follow nobody yet."""
         super().setup()
         self.servers = self.of_role(self.me.role, self.me.group)
-        self.highest: Ballot = [0, ""]  # that it has heard of
+        self.highest: Ballot = [0, ""]  # the highest ballot seen
         self.leads = False
         self.promises: dict[str, Json] | None = None  # while it wants to lead
         self.next_slot = 1
@@ -39,18 +38,17 @@ class Server(Acceptor, Learner):
         self.acceptances: dict[int, set[str]] = {}
 
     def started(self) -> None:
-        """Wait for a leader."""
         self.highest = max(self.highest, self.promised)
         self.await_leader()
 
-    # Who leads.
+    # Leader election.
 
     def await_leader(self) -> None:
-        """Have patience, each server as long as chance will have it (2.4)."""
+        """Restart the election timer with a random timeout (2.4)."""
         self.timer("no_leader", delay=self.settings["patience"] * self.random.uniform(1, 2))
 
     def before_message(self, src: str, body: Body) -> None:
-        """Follow the highest ballot: whoever has a lower one can't get anything chosen."""
+        """Follow the highest ballot, since a lower one can't get anything chosen."""
         ballot = body.get("ballot", [])
         if ballot > self.highest:
             self.highest, self.leads, self.promises = ballot, False, None
@@ -59,7 +57,7 @@ class Server(Acceptor, Learner):
             self.await_leader()
 
     def when_no_leader(self) -> None:
-        """Ask for promises for all slots that one doesn't know, under a new ballot (3; phase 1a)."""
+        """Request promises for all unapplied slots, under a new ballot (3; phase 1a)."""
         self.persist("tried", ballot=[self.highest[0] + 1, self.name])
         self.leads, self.promises = False, {}
         self.send(self.servers, "prepare", ballot=self.highest, first=self.done + 1)
@@ -91,7 +89,7 @@ class Server(Acceptor, Learner):
             self.propose(newest.get(slot))
 
     def when_beat(self) -> None:
-        """Tell the others that one leads, and how far one has got."""
+        """Send the others a heartbeat with the last applied slot."""
         if self.leads:
             self.send(self.peers, "heartbeat", ballot=self.highest, done=self.done)
             self.timer("beat", delay=self.settings["heartbeat"])
@@ -101,9 +99,9 @@ class Server(Acceptor, Learner):
         self.catch_up(src, done)
 
     def on_outbid(self, src: str, ballot: list[Json]) -> None:
-        """Learn of a higher ballot."""
+        """Do nothing: `before_message` has already adopted the higher ballot."""
 
-    # What is chosen.
+    # Choosing commands.
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
         """Propose a client's command for the next slot (3; phase 2a). Reads are commands, too."""

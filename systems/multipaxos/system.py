@@ -1,4 +1,4 @@
-"""What Multi-Paxos says about itself."""
+"""The `System` description of Multi-Paxos."""
 
 from .. import Leader, NotePattern, Role, System
 from .bugs import BUGS
@@ -15,7 +15,7 @@ class MultiPaxos(System):
     variations = {"patience": (0.2, 0.8), "heartbeat": (0.02,), "attempt_timeout": (0.1,)}
     promises = ("linearizable", "consensus", "state-machine-safety")
     tolerates = (*System.tolerates, "reorder", "slow-disk", "clock-jump", "clock-skew")
-    clock_bound = 0.2  # of progress alone: decisions depend on no clock
+    clock_bound = 0.2  # for progress only: decisions depend on no clock
     leaders = {"leader": Leader("elected", rank_by="ballot")}
     progress = (NotePattern("elected"), NotePattern("applied"))
     milestones = {

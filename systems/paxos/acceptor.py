@@ -1,27 +1,25 @@
-"""An acceptor of Paxos (Lamport 2001, section 2.2). Its memory is on disk: it may forget nothing it said.
+"""A Paxos acceptor (Lamport 2001, section 2.2). It persists every promise and acceptance.
 
-A proposal's number, its *ballot*, is [round, proposer]: so ballots have an order, and no two proposers
-share one.
+A proposal's number, its *ballot*, is [round, proposer], so ballots are ordered and unique to a proposer.
 """
 
 from .. import Json, Node
 
 NOTHING: list[Json] = [[0, ""], None]
-"""What was accepted before anything was: the lowest ballot of all, and no value."""
+"""The initial accepted proposal: the lowest ballot, and no value."""
 
 
 class Acceptor(Node):
-    """Promises, and accepts."""
+    """Answers the prepare and accept requests of proposers."""
 
     def setup(self) -> None:
-        """Have answered nobody."""
         self.promised: dict[str, list[Json]] = {}  # key -> the highest ballot answered
         self.accepted: dict[str, list[Json]] = {}  # key -> the highest ballot accepted, and its value
 
     def on_prepare(self, src: str, key: str, ballot: list[Json]) -> None:
-        """Promise to accept nothing below this ballot, and tell what was accepted so far (phase 1b).
+        """Promise to accept nothing below this ballot, and report the accepted proposal (phase 1b).
 
-        Asked twice, it answers twice: a promise may get lost.
+        A repeated request is answered again, since a promise may get lost.
         """
         if ballot >= self.promised.get(key, []):
             self.persist("promised", key=key, ballot=ballot)
@@ -43,9 +41,8 @@ class Acceptor(Node):
         self.send(src, "outbid", key=key, ballot=self.promised[key])
 
     def wrote_promised(self, key: str, ballot: list[Json]) -> None:
-        """Remember a promise."""
         self.promised[key] = ballot
 
     def wrote_accepted(self, key: str, ballot: list[Json], value: Json) -> None:
-        """Remember a proposal. To accept it is to promise as much as its ballot does."""
+        """Record an accepted proposal, which implies a promise for its ballot."""
         self.promised[key], self.accepted[key] = ballot, [ballot, value]

@@ -9,7 +9,7 @@ from .proposer import Proposer
 
 
 class CountStalePromise(Proposer):
-    """P1: a promise that comes late is counted for the ballot that the proposer has got to meanwhile."""
+    """P1: a late promise for an earlier ballot is counted for the current one."""
 
     def is_for(self, ballot: list[Json], current: list[Json] | None) -> bool:
         """Count any promise (removes: a promise is for one ballot)."""
@@ -30,7 +30,7 @@ class ForgetPromise(Acceptor):
     """P3: an acceptor that restarts knows neither what it promised nor what it accepted."""
 
     def surviving(self, started: Started) -> Sequence[Json]:
-        """Begin anew (removes: an acceptor's memory outlives it)."""
+        """Start empty (removes: an acceptor's state survives a crash)."""
         return []
 
 
@@ -51,7 +51,7 @@ class HighestValue(Proposer):
 
 
 LASTING = {"keys": 16, "proposals": 1000}
-"""Decisions that clients still ask for when a plan gets to its last step."""
+"""Keeps clients proposing until a plan reaches its last step."""
 
 BUGS = (
     Bug(

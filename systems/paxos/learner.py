@@ -1,4 +1,4 @@
-"""A learner of Paxos (Lamport 2001, section 2.3): it hears from every acceptor what that accepted."""
+"""A Paxos learner (Lamport 2001, section 2.3), which counts the acceptors' acceptances."""
 
 from .. import Json, Node, is_majority
 
@@ -7,7 +7,6 @@ class Learner(Node):
     """Finds out which values were chosen."""
 
     def setup(self) -> None:
-        """Have heard of nothing."""
         self.acceptances: dict[tuple[Json, ...], set[str]] = {}  # key and ballot -> who has accepted
         self.chosen: dict[str, Json] = {}
 
@@ -19,6 +18,5 @@ class Learner(Node):
             self.learn(key, value)
 
     def learn(self, key: str, value: Json) -> None:
-        """Know what was chosen."""
         self.chosen[key] = value
         self.note("chosen", key=key, value=value)

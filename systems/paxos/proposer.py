@@ -1,24 +1,23 @@
-"""A proposer of Paxos (Lamport 2001, sections 2.2 and 2.4). It learns too, since its clients want to know."""
+"""A Paxos proposer (Lamport 2001, sections 2.2 and 2.4). It is also a learner, to answer its clients."""
 
 from .. import Json, Request, is_majority
 from .learner import Learner
 
 
 class Proposer(Learner):
-    """Has one value chosen for each key: a client's, or the one that may have been chosen before."""
+    """Gets one value chosen for each key: a client's, or one that may have been chosen before."""
 
     def setup(self) -> None:
-        """Have proposed nothing."""
         super().setup()
         self.values: dict[str, Json] = {}  # key -> the value that the first client wants
-        self.waiting: dict[str, list[Request]] = {}  # key -> who wants to know what was chosen
+        self.waiting: dict[str, list[Request]] = {}  # key -> the requests that wait for the decision
         self.rounds: dict[str, int] = {}  # key -> the highest round heard of
         self.preparing: dict[
             str, tuple[list[Json], dict[str, list[Json]]]
         ] = {}  # its ballot, and the promises
 
     def serve_propose(self, request: Request, key: str, value: Json) -> None:
-        """Answer what was chosen, sooner or later."""
+        """Answer with the chosen value, once there is one."""
         if key in self.chosen:
             self.answer(request, value=self.chosen[key])
             return
@@ -29,10 +28,9 @@ class Proposer(Learner):
             self.prepare(key)
 
     def prepare(self, key: str) -> None:
-        """Ask all acceptors for promises (phase 1a), and begin anew if that leads to nothing.
+        """Ask all acceptors for promises (phase 1a), and retry after a timeout.
 
-        Two proposers could outbid each other for ever (2.4). So each waits longer every time, and as long as
-        chance will have it.
+        Two proposers could outbid each other for ever (2.4), so the timeout is random and grows each round.
         """
         ballot = self.new_ballot(key)
         self.preparing[key] = ballot, {}
@@ -42,13 +40,12 @@ class Proposer(Learner):
         )
 
     def new_ballot(self, key: str) -> list[Json]:
-        """Return a ballot that nobody ever used: it is on disk before anybody hears of it (2.5)."""
+        """Return an unused ballot. It is persisted before any message carries it (2.5)."""
         ballot = [self.rounds.get(key, 0) + 1, self.name]
         self.persist("tried", key=key, ballot=ballot)
         return ballot
 
     def wrote_tried(self, key: str, ballot: list[Json]) -> None:
-        """Remember the highest round tried."""
         self.rounds[key] = ballot[0]
 
     def on_promise(self, src: str, key: str, ballot: list[Json], accepted: list[Json]) -> None:
@@ -64,11 +61,11 @@ class Proposer(Learner):
             self.send(list(promises), "accept", key=key, ballot=current, value=value)
 
     def is_for(self, ballot: list[Json], current: list[Json] | None) -> bool:
-        """Count a promise for its own ballot only: it says nothing about what was accepted since."""
+        """Count a promise only for its own ballot: other values may have been accepted since."""
         return ballot == current
 
     def value_to_propose(self, own: Json, accepted: list[list[Json]]) -> Json:
-        """Take the value of the highest ballot that any of them accepted, and one's own if there is none."""
+        """Return the accepted value with the highest ballot, or `own` if none was accepted."""
         ballot, value = max(accepted, key=lambda each: each[0])
         return value if ballot > [0, ""] else own
 
@@ -77,12 +74,12 @@ class Proposer(Learner):
         self.rounds[key] = max(self.rounds.get(key, 0), ballot[0])
 
     def when_give_up(self, key: str) -> None:
-        """Begin anew with a higher ballot, unless a value was chosen."""
+        """Retry with a higher ballot, unless a value was chosen."""
         if key not in self.chosen:
             self.prepare(key)
 
     def learn(self, key: str, value: Json) -> None:
-        """Tell the clients."""
+        """Also answer the waiting clients."""
         super().learn(key, value)
         for request in self.waiting.pop(key, []):
             self.answer(request, value=value)

@@ -1,4 +1,4 @@
-"""What Paxos says about itself."""
+"""The `System` description of Paxos."""
 
 from collections.abc import Mapping, Sequence
 
@@ -11,10 +11,10 @@ from .proposer import Proposer
 
 
 class Proposals(Requests):
-    """Asks the first proposer, and another one only if that doesn't answer.
+    """Sends requests to the first proposer, and to another only if that doesn't answer.
 
-    So one of them is distinguished while nothing is wrong, and nobody outbids it (Lamport 2001, 2.4). Without
-    the setting `distinguished` each client has a proposer of its own, and decisions take longer.
+    Without faults this makes one proposer distinguished, so it is never outbid (Lamport 2001, 2.4). Without
+    the setting `distinguished` each client has its own proposer, and decisions take longer.
     """
 
     def __call__(
@@ -45,12 +45,12 @@ class Paxos(System):
     promises = ("linearizable", "consensus")
     recovery = 2.0
     tolerates = (*System.tolerates, "reorder", "slow-disk", "clock-jump", "clock-skew")
-    clock_bound = 0.2  # of progress alone: decisions depend on no clock
+    clock_bound = 0.2  # for progress only: decisions depend on no clock
     progress = (NotePattern("chosen"),)
     milestones = {"decision": NotePattern("chosen"), "higher ballot": NotePattern("outbid")}
     bugs = BUGS
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Serve while two majorities of acceptors are sure to meet, and somebody proposes."""
+        """Require a majority of acceptors and any proposer."""
         return up.proposer.any and up.acceptor.majority

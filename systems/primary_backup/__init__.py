@@ -1,4 +1,4 @@
-"""Primary and backup: a key-value store that fails over, and a view service that says who is who."""
+"""Primary and backup: a key-value store that fails over, and a view service that assigns the roles."""
 
 from .system import PrimaryBackup
 

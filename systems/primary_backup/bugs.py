@@ -10,7 +10,7 @@ class IgnoreSuccessor(Server):
     """B1: a primary that was away, and was replaced meanwhile, goes on as if it had only lost its backup."""
 
     def on_view(self, src: str, number: int, active: bool, primary: str, backup: str) -> None:
-        """Follow only views in which one stays primary (removes: a newer view holds for everybody)."""
+        """Follow only views that keep this server primary (removes: a newer view binds all servers)."""
         if self.view.primary == self.name != primary:
             self.release(self.place)
         else:
@@ -49,7 +49,7 @@ class ReadBackup(Server):
     """B4: a backup answers reads from what it has, as a read replica does."""
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
-        """Read without asking anybody (removes: the primary serves, and its backup confirms each read)."""
+        """Read locally (removes: the primary serves, and its backup confirms each read)."""
         if self.view.backup == self.name and self.machine.is_read(operation):
             self.reply(request, self.machine.apply(operation))
         else:
@@ -57,10 +57,10 @@ class ReadBackup(Server):
 
 
 class PromoteAnyone(ViewService):
-    """B5: whoever is alive can become primary, whether it has everything or nothing."""
+    """B5: any live server can become primary, even without the data."""
 
     def able(self, alive: list[str]) -> list[str]:
-        """Take anyone for complete (removes: a view counts once its backup has all that the primary has)."""
+        """Allow any server (removes: a view counts once its backup has all that the primary has)."""
         return alive
 
 

@@ -1,7 +1,7 @@
-"""The view service on Raft, so that it isn't lost with one machine.
+"""The view service replicated by Raft, so that it survives the loss of a machine.
 
-All servers of that cluster watch the others, and their leader decides. A decision is an entry of the log, and
-one that comes too late changes nothing: so two leaders can't name two primaries for one view.
+All its members watch the storage servers, and their leader decides. A decision is a log entry, and a stale
+one changes nothing, so two leaders can't name two primaries for one view.
 """
 
 from collections.abc import Sequence
@@ -19,22 +19,18 @@ class ReplicatedViews(Views):
     """The newest view as a state machine."""
 
     def apply(self, command: Body, at: int) -> dict[str, Json]:
-        """Take a decision."""
         del at  # a view holds until the next one
         self.take(View(command["number"], command["active"], command["primary"], command["backup"]))
         return {"type": "view_ok"}
 
     def is_read(self, command: Body) -> bool:
-        """Write every decision down."""
         del command
         return False
 
     def snapshot(self) -> Json:
-        """Return the newest view, and who has everything."""
         return [list(self.newest), list(self.complete)]
 
     def restore(self, snapshot: Json) -> None:
-        """Take over what another server knows."""
         newest, complete = snapshot
         self.newest, self.complete = View(*newest), tuple(complete)
 
@@ -42,15 +38,14 @@ class ReplicatedViews(Views):
 class ReplicatedViewService(ViewService, RaftNode):
     """One server of the cluster that decides on views."""
 
-    serve_any = Node.serve_any  # no client has business here
+    serve_any = Node.serve_any  # refuses all client requests
 
     def setup(self) -> None:
-        """Replicate views."""
         super().setup()
         self.state_machine = self.views = ReplicatedViews(first_view(self.of_role("server")))
 
     def decide(self, view: View) -> None:
-        """Propose a view, if one leads. It holds when it is committed."""
+        """Propose a view, if this server leads. It takes effect when committed."""
         if self.leadership is not None:
             self.propose(self.leadership, {"type": "view", **view._asdict()})
 

@@ -1,4 +1,4 @@
-"""The messages and notes of primary and backup in words."""
+"""Descriptions of the messages and notes of primary and backup."""
 
 from __future__ import annotations
 
@@ -39,11 +39,7 @@ MESSAGES: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
 
 
 def note(kind: str, fields: Mapping[str, Any]) -> str:
-    """Return a note in words.
-
-    Raises:
-        KeyError: it is none of theirs.
-    """
+    """Return a note's description. Raise KeyError for an unknown note."""
     if kind != "view":
         raise KeyError(kind)
     return f"is {fields['role']} in view {fields['number']}{'' if fields['active'] else ', not active yet'}"

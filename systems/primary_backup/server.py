@@ -1,10 +1,10 @@
-"""A server: it serves as primary, copies as backup, or waits to be needed.
+"""A storage server, which is the primary, the backup or a spare.
 
 The primary answers an operation when its backup has it on disk too ("two-host resiliency", Alsberg & Day
-1976). That goes for reads as well: only the backup knows whether there is a newer view by now.
+1976). This includes reads, because only the backup knows whether there is a newer view.
 
-A new backup is given the whole state, and then each operation with its place. The primary's log has all that
-its backup's has, because nothing is sent before it is durable. So a restart of either one changes nothing.
+A new backup receives the whole state, and then each operation with its sequence number (`place`). Nothing is
+sent before it is durable, so the primary's log contains the backup's, and either can restart safely.
 """
 
 from .. import Heartbeats, Json, KeyValueMachine, Node, Request
@@ -15,7 +15,6 @@ class Server(Node):
     """Has a copy of the store, and a role in the newest view that it knows."""
 
     def setup(self) -> None:
-        """Begin with the first view and an empty store."""
         self.view = first_view(self.of_role("server"))
         self.copied_in = self.view.number  # the view in which the primary gave this server its state
         self.machine = KeyValueMachine()
@@ -26,20 +25,19 @@ class Server(Node):
         self.heartbeats = Heartbeats(self.settings["patience"])
 
     def started(self) -> None:
-        """Say who one is, and that one is alive."""
         self.note_role()
         self.timer("ping", delay=0)
 
     # Views.
 
     def when_ping(self) -> None:
-        """Give signs of life to the view service and to the backup, again and again."""
+        """Ping the view service and the backup periodically."""
         self.ping()
         self.ask_backup()
         self.timer("ping", delay=self.settings["ping"])
 
     def ping(self) -> None:
-        """Tell the view service which view one knows and, as primary, whether the backup follows."""
+        """Report the current view to the view service and, as primary, whether the backup responds."""
         paired = self.view.backup in self.heartbeats.alive(self.now)
         self.send(self.of_role("view_service"), "ping", number=self.view.number, paired=paired)
 
@@ -51,12 +49,11 @@ class Server(Node):
             self.ask_backup()
 
     def wrote_view(self, number: int, active: bool, primary: str, backup: str) -> None:
-        """Play one's role in a view. What was heard in the last one says nothing about this one."""
+        """Enter a view, and discard the heartbeats of the last one."""
         self.view = View(number, active, primary, backup)
         self.heartbeats = Heartbeats(self.settings["patience"])
 
     def note_role(self) -> None:
-        """Tell the outside who one is."""
         role = {self.view.primary: "primary", self.view.backup: "backup"}.get(self.name, "spare")
         self.note("view", number=self.view.number, active=self.view.active, role=role)
 
@@ -96,7 +93,7 @@ class Server(Node):
             self.send(self.view.backup, "state", number=self.view.number, **self.state())
 
     def on_copied(self, src: str, number: int, place: int) -> None:
-        """Learn what the backup has on disk, and answer those who waited for that."""
+        """Handle the backup's acknowledgement, and answer the clients that waited for it."""
         if number == self.view.number:
             self.heartbeats.hear(src, self.now)
             self.lacking = {at: entry for at, entry in self.lacking.items() if at > place}
@@ -115,7 +112,7 @@ class Server(Node):
     # The backup.
 
     def on_state(self, src: str, number: int, place: int, values: Json, answers: list[Json]) -> None:
-        """Forget what one had, and take over the state of a new view's primary, once."""
+        """Replace the local state by that of a new view's primary, once per view."""
         if number >= self.view.number and number > self.copied_in:
             view = View(number, False, src, self.name)
             state = {"number": number, "place": place, "values": values, "answers": answers}
@@ -137,7 +134,7 @@ class Server(Node):
         return {"place": self.place, "values": self.machine.snapshot(), "answers": answers}
 
     def on_copy(self, src: str, number: int, entries: list[Json]) -> None:
-        """Write down what comes next, and say how far one is. An earlier primary learns of its successor."""
+        """Persist the next operations and acknowledge them. Send an old primary the newer view."""
         if number < self.view.number:
             self.send(src, "view", **self.view._asdict())
         elif number == self.copied_in:

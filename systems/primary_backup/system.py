@@ -1,4 +1,4 @@
-"""What primary and backup say about themselves."""
+"""The `System` description of primary and backup."""
 
 from typing import ClassVar
 
@@ -30,5 +30,5 @@ class PrimaryBackup(System):
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Serve while one server is missing at most: then one is there that has everything, and another."""
+        """Allow one missing server: that leaves one with all data, and another as its backup."""
         return up.view_service.all and up.server.missing <= 1 < up.server.count

@@ -1,11 +1,11 @@
-"""The view service: it says which server is primary and which one its backup.
+"""The view service, which chooses the primary and its backup.
 
 A view is a number, a primary and a backup. It becomes *active* when the backup has all that the primary has,
-and only then does anybody serve in it. So the two servers of the newest active view have every operation that
-was ever answered, and the next primary is one of them. (This is Vertical Paxos with two acceptors and its
-configuration master, Lamport, Malkhi & Zhou 2009.)
+and only an active view serves. So both servers of the newest active view have every answered operation, and
+the next primary is one of them. (This is Vertical Paxos with two acceptors and its configuration master,
+Lamport, Malkhi & Zhou 2009.)
 
-Who seems to be dead is a guess. A wrong one costs time, and never an answer.
+Failure detection may be wrong. That costs time, but never safety.
 """
 
 from collections.abc import Sequence
@@ -15,7 +15,7 @@ from .. import Heartbeats, Node
 
 
 class View(NamedTuple):
-    """Who serves. The one with the higher number holds, and an active one over itself before."""
+    """A primary and its backup. Views are ordered by number, and then inactive before active."""
 
     number: int
     active: bool
@@ -24,36 +24,35 @@ class View(NamedTuple):
 
 
 def first_view(servers: Sequence[str]) -> View:
-    """Return the view in which everybody begins: nothing was written, so the backup has all of it."""
+    """Return the initial view. It is active, since there is no data to copy yet."""
     primary, backup = servers[:2]
     return View(number=1, active=True, primary=primary, backup=backup)
 
 
 class Views:
-    """The newest view that was decided, and who has everything."""
+    """The newest view, and the servers that have all data (`complete`)."""
 
     def __init__(self, first: View) -> None:
         self.newest, self.complete = first, first[2:]
 
     def take(self, view: View) -> None:
-        """Know a view, unless another one was decided first."""
+        """Adopt a view if it is newer."""
         if view[:2] > self.newest[:2]:
             self.newest = view
             self.complete = view[2:] if view.active else self.complete
 
 
 class ViewService(Node):
-    """Decides who serves next when the present pair doesn't."""
+    """Chooses a new primary and backup when the current pair fails."""
 
     views: Views
 
     def setup(self) -> None:
-        """Begin with the first view."""
         super().setup()
         self.views = Views(first_view(self.of_role("server")))
 
     def started(self) -> None:
-        """Take everybody for alive: that this service was away says nothing about the servers."""
+        """Assume that all servers are alive, since this service heard nothing while it was down."""
         super().started()
         self.heartbeats = Heartbeats(self.settings["patience"])
         for server in self.of_role("server"):
@@ -61,7 +60,7 @@ class ViewService(Node):
         self.proved = self.now  # when the present pair was last known to work
 
     def on_ping(self, src: str, number: int, paired: bool) -> None:
-        """Hear that a server is alive and, from the primary, that its backup follows; tell it the view."""
+        """Record a heartbeat, activate or replace the view if due, and answer with the view."""
         self.heartbeats.hear(src, self.now)
         view = self.views.newest
         if paired and (number, src) == (view.number, view.primary):
@@ -73,7 +72,7 @@ class ViewService(Node):
         self.send(src, "view", **self.views.newest._asdict())
 
     def replace_pair(self, view: View) -> None:
-        """Let somebody who has everything serve with anyone who is alive; each such pair gets its turn."""
+        """Pair a server that has all data with any live server, trying each such pair in turn."""
         alive = self.heartbeats.alive(self.now)
         pairs = [(one, other) for one in self.able(alive) for other in alive if other != one]
         present = view[2:]
@@ -83,13 +82,12 @@ class ViewService(Node):
             self.decide(View(number=view.number + 1, active=False, primary=primary, backup=backup))
 
     def able(self, alive: list[str]) -> list[str]:
-        """Return who can be primary: only those who have everything that was ever answered."""
+        """Return the servers that can be primary: those that have every answered operation."""
         return [server for server in self.views.complete if server in alive]
 
     def decide(self, view: View) -> None:
-        """Write a view down before anybody hears of it."""
+        """Persist a view before announcing it."""
         self.persist("view", **view._asdict())
 
     def wrote_view(self, number: int, active: bool, primary: str, backup: str) -> None:
-        """Know the newest view."""
         self.views.take(View(number, active, primary, backup))

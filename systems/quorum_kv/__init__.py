@@ -1,4 +1,4 @@
-"""Atomic registers by majorities: any replica serves reads and writes, and nobody leads."""
+"""Leaderless atomic registers over majority quorums: any replica serves reads and writes."""
 
 from .system import QuorumKv
 

@@ -20,7 +20,7 @@ class NoWriteBack(Replica):
 
 
 class SmallQuorum(Replica):
-    """Q2: who has waited for others in vain goes on without them."""
+    """Q2: a round ends with answers from less than a majority."""
 
     def enough(self, asked: Round) -> bool:
         """Take less than a majority (removes: any two quorums share a replica)."""
@@ -28,7 +28,7 @@ class SmallQuorum(Replica):
 
 
 class WallClockWins(Replica):
-    """Q3: the version of a write is the time at which it was made, by the clock of whoever made it."""
+    """Q3: a write's version is the wall-clock time of the replica that coordinates it."""
 
     def next_version(self, highest: list[Json], name: str) -> list[Json]:
         """Look at the clock (removes: a write's version is above all that a majority knows)."""

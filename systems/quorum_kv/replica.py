@@ -1,12 +1,13 @@
-"""An atomic register for each key, by majorities (Attiya, Bar-Noy & Dolev 1995), with several writers.
+"""A multi-writer atomic register for each key, over majority quorums (Attiya, Bar-Noy & Dolev 1995).
 
-Each operation is two rounds. In each, a replica asks everybody and goes on when a majority has answered:
+Each operation has two rounds. In each, a replica asks all replicas and continues once a majority has
+answered:
 
-    1  what is your newest value, and its version?      any majority knows every write that is over
-    2  store this value under this version              and so will every later operation
+    1  query the newest value and its version    any majority has seen every completed write
+    2  store a value under a version             so that every later operation sees it
 
-A write makes a new version, higher than all it heard of; a read stores again what it found. Versions are
-numbers, and the name of the write decides between equal ones (Lynch & Shvartsman 1997).
+A write stores a version higher than all that it found; a read writes back what it found. Versions are
+numbers, with the write's unique name as a tie-breaker (Lynch & Shvartsman 1997).
 """
 
 from typing import NamedTuple
@@ -15,7 +16,7 @@ from .. import Json, Node, Request, is_majority
 
 
 class Round(NamedTuple):
-    """A question to everybody, for a client's request, and who has answered what."""
+    """A broadcast on behalf of a client's request, and the answers so far."""
 
     request: Request
     value: Json
@@ -29,7 +30,6 @@ class Replica(Node):
     """Stores the newest value of each key, and reads and writes for clients at all replicas."""
 
     def setup(self) -> None:
-        """Store nothing."""
         self.stored: dict[str, list[Json]] = {}  # the version of each key's value, and that value
         self.rounds: dict[str, Round] = {}
 
@@ -44,7 +44,6 @@ class Replica(Node):
         self.ask_all("query", request, value, key=key)
 
     def on_query(self, src: str, name: str, key: str) -> None:
-        """Tell what is stored."""
         self.send(src, "found", name=name, newest=self.stored.get(key, [[0, ""], None]))
 
     def on_found(self, src: str, name: str, newest: list[Json]) -> None:
@@ -77,7 +76,6 @@ class Replica(Node):
         self.send(src, "stored", name=name)
 
     def wrote_stored(self, key: str, version: list[Json], value: Json) -> None:
-        """Replace the older value."""
         self.stored[key] = [version, value]
         self.note("stored", key=key, version=version)
 
@@ -96,7 +94,7 @@ class Replica(Node):
         self.when_ask(name, self.settings["retry"])
 
     def when_ask(self, name: str, pause: float) -> None:
-        """Ask those who have not answered, again and again, but less and less often."""
+        """Ask the replicas that have not answered, with exponential backoff."""
         if name in self.rounds:
             _, _, question, fields, answers = self.rounds[name]
             silent = [each.name for each in self.members if each.name not in answers]

@@ -1,4 +1,4 @@
-"""What quorum-kv says about itself."""
+"""The `System` description of quorum-kv."""
 
 from .. import KeyValueRequests, NotePattern, Role, System
 from .bugs import BUGS
@@ -18,7 +18,7 @@ class QuorumKv(System):
     variations = {"retry": (0.02, 0.5)}
     recovery = 2.0
     tolerates = (*System.tolerates, "reorder", "clock-skew", "clock-jump")  # no replica looks at its clock
-    clock_bound = 0.2  # of progress alone
+    clock_bound = 0.2  # for progress only
     progress = (NotePattern("stored"),)
     milestones = {"write": NotePattern("stored"), "unfinished write met": NotePattern("differed")}
     bugs = BUGS

@@ -1,13 +1,13 @@
 """Raft (Ongaro & Ousterhout 2014; Ongaro's thesis of the same year), replicating any state machine.
 
-Read `node.py` first (what a server takes and tells), then the rules, a part of the protocol a module:
+Read `node.py` first (messages, notes and dispatch). Each other module implements one part of the protocol:
 
-- `election.py`: who leads. `replication.py`, `follower.py`: the log, on the leader's side and the follower's.
-- `sessions.py`, `reads.py`: clients. `membership.py`, `quorums.py`: which servers count.
-- `compaction.py`: snapshots taken and sent.
+- `election.py`: leader election. `replication.py`, `follower.py`: log replication, on leader and follower.
+- `sessions.py`, `reads.py`: clients. `membership.py`, `quorums.py`: configurations and majorities.
+- `compaction.py`: taking and sending snapshots.
 
-What they share: `storage.py` (persistent state), `state.py` (volatile state), `log.py`, `leader_state.py`,
-`snapshots.py`, `settings.py`.
+Shared state is in `storage.py` (persistent), `state.py` (volatile), `log.py`, `leader_state.py`,
+`snapshots.py` and `settings.py`.
 """
 
 from .system import RaftSystem

@@ -1,13 +1,11 @@
-"""Log compaction: a snapshot takes the place of the log's applied prefix (paper 7; thesis 5.1).
+"""Log compaction: a snapshot replaces the log's applied prefix (paper 7; thesis 5.1).
 
-Each server does so by itself, of what it has applied: that is committed, so it never changes. Snapshot,
-term and vote, and the rest of the log replace the old log in one atomic write, so that a crash leaves
-either all of the old or all of the new.
+Each server compacts independently. Applied entries are committed, so they never change. The snapshot, term,
+vote and remaining entries replace the old log in one atomic write, so a crash leaves the old log or the new.
 
-A leader sends its snapshot to a follower that lacks compacted entries. The snapshot's text goes in chunks,
-one under way at a time, each with its offset. The follower answers how much it has; what was lost is sent
-again from there. While a chunk is under way heartbeats go on, and a lost one is noticed by them, as with
-entries.
+A leader sends its snapshot to a follower that lacks compacted entries. The text is sent in chunks, each with
+its offset, one in flight at a time. The follower answers with the length that it has, and sending resumes
+from there. Heartbeats continue meanwhile and detect a lost chunk, as they do for entries.
 """
 
 from __future__ import annotations
@@ -27,9 +25,9 @@ if TYPE_CHECKING:
 
 
 class Compaction(Quorums):
-    """The rules of taking snapshots, and the leader's of sending them."""
+    """Takes snapshots and, on the leader, sends them."""
 
-    # Taking one.
+    # Taking a snapshot.
 
     def compact_log(self) -> None:
         """Take a snapshot when enough entries were applied since the last one (7; thesis 5.1.2)."""
@@ -37,7 +35,7 @@ class Compaction(Quorums):
             self.take_snapshot()
 
     def may_compact(self) -> bool:
-        """Keep what a follower that answers will need when it has its snapshot (thesis 5.1).
+        """Postpone compaction while a responsive follower is catching up from a snapshot (thesis 5.1).
 
         Otherwise a leader that compacts faster than it sends would send snapshots for ever.
         """
@@ -48,9 +46,9 @@ class Compaction(Quorums):
         return not any(each.catching_up and each.heard >= since for each in led.followers.values())
 
     def take_snapshot(self) -> None:
-        """Let a snapshot of what is applied replace the log up to there (7).
+        """Replace the applied prefix of the log by a snapshot (7).
 
-        It is frozen: followers are sent it later, when the state machine has gone on.
+        The state is copied, because followers may be sent it after the state machine has changed.
         """
         if self.leadership is not None:
             self.save_new_entries(self.leadership)
@@ -72,10 +70,10 @@ class Compaction(Quorums):
         """Keep the sessions in the snapshot: they are part of the replicated state (thesis 6.3)."""
         return dict(self.sessions)
 
-    # Sending one.
+    # Sending a snapshot.
 
     def needs_snapshot(self, progress: Progress) -> bool:
-        """Tell whether the next entry for a follower is compacted away (7)."""
+        """Return whether the next entry for a follower was compacted away (7)."""
         return progress.next <= self.log.base_index
 
     def send_chunk(self, led: Leadership, peer: str, progress: Progress) -> None:
@@ -109,7 +107,7 @@ class Compaction(Quorums):
         return self.encoded[1]
 
     def on_snapshot_received(self, follower: str, term: int, round_: int, index: int, offset: int) -> None:
-        """Go on where the follower's part of the snapshot ends (7, figure 13)."""
+        """Send the next chunk from the offset that the follower reports (7, figure 13)."""
         led, progress = self.leadership, self.heard_from(follower, term, round_)
         if led is None or progress is None:
             return
@@ -119,7 +117,7 @@ class Compaction(Quorums):
             self.send_chunk(led, follower, progress)
 
     def heard_from(self, follower: str, term: int, round_number: int) -> Progress | None:
-        """Note that a follower answered a message of that round; None if it answers nothing of this term."""
+        """Record a follower's answer and return its progress, or None if not leading in that term."""
         led = self.leadership
         progress = led.followers.get(follower) if led is not None and term == self.term else None
         if led is not None and progress is not None:

@@ -1,21 +1,20 @@
-"""Leader election (Ongaro & Ousterhout 2014, section 5.2; what voters check, 5.4.1).
+"""Leader election (Ongaro & Ousterhout 2014, section 5.2; the election restriction, 5.4.1).
 
-At most one leader a term (election safety): each server votes at most once in a term, it
-remembers so across crashes, and a leader needs a majority. A vote leaves a server only when
-the record of it is durable; a candidate's requests wait for its own vote in the same way, since
-with it goes the promise to vote for nobody else.
+Election safety: a term has at most one leader, because each server votes at most once per term, even across
+crashes, and a leader needs a majority. A vote is sent only when its record is durable. A candidate's requests
+likewise wait for its own vote, which commits it to vote for no other server.
 
-A leader's log holds every committed entry (leader completeness): a committed entry is on a
-majority, some voter is in both majorities, and a voter refuses candidates with a lesser log.
+Leader completeness: a leader's log holds every committed entry. A committed entry is on a majority, some
+voter is in both majorities, and a voter refuses candidates with a less up-to-date log.
 
-A server that still hears from a leader takes no part in an election (thesis, section 4.2.3), so one
-that was removed from the cluster, or can't hear the leader, deposes nobody who is heard.
+A server that still hears from a leader takes no part in elections (thesis, section 4.2.3). So a server that
+was removed from the cluster, or can't hear the leader, can't depose a working leader.
 
-Before it stands at all, a server asks for pre-votes (thesis, section 9.6). One that was cut off would raise
-its term with every timeout, and depose the leader when it is back. So it first asks the others whether they
-would vote for it, in its present term. They would if they don't hear from a leader themselves and its log is
-as up-to-date as theirs. Only the consent of a majority lets it raise its term and ask for votes. A pre-vote
-is a forecast and no promise: a server may grant any number of them, and granting one changes nothing in it.
+A server asks for pre-votes before it becomes a candidate (thesis, section 9.6). Otherwise a partitioned
+server would raise its term at every timeout, and depose the leader on its return. A server grants a pre-vote
+if it hears no leader and the requester's log is at least as up-to-date as its own. The requester raises its
+term only with a majority of pre-votes. They are not binding: a server may grant any number, and granting one
+changes no state.
 """
 
 from __future__ import annotations
@@ -32,9 +31,9 @@ class Election(Replication):
     # Pre-votes.
 
     def when_election(self) -> None:
-        """Ask for pre-votes if no leader or worthy candidate was heard of for the whole timeout (5.2).
+        """Ask for pre-votes if a whole timeout passed without a leader or a granted vote (5.2).
 
-        The timer is not moved with every heartbeat; it finds out here how long there is to wait.
+        Heartbeats move only the deadline. The timer is set again here for the remaining time.
         """
         if self.leadership is not None:
             return
@@ -47,7 +46,7 @@ class Election(Replication):
             self.begin_prevote()
 
     def begin_prevote(self) -> None:
-        """Ask all others in the present term, and wait as long as for an election (thesis 9.6)."""
+        """Request pre-votes without changing the term, and restart the election timer (thesis 9.6)."""
         self.role, self.leader, self.votes, self.prevotes = FOLLOWER, None, {}, {}
         self.note_role()
         self.request_prevotes()
@@ -71,7 +70,7 @@ class Election(Replication):
     def on_request_prevote(
         self, candidate: str, term: int, for_: int, last_index: int, last_term: int
     ) -> None:
-        """Answer whether one would vote for the candidate in the term that it asks about (thesis 9.6)."""
+        """Answer whether this server would vote for the candidate in the term `for_` (thesis 9.6)."""
         if self.would_vote(for_, last_index, last_term):
             self.grant_prevote(candidate, for_)
         else:
@@ -79,7 +78,7 @@ class Election(Replication):
             self.send(candidate, "prevote", term=self.term, for_=for_, granted=False, after=after)
 
     def would_vote(self, term: int, last_index: int, last_term: int) -> bool:
-        """Forecast a vote: no leader is heard of, the term would be new, the log suffices (thesis 9.6)."""
+        """Predict a vote: no recent leader, a newer term, and an up-to-date log (thesis 9.6)."""
         return (
             not self.heard_from_leader_lately()
             and term > self.term
@@ -87,7 +86,7 @@ class Election(Replication):
         )
 
     def grant_prevote(self, candidate: str, term: int) -> None:
-        """Say yes, and change nothing: neither term nor vote nor any timer (thesis 9.6)."""
+        """Grant a pre-vote without changing the term, the vote or any timer (thesis 9.6)."""
         after = self.hard_state()
         self.send(candidate, "prevote", term=self.term, for_=term, granted=True, after=after)
         self.note("pre-voted", term=term, for_=candidate, after=after)
@@ -99,7 +98,7 @@ class Election(Replication):
             self.count_prevotes()
 
     def count_prevotes(self) -> None:
-        """Stand for election with the consent of a majority, oneself included (thesis 9.6)."""
+        """Become a candidate once a majority, including this server, grants pre-votes (thesis 9.6)."""
         assert self.prevotes is not None
         granted = sum(self.prevotes.get(server, False) for server in self.others)
         if granted + self.is_member >= self.majority:
@@ -108,7 +107,7 @@ class Election(Replication):
     # Becoming a candidate.
 
     def begin_election(self) -> None:
-        """Enter the next term, vote for oneself and ask all others in parallel (5.2)."""
+        """Start the next term, vote for this server and request votes in parallel (5.2)."""
         self.term += 1
         self.vote = self.name
         self.role, self.leader, self.votes, self.prevotes = CANDIDATE, None, {}, None
@@ -133,7 +132,7 @@ class Election(Replication):
     # Voting.
 
     def on_request_vote(self, candidate: str, term: int, last_index: int, last_term: int) -> None:
-        """Answer a candidate: of the current or an older term, unless one still hears from a leader."""
+        """Grant or deny a vote. Deny it in an older term, or while a leader is active."""
         if self.heard_from_leader_lately() or self.is_stale(term):
             self.send(candidate, "vote", term=self.term, granted=False, after=self.hard_state())
             return
@@ -149,9 +148,9 @@ class Election(Replication):
             self.note("voted", term=self.term, for_=candidate, own=False, after=after)
 
     def heard_from_leader_lately(self) -> bool:
-        """Tell whether a leader was heard of within the minimum election timeout (thesis 4.2.3).
+        """Return whether a leader was heard within the minimum election timeout (thesis 4.2.3).
 
-        Then a candidate is denied, and its term with it: it would only depose a leader that works.
+        If so, a candidate is denied and its term is ignored, since it would only depose a working leader.
         """
         return self.role == LEADER or self.clock.steady - self.contact < self.limits.election_minimum
 
@@ -160,7 +159,7 @@ class Election(Replication):
         return self.vote in (None, candidate)
 
     def is_up_to_date(self, last_index: int, last_term: int) -> bool:
-        """Deny the vote if one's own log is more up-to-date: later last term, or equal and longer (5.4.1)."""
+        """Deny the vote if this log is more up-to-date: later last term, or equal and longer (5.4.1)."""
         return (last_term, last_index) >= (self.log.last_term, self.log.last_index)
 
     # Counting.
@@ -172,7 +171,7 @@ class Election(Replication):
             self.count_votes()
 
     def count_votes(self) -> None:
-        """Become leader with the votes of a majority, one's own counting once it is durable (5.2)."""
+        """Become leader with a majority of votes. The own vote counts once it is durable (5.2)."""
         if self.role != CANDIDATE:
             return
         own = self.is_member and self.hard_state() is None
@@ -180,7 +179,7 @@ class Election(Replication):
             self.begin_leadership()
 
     def begin_leadership(self) -> None:
-        """Take office: tell everyone at once, so that no new election begins (5.2)."""
+        """Become leader and broadcast at once, to prevent new elections (5.2)."""
         start = self.log.last_index + 1
         self.leadership = Leadership(start=start, unsaved=start, followers={})
         self.follow_members(self.leadership)
@@ -200,7 +199,7 @@ class Election(Replication):
     # Staying leader.
 
     def when_tick(self) -> None:
-        """Send heartbeats as a leader; else repeat the question that has no majority yet (5.1, 5.2)."""
+        """Send heartbeats as leader; otherwise repeat open vote or pre-vote requests (5.1, 5.2)."""
         if self.leadership is not None:
             if not self.hears_a_majority():
                 self.become_follower(None)

@@ -1,15 +1,14 @@
-"""A follower takes entries and snapshots from its leader (Ongaro & Ousterhout 2014, sections 5.3 and 7).
+"""The follower's side of log and snapshot replication (Ongaro & Ousterhout 2014, sections 5.3 and 7).
 
-The entry that precedes a message must be in the follower's log: so by induction logs that agree in an entry
-agree in all before it (log matching). A follower consents only to what is durable.
+The entry that precedes a message's entries must be in the follower's log. By induction, logs that agree in an
+entry agree in all earlier ones (log matching). A follower acknowledges only durable entries.
 
-Heartbeats are messages without entries. They write nothing, so their answers may overtake that of the
-entries before them: an answer therefore never claims more than its own message compared.
+Heartbeats are messages without entries. They write nothing, so their answers may overtake the answer to
+earlier entries. An answer therefore never claims more than its own message matched.
 
-The chunks of a snapshot are gathered until the last has come. Duplicates and late ones change nothing: each
-says where it belongs, and what doesn't continue the part that is there is dropped. The snapshot then replaces
-the whole log, unless the log holds the snapshot's last entry: then it holds all that the snapshot stands for,
-and what follows it must stay, since it may have been acknowledged.
+Snapshot chunks are collected until the last arrives. A chunk that doesn't continue the received text is
+dropped, so duplicates and late chunks are harmless. The snapshot then replaces the whole log, unless the log
+holds the snapshot's last entry. In that case the log is kept, since later entries may have been acknowledged.
 """
 
 from __future__ import annotations
@@ -40,7 +39,7 @@ class Follower(Compaction):
         entries: list[list[Json]],
         commit: int,
     ) -> None:
-        """Take entries, or a heartbeat, after the one that both logs hold (5.3)."""
+        """Handle entries or a heartbeat, if the log holds the preceding entry (5.3)."""
         if not self.takes_from(leader, term):
             return
         if not self.is_consistent(previous, previous_term):
@@ -59,13 +58,13 @@ class Follower(Compaction):
             self.send(leader, "outdated", term=self.term, after=self.hard_state())
             return False
         if self.role == LEADER:
-            # Two leaders in one term: only a seeded bug gets here. Each goes on, for all to see.
+            # Two leaders in one term take a seeded bug. Both continue, so that the checker sees them.
             return False
         self.hear_from(leader)
         return True
 
     def take_entries(self, leader: str, round_number: int, previous: int, entries: list[list[Json]]) -> None:
-        """Merge entries into the log and consent to them (5.3)."""
+        """Merge entries into the log and acknowledge them (5.3)."""
         match = previous + len(entries)
         truncated, first = self.merge(previous, entries)
         if first <= match:
@@ -79,24 +78,24 @@ class Follower(Compaction):
             self.note_appended(first, durable)
 
     def consent(self, leader: str, kind: str, round_number: int, match: int) -> int | None:
-        """Tell the leader that the logs are equal up to `match`; return what that waits for (5.3)."""
+        """Acknowledge that the logs match up to `match`. Return the record that this waits for (5.3)."""
         after = self.acknowledgement_waits_for(match)
         self.send(leader, kind, term=self.term, round=round_number, match=match, after=after)
         return after
 
     def acknowledgement_waits_for(self, match: int) -> int | None:
-        """Consent to entries only when they are durable, and the term with them (5.3; figure 2)."""
+        """Acknowledge entries only when they and the term are durable (5.3; figure 2)."""
         self.hard_state()
         return self.durability.covering(match)
 
     def is_stale(self, term: int) -> bool:
-        """Refuse the request of an older term: whoever leads or stands there was overtaken (5.1)."""
+        """Refuse requests from an older term (5.1)."""
         return term < self.term
 
     def is_consistent(self, previous: int, previous_term: int) -> bool:
-        """Accept entries only directly after one that the leader has there too (5.3).
+        """Accept entries only directly after one that matches the leader's (5.3).
 
-        What is compacted was committed, so every leader has it (5.4, 7).
+        Compacted entries were committed, so every leader has them (5.4, 7).
         """
         return previous < self.log.base_index or self.log.holds(previous, previous_term)
 
@@ -107,10 +106,10 @@ class Follower(Compaction):
         return (self.append_new(first, new) if new else None), first
 
     def already_held(self, previous: int, entries: list[list[Json]]) -> int:
-        """Return how many of the entries the log holds: they are kept with all that follows them.
+        """Return how many of the entries the log already holds.
 
-        The message may be an old one (5.3, figure 2: delete only on a conflict, append only what is
-        not there).
+        They and all later entries are kept, since the message may be old (5.3, figure 2: delete only on a
+        conflict, append only new entries).
         """
         index, last = previous + 1, self.log.last_index
         held = 0
@@ -121,14 +120,14 @@ class Follower(Compaction):
         return held
 
     def conflicts(self, index: int, term: int) -> bool:
-        """Tell whether the log has another entry at `index` than the leader, by its term (5.3).
+        """Return whether the entry at `index` has a different term than the leader's (5.3).
 
-        One that is compacted away doesn't conflict: it was committed, so the leader has the same (5.4, 7).
+        A compacted entry can't conflict: it was committed, so the leader has the same (5.4, 7).
         """
         return index > self.log.base_index and self.log.term_at(index) != term
 
     def append_new(self, first: int, new: list[list[Json]]) -> int | None:
-        """Append entries from `first` on; return it if what conflicted with them was cut there.
+        """Append entries at `first`. Return `first` if the log was truncated there, otherwise None.
 
         On a conflict the existing entry is deleted with all that follow it (5.3, figure 2).
         """
@@ -139,9 +138,9 @@ class Follower(Compaction):
         return first if conflict else None
 
     def reject(self, leader: str, round_number: int, previous: int) -> None:
-        """Say where the conflicting term begins, so that the leader can step over it whole (5.3).
+        """Report where the conflicting term begins, so that the leader can skip all of it (5.3).
 
-        Where the log ends before `previous`, no term conflicts, and the first entry that it lacks is named.
+        If the log ends before `previous`, no term conflicts, and the first missing index is reported.
         """
         conflict_term, first = None, self.log.last_index + 1
         if previous < first:
@@ -159,7 +158,7 @@ class Follower(Compaction):
         )
 
     def follower_commit(self, leader_commit: int, last_new: int) -> int:
-        """Commit what the leader did, but only up to what this message compared (5.3, figure 2)."""
+        """Follow the leader's commit index, but not past what this message matched (5.3, figure 2)."""
         return min(leader_commit, last_new)
 
     # Snapshots.
@@ -175,7 +174,7 @@ class Follower(Compaction):
         data: str,
         done: bool,
     ) -> None:
-        """Take a chunk of the leader's snapshot; it replaces the log when it is whole (7, figure 13)."""
+        """Handle a snapshot chunk, and install the snapshot once it is complete (7, figure 13)."""
         if not self.takes_from(leader, term):
             return
         if self.holds_snapshot(index, index_term):
@@ -210,14 +209,14 @@ class Follower(Compaction):
         return index <= self.commit_index or self.log.holds(index, term)
 
     def part_of(self, leader: str, index: int) -> Incoming:
-        """Return what has come of this snapshot; parts of any other are discarded (7, figure 13)."""
+        """Return the received part of this snapshot, discarding any other's (7, figure 13)."""
         incoming = self.incoming
         if incoming is None or (incoming.leader, incoming.term, incoming.index) != (leader, self.term, index):
             return Incoming(leader, self.term, index)
         return incoming
 
     def install_snapshot(self, snapshot: Snapshot) -> None:
-        """Discard the log for the snapshot, and go on from its state (7, figure 13)."""
+        """Replace the log and the state by the snapshot (7, figure 13)."""
         self.take_over(snapshot)
         self.durability.cut(1)
         self.adopt_configuration()
@@ -232,7 +231,7 @@ class Follower(Compaction):
         )
 
     def commit(self, index: int) -> None:
-        """Raise the commit index and say so."""
+        """Raise the commit index and note it."""
         if index <= self.commit_index:
             return
         self.commit_index = index

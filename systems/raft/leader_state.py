@@ -1,7 +1,7 @@
-"""What a node holds only while it leads: volatile state that is dropped as one when it steps down.
+"""A Raft leader's volatile state, which is discarded when it steps down.
 
-The paper keeps `nextIndex` and `matchIndex` for each server (Ongaro & Ousterhout 2014, figure 2).
-The rest serves ReadIndex (thesis, section 6.4) and the answers to clients.
+The paper keeps `nextIndex` and `matchIndex` for each server (Ongaro & Ousterhout 2014, figure 2). The rest
+supports ReadIndex (thesis, section 6.4) and the answers to clients.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ NEVER = -(1 << 62)
 
 @dataclass(slots=True)
 class Progress:
-    """What the leader knows about one follower. Times are steady nanoseconds.
+    """The leader's view of one follower. Times are steady nanoseconds.
 
-    `match`: highest index known to be durable there, `next`: where the next message begins.
-    `flight` is the last index of the entries under way (0 = none: at most one message of entries
-    is), sent at `flight_time` in round `flight_round`. `round` is the newest round answered,
-    `heard` the time of the newest answer.
-    `confirmed` is when that round was sent, if that matters (`reads.py`).
-    `sending` is the index of the snapshot that is being sent, `offset` how much of its text arrived;
-    `catching_up` lasts until the follower has all that was committed when it needed a snapshot.
+    `match` is the highest index known to be durable there, and `next` the first index of the next message. At
+    most one message of entries is in flight: `flight` is its last index (0: none), and it was sent at
+    `flight_time` in `flight_round`. `round` is the newest round answered, `confirmed` the time when that
+    round was sent (for leases, see `reads.py`), and `heard` the time of the newest answer.
+
+    `sending` is the index of the snapshot being sent, and `offset` how much of its text has arrived.
+    `catching_up` is true from the start of a snapshot until the follower reaches the commit index.
     """
 
     next: int
@@ -65,7 +65,7 @@ class Newcomer(NamedTuple):
 
 
 class Change(NamedTuple):
-    """The configuration that this leader appended at `at`, and who waits for its commit."""
+    """The configuration that this leader appended at index `at`, and the request that awaits its commit."""
 
     at: int
     request: Request
@@ -75,11 +75,10 @@ class Change(NamedTuple):
 class Leadership:
     """A leader's volatile state.
 
-    `followers` are the servers that it replicates to, `voters` those of them that count: all but a
-    `newcomer`. `start` is the index at which its own term begins in its log. `round` counts its
-    broadcasts, and `sent` says when each of the newest ones began, if that matters. `clients` says who
-    waits for the entry at an index. `unsaved` is the first index that no persist covers yet. `flushing`
-    tells whether a broadcast is due at the end of this turn.
+    `followers` are the servers that it replicates to, and `voters` all of those but a `newcomer`. `start` is
+    the first index of its own term. `round` counts its broadcasts, and `sent` has the start times of recent
+    ones (for leases). `clients` maps an index to the request that waits for it. `unsaved` is the first index
+    that is not yet persisted. `flushing` is true if a broadcast is due at the end of this turn.
     """
 
     start: int

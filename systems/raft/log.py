@@ -1,21 +1,19 @@
 """The replicated log in memory, with a chained digest of every prefix.
 
-Indices begin at 1; index 0 stands for the empty log, of term 0. An entry is a term and a command;
-the command is null for a leader's no-op, `{"members": [...]}` for a configuration, else
-`[client, msg_id, operation, at]` with the leader's time in nanoseconds. The client is null for what the
-leader proposed by itself.
+Indices begin at 1; index 0 is the empty log, of term 0. An entry is a term and a command. The command is null
+for a leader's no-op, `{"members": [...]}` for a configuration, and otherwise `[client, msg_id, operation,
+at]` with the leader's time in nanoseconds. The client is null for the leader's own proposals.
 
-A configuration, the servers that make up the cluster (Ongaro's thesis, chapter 4), takes effect as soon as
-it is in a server's log. So the log itself knows which one counts: the newest that it holds, or else the one
-that it began with.
+A configuration, the set of servers in the cluster (Ongaro's thesis, chapter 4), takes effect as soon as it is
+in a server's log. So the log tracks the current one: the newest that it holds, or else its initial one.
 
-A prefix that a snapshot stands for is forgotten (section 7). Of its last entry, the *base*, index,
-term and digest are kept: they are what the consistency check and the chain of digests need.
+A prefix that a snapshot covers is discarded (section 7). The index, term and digest of its last entry, the
+*base*, are kept for the consistency check and the digest chain.
 
-The digest of an entry covers the digest before it, its term and its command, so two logs with
-equal digests at an index are equal up to it: the Log Matching Property (Ongaro & Ousterhout 2014,
-section 5.3) can be checked from outside by comparing single digests. Appending costs the
-size of the entry; nothing here walks the log. The chain goes on through snapshots.
+An entry's digest covers the previous digest, its term and its command, so two logs with equal digests at an
+index are equal up to it. The Log Matching Property (Ongaro & Ousterhout 2014, section 5.3) can therefore be
+checked externally by comparing single digests. Appending costs time in the size of the entry only. The chain
+continues across snapshots.
 """
 
 from __future__ import annotations
@@ -65,15 +63,14 @@ def configuration_command(members: Iterable[str]) -> dict[str, Json]:
 
 
 def is_configuration(command: Json) -> bool:
-    """Tell whether a command is a configuration; others are lists, or null."""
+    """Return whether a command is a configuration. Other commands are lists or null."""
     return type(command) is dict
 
 
 class Log:
-    """The entries from `base_index + 1` to `last_index`: it grows at its end, and can be cut at both.
+    """The entries from `base_index + 1` to `last_index`. It grows at its end, and can be cut at both ends.
 
-    It begins directly after the base, entry 0 by default. Where an index is asked for, it must be the
-    base or an entry that is there.
+    The base is entry 0 by default. An index argument must be the base or an entry in the log.
     """
 
     def __init__(
@@ -113,11 +110,9 @@ class Log:
         return self._configurations[0]
 
     def term_at(self, index: int) -> int:
-        """Return the term of the entry at `index`."""
         return self._terms[index - self.base_index]
 
     def command_at(self, index: int) -> Json:
-        """Return the command of the entry at `index`."""
         return self._commands[index - self.base_index]
 
     def digest_at(self, index: int) -> str:
@@ -125,7 +120,7 @@ class Log:
         return self._digests[index - self.base_index]
 
     def holds(self, index: int, term: int) -> bool:
-        """Tell whether the entry at that index, which may be the base, is there and of that term."""
+        """Return whether the log has an entry, or its base, at that index with that term."""
         return self.base_index <= index <= self.last_index and self._terms[index - self.base_index] == term
 
     def append(self, term: int, command: Json) -> int:
@@ -147,7 +142,7 @@ class Log:
             self.append(term, command)
 
     def truncate(self, first: int) -> None:
-        """Forget the entry at `first` and all that follow it, and go back to the configuration before."""
+        """Delete the entries from `first` on, and any configurations among them."""
         place = max(first - self.base_index, 1)
         del self._terms[place:]
         del self._commands[place:]
@@ -181,8 +176,8 @@ class Log:
     def last_of_term(self, term: int) -> int | None:
         """Return the last index of an entry of `term`, or None if there is none.
 
-        Terms never fall along a log (section 5.3), so they can be searched in halves. A seeded bug
-        may break that order; then the answer is only a hint, as its use allows.
+        Terms never decrease along a log (section 5.3), so this is a binary search. A seeded bug may break
+        that order; the result is then only a hint, which is all that the caller needs.
         """
         index = bisect_right(self._run_terms, term)
         if self._run_terms[index - 1] != term:

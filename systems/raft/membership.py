@@ -1,14 +1,13 @@
 """Membership changes, one server at a time (Ongaro's thesis, sections 4.1 to 4.4).
 
-An administrator asks the leader to add or remove a server, and is answered when the configuration that
-does so is committed. A server is added only when it has caught up: else it would count for majorities
-long before it can acknowledge anything. A change waits for no other: while one is under way, or
-before it is safe, the next one is refused, and the refusal is definite.
+An administrator asks the leader to add or remove a server, and is answered when the new configuration is
+committed. A server is added only after it has caught up; otherwise it would count for majorities long before
+it can acknowledge anything. Changes are not queued: while one is in progress, or before a change is safe, the
+next gets a definite refusal.
 
-A leader changes nothing before an entry of its own term is committed. The thesis lacks this rule; its
-author published it in 2015 (raft-dev, "bug in single-server membership changes"). Without it two
-leaders may each derive a configuration from an old one, so that the two differ by two servers and
-their majorities share none.
+A leader changes nothing before an entry of its own term is committed. The thesis lacks this rule; its author
+published it in 2015 (raft-dev, "bug in single-server membership changes"). Without it two leaders may each
+derive a configuration from the same old one. These differ by two servers and can have disjoint majorities.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ class Membership(Replication):
     # Requests.
 
     def serve_add_server(self, request: Request, server: str) -> None:
-        """Catch a new server up; it doesn't count yet (thesis 4.2.1)."""
+        """Start catching up a new server, as a non-voter (thesis 4.2.1)."""
         led = self.leadership_for_change(request)
         if led is None:
             return
@@ -64,7 +63,7 @@ class Membership(Replication):
             self.refuse_change(request, PRECONDITION_FAILED, f"{server} is the last server")
 
     def leadership_for_change(self, request: Request) -> Leadership | None:
-        """Return the leadership that may begin this change; answer the request if there is none."""
+        """Return the leader state if this change may begin. Otherwise refuse it and return None."""
         led = self.leadership
         if led is None:
             self.redirect(request, self.leader)
@@ -95,7 +94,7 @@ class Membership(Replication):
     # Catching up.
 
     def on_appended(self, follower: str, term: int, round_: int, match: int) -> None:
-        """See whether the answer ends a round of a new server's."""
+        """Also check whether the acknowledgement ends a new server's catch-up round."""
         super().on_appended(follower, term, round_, match)
         led = self.leadership
         if led is not None and led.newcomer is not None and led.newcomer.server == follower:
@@ -127,7 +126,7 @@ class Membership(Replication):
         text = f"{newcomer.server} did not catch up"
         self.refuse_change(newcomer.request, TEMPORARILY_UNAVAILABLE, text)
 
-    # The end.
+    # Finishing a change.
 
     def settle_change(self, led: Leadership) -> None:
         """Answer a change that is committed; a leader that was removed steps down then (thesis 4.2.2)."""
@@ -142,9 +141,7 @@ class Membership(Replication):
             self.become_follower(None)
 
     def confirm_change(self, request: Request) -> None:
-        """Tell the administrator that the cluster is as asked for."""
         self.answer(request, after=None)
 
     def refuse_change(self, request: Request, code: int, text: str) -> None:
-        """Tell the administrator that nothing was, or will be, changed."""
         self.refuse(request, code, text, after=None)

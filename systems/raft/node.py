@@ -1,47 +1,46 @@
-"""A Raft server: what it takes and tells, and which rules each event concerns.
+"""A Raft server: its messages, its notes, and the dispatch of events to the protocol's rules.
 
-Messages between servers (figure 2). The sender is known, so neither candidate nor leader is named again:
+Messages between servers (figure 2). The sender is known, so they don't name the candidate or leader:
 
-    request_prevote    {"term", "for": the term asked about, "last_index", "last_term"}  (thesis 9.6)
+    request_prevote    {"term", "for": the proposed term, "last_index", "last_term"}  (thesis 9.6)
     prevote            {"term", "for", "granted"}
     request_vote       {"term", "last_index", "last_term"}  the end of the candidate's log
     vote               {"term", "granted"}
-    append_entries     {"term", "round", "previous", "previous_term", "entries", "commit"}  no entries: a
-                       heartbeat
-    appended           {"term", "round", "match"}  the follower's durable log equals the leader's up to there
+    append_entries     {"term", "round", "previous", "previous_term", "entries", "commit"}  a heartbeat
+                       if it has no entries
+    appended           {"term", "round", "match"}  the follower's durable log matches up to there
     recognised         {"term", "round", "match"}  the same, in answer to a heartbeat
-    rejected           {"term", "round", "previous", "conflict_term", "conflict_first"}  it lacks that entry;
-                       the term that it has there instead begins at "conflict_first" (5.3)
+    rejected           {"term", "round", "previous", "conflict_term", "conflict_first"}  the follower lacks
+                       that entry; the term that it has there begins at "conflict_first" (5.3)
     outdated           {"term"}  the leader's term is older than this
     install_snapshot   {"term", "round", "index", "index_term", "offset", "data", "done"}  (figure 13)
-    snapshot_received  {"term", "round", "index", "offset"}  so much of its text has come
+    snapshot_received  {"term", "round", "index", "offset"}  the length of the text received so far
 
-A "round" numbers a leader's broadcasts within its term. The answer returns it, so the leader knows that a
+A "round" numbers a leader's broadcasts within its term. The answer echoes it, so the leader knows that a
 follower still recognised it *after* that broadcast began (thesis 6.4).
 
-Notes that a node emits (kind, fields). Those with a claim about durable content wait for its persist;
-so the checker of invariants may take them as they are:
+Notes (kind, fields). A note about durable state waits for its record, so the invariant checker can trust it:
 
-    recovered      {"first", "entries": [[term, digest], ...], "term", "vote"}  what an earlier life left;
-                   behind a snapshot also "previous": digest before, "snapshot": {"index", "term"}; and
+    recovered      {"first", "entries": [[term, digest], ...], "term", "vote"}  the state after a restart;
+                   after a snapshot also "previous": digest before, "snapshot": {"index", "term"}; and
                    "cluster": [...], the servers that the system was deployed with
     role           {"role": "follower" | "candidate" | "leader", "term", "leader": name or null}
-    pre-voted      {"term": the one asked about, "for"}  right after a pre-vote was granted
+    pre-voted      {"term": the proposed term, "for"}  right after a pre-vote was granted
     voted          {"term", "for", "own": bool}  right after the vote was sent
-    elected        {"term", "last", "digest"}  it became leader with a log that ends so
+    elected        {"term", "last", "digest"}  it became leader; its log ends at "last"
     appended       {"first", "entries": [[term, digest], ...], "previous": digest before}  the log holds these
-    truncated      {"from"}  and no more what stood there
-    acknowledged   {"first", "last", "term"}  right after a follower consented to entries
-    snapshot-taken      {"index", "term", "digest"}  a snapshot stands for its log up to there
-    snapshot-installed  {"index", "term", "digest", "last"}  so does another's; its log ends at "last"
-    configured     {"index", "term": of its entry, "members": [...], "role"}  these servers count from now on
+    truncated      {"from"}  the entries from there on were deleted
+    acknowledged   {"first", "last", "term"}  right after a follower acknowledged entries
+    snapshot-taken      {"index", "term", "digest"}  a snapshot replaces its log up to there
+    snapshot-installed  {"index", "term", "digest", "last"}  the same for a leader's; its log ends at "last"
+    configured     {"index", "term": of its entry, "members": [...], "role"}  the new configuration
     committed      {"index", "term": of the entry, "digest", "in_term": current, "role"}
     applied        {"first", "digests": [...], "term": current}
     answered       {"client", "msg_id", "type"}  right after the answer to a mutator
-    retried        {"client", "msg_id"}  a copy of an operation that was executed before was recognised
+    retried        {"client", "msg_id"}  a duplicate of an executed operation was recognised
     read-answered  {"client", "msg_id", "index": applied, "lease": bool}  right after the answer to a read
 
-A digest is that of the whole log up to its entry (`log.py`).
+A digest covers the whole log up to its entry (`log.py`).
 """
 
 from __future__ import annotations
@@ -68,7 +67,7 @@ class RaftNode(Election, Reads, ClientSessions, Membership):
     once = False  # its clients' sessions are replicated (thesis 6.3)
 
     def started(self) -> None:
-        """Come up as a follower with what was written (5.1, 5.2, figure 2)."""
+        """Start as a follower with the recovered state (5.1, 5.2, figure 2)."""
         self.durability = Durability(self.log.last_index)
         self.note_recovered()
         self.adopt_configuration()
@@ -77,7 +76,6 @@ class RaftNode(Election, Reads, ClientSessions, Membership):
         self.await_leader()
 
     def note_recovered(self) -> None:
-        """Say what the persistent state is."""
         base = self.log.base_index
         behind_snapshot: dict[str, Json] = {}
         if base:
@@ -95,9 +93,9 @@ class RaftNode(Election, Reads, ClientSessions, Membership):
         )
 
     def before_message(self, src: str, body: Body) -> None:
-        """Adopt a newer term first (5.1), unless its owner only asks (thesis 9.6) or disturbs (4.2.3).
+        """Adopt a newer term first (5.1), except from pre-votes (thesis 9.6) and disruptive servers (4.2.3).
 
-        Members of other roles and groups have terms of their own, or none.
+        Members of other roles and groups have their own terms, or none.
         """
         if src not in self.peers:
             return
@@ -106,13 +104,13 @@ class RaftNode(Election, Reads, ClientSessions, Membership):
             self.adopt_term(term, src if kind in FROM_LEADERS else None)
 
     def adopts_term_with(self, kind: str) -> bool:
-        """Take over a newer term, but not to answer a question, nor while a leader is heard of."""
+        """Ignore the term of a pre-vote request, and of a vote request while a leader is active."""
         if kind == "request_vote":
             return not self.heard_from_leader_lately()
         return kind != "request_prevote"
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
-        """Read from the state machine, replicate what changes it, or name the leader (thesis 6)."""
+        """Serve a read, replicate a write, or redirect to the leader (thesis 6)."""
         led = self.leadership
         if led is None:
             self.redirect(request, self.leader)
@@ -122,14 +120,14 @@ class RaftNode(Election, Reads, ClientSessions, Membership):
             self.replicate(led, request, operation)
 
     def synced(self, record: int) -> None:
-        """Count one's own vote, or one's own copy of entries, now that it is durable (5.2; thesis 10.2.1)."""
+        """Count this server's own vote or entries, now that they are durable (5.2; thesis 10.2.1)."""
         self.durability.done(record)
         self.count_votes()
         if self.leadership is not None:
             self.commit(self.leader_commit(self.leadership))
 
     def end_step(self) -> None:
-        """Write the term down, apply what is committed, and answer who can be answered."""
+        """Persist the term, apply committed entries, and answer the requests that are ready."""
         self.hard_state()
         if self.applied_index < self.commit_index:
             self.apply_committed()

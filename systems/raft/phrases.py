@@ -1,4 +1,4 @@
-"""Raft's messages and notes in words. What is not as expected raises, and is told by its fields."""
+"""Descriptions of Raft's messages and notes. Unexpected input raises, and is then shown as raw fields."""
 
 from __future__ import annotations
 
@@ -10,15 +10,11 @@ if TYPE_CHECKING:
 QUIET = frozenset(
     {"acknowledged", "answered", "applied", "appended", "pre-voted", "read-answered", "recovered", "voted"}
 )
-"""The notes that messages tell as well, or that say little by themselves."""
+"""Notes that duplicate messages or carry little information."""
 
 
 def message(body: Mapping[str, Any]) -> tuple[str, str]:
-    """Return the family of a message, and the message in words.
-
-    Raises:
-        KeyError: it is none of Raft's.
-    """
+    """Return a message's family and description. Raise KeyError for an unknown message."""
     text = MESSAGES[body["type"]](body)
     if body["type"] == "append_entries" and not body["entries"]:
         return f"heartbeat {body['term']}", text
@@ -79,11 +75,7 @@ MESSAGES: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
 
 
 def note(kind: str, fields: Mapping[str, Any]) -> str:
-    """Return a note in words.
-
-    Raises:
-        KeyError: it is none of those that have words.
-    """
+    """Return a note's description. Raise KeyError for an unknown note."""
     return NOTES[kind](fields)
 
 

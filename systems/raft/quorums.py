@@ -1,8 +1,8 @@
-"""Which servers count, and what a majority of them has reached (Ongaro's thesis, section 4.1).
+"""Cluster configurations and majority computations (Ongaro's thesis, section 4.1).
 
-Two majorities of one configuration share a server, and so do those of two configurations that differ
-by one server: hence one server is added or removed at a time, and no two leaders of a term, or two
-entries at an index, can both have their majority.
+Two majorities of one configuration share a server, and so do majorities of two configurations that differ by
+one server. Servers are therefore added or removed one at a time, so that no two leaders of a term, or two
+entries at an index, can both have a majority.
 """
 
 from __future__ import annotations
@@ -20,13 +20,12 @@ class Quorums(RaftState):
     """The rules of configurations and majorities."""
 
     def setup(self) -> None:
-        """Count all servers that there are."""
         super().setup()
         self.configuration = self.log.configuration
         self.count_members(self.configuration.members)
 
     def adopt_configuration(self) -> None:
-        """Use the newest configuration in the log, committed or not; go back if it was cut (thesis 4.1)."""
+        """Use the newest configuration in the log, committed or not, even after truncation (thesis 4.1)."""
         newest = self.log.configuration
         if newest is self.configuration or newest == self.configuration:
             return
@@ -42,7 +41,7 @@ class Quorums(RaftState):
         )
 
     def count_members(self, members: tuple[str, ...]) -> None:
-        """Let these servers, and no others, make majorities from now on (thesis 4.1)."""
+        """Count majorities among these servers from now on (thesis 4.1)."""
         self.others = tuple(member for member in members if member != self.name)
         self.is_member = self.name in members
         self.majority = len(members) // 2 + 1
@@ -60,9 +59,9 @@ class Quorums(RaftState):
         led.voters = tuple(led.followers[server] for server in self.others)
 
     def was_removed(self) -> bool:
-        """Tell whether the cluster goes on without this server, for certain (thesis 4.2.2).
+        """Return whether a committed configuration excludes this server (thesis 4.2.2).
 
-        Until the configuration without it is committed, it may be needed to commit it.
+        Until that configuration is committed, the server may be needed to commit it.
         """
         return not self.is_member and self.configuration.index <= self.commit_index
 

@@ -1,35 +1,35 @@
 """Linearizable reads without writing to the log (thesis, section 6.4; 2014 paper, section 8).
 
-A leader may have been deposed without knowing it, so its state may be stale, and a new leader does
-not know at first which of its entries are committed. Hence a read
+A leader may have been deposed without knowing it, so its state may be stale, and a new leader does not know
+at first which of its entries are committed. Hence a read
 
-1. waits for an entry of the leader's own term to be committed: then the leader knows all that is;
-2. remembers the commit index at its arrival (ReadIndex);
-3. waits until a majority has answered a broadcast begun after its arrival, in the same term: at
-   that broadcast no newer leader had yet committed anything;
+1. waits for an entry of the leader's own term to be committed, so that the leader knows all commits;
+2. records the commit index at its arrival (ReadIndex);
+3. waits until a majority has answered a broadcast begun after its arrival, in the same term, which proves
+   that no newer leader had committed anything by that broadcast;
 4. waits until its index is applied, and is answered from the state machine.
 
-The no-op's index stands for step 1: a read's index is never less.
+Step 1 is implemented by making a read's index at least that of the no-op.
 
-*Leases* (6.4.1) take the place of step 3 where the settings allow it: reads by the clock, without a round of
-messages. A server that heard from a leader denies votes for the minimum election timeout E (4.2.3). So when a
-majority has answered a broadcast, no other leader can be elected before E has passed since the broadcast
-was *sent*: each of them heard it later than that. Until then the leader may answer reads at once.
+*Leases* (6.4.1), if enabled, replace the messages of step 3 by a clock. A server that heard from a leader
+denies votes for the minimum election timeout E (4.2.3). So once a majority has answered a broadcast, no other
+leader can be elected until E after the broadcast was *sent*, since each voter received it later. Until then
+the leader may answer reads at once.
 
-Leader and voters measure E by their own clocks, whose rates may differ from true time by the share b
-(setting `clock_bound`). A voter waits at least E / (1 + b) of true time; what the leader measures as L
+Leader and voters measure E on their own clocks, whose rates may differ from true time by the fraction b
+(setting `clock_bound`). A voter waits at least E / (1 + b) of true time, and a span L on the leader's clock
 lasts at most L / (1 - b). So a lease may last L = E (1 - b) / (1 + b).
 
-What else this needs:
+Leases also rely on the following:
 
-- A voter that restarts has forgotten when it heard from a leader, so it acts as if that were just now.
-- A leader votes for nobody while it leads, and its lease ends with its leadership.
-- The lease is computed from the members of the newest configuration. Its neighbours, the only others by
-  which a leader could be elected meanwhile, share a server with every majority of it (4.1).
-- The clock is read when a step begins, after the request has come. Should the process pause in mid-step,
-  the answer leaves late, and is still right: the read took effect when the clock was read.
+- A restarted voter has forgotten when it heard from a leader, so it assumes that it just did.
+- A leader grants no votes, and its lease ends with its leadership.
+- The lease is computed from the members of the newest configuration. Only an adjacent configuration could
+  elect another leader meanwhile, and its majorities overlap those of the newest (4.1).
+- The clock is read when a step begins, after the request has arrived. If the process pauses during the step,
+  the answer is late but still correct: the read took effect when the clock was read.
 
-Clocks that jump, or drift by more than b, break the promise; `reads: "index"` depends on no clock.
+Clocks that jump, or drift by more than b, break linearizability. `reads: "index"` depends on no clock.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ class Reads(Replication):
     """The rules of reads."""
 
     def await_read(self, led: Leadership, request: Request, operation: dict[str, Json]) -> None:
-        """Queue a read for the next round, if it takes one (thesis 6.4)."""
+        """Queue a read, and schedule a round unless a lease is held (thesis 6.4)."""
         led.reads.append(PendingRead(request, operation, self.read_index(led), led.round + 1))
         if not self.holds_lease(led):
             self.await_flush(led)
@@ -78,13 +78,13 @@ class Reads(Replication):
             self.await_flush(led)
 
     def is_confirmed(self, led: Leadership, read: PendingRead) -> bool:
-        """Tell whether a majority recognised this leader after the read arrived, or has to (thesis 6.4)."""
+        """Return whether a lease, or a round after the read arrived, confirms leadership (thesis 6.4)."""
         return self.holds_lease(led) or self.confirmed_round(led) >= read.round
 
     # Leases.
 
     def holds_lease(self, led: Leadership) -> bool:
-        """Tell whether nobody else can lead yet, by one's own clock (thesis 6.4.1)."""
+        """Return whether, by this server's clock, no other leader can exist yet (thesis 6.4.1)."""
         return self.limits.leases and self.clock.steady - self.lease_start(led) < self.lease_duration()
 
     def lease_start(self, led: Leadership) -> int:

@@ -1,9 +1,10 @@
-"""The leader replicates its log (Ongaro & Ousterhout 2014, section 5.3) and commits (5.4.2).
+"""The leader's side of log replication (Ongaro & Ousterhout 2014, section 5.3) and commitment (5.4.2).
 
-Each follower has at most one message of entries under way. What arrives meanwhile makes the next
-batch; a lost one is sent again once a later heartbeat was answered, which shows that the link works.
-The leader need not wait for its own disk (thesis, section 10.2.1) and counts itself like a follower: only
-what is durable. A real process syncs once a turn, before its messages leave.
+Each follower has at most one message of entries in flight. Entries that arrive meanwhile form the next batch.
+A lost batch is resent once a later heartbeat is answered, which shows that the link works.
+
+The leader need not wait for its own disk (thesis, section 10.2.1). Like a follower, it counts towards a
+majority only for durable entries. A real process syncs once per turn, before its messages leave.
 """
 
 from __future__ import annotations
@@ -16,13 +17,13 @@ if TYPE_CHECKING:
     from .leader_state import Leadership, Progress
 
 ROUNDS_REMEMBERED = 64
-"""Rounds whose time of sending is remembered: more than begin within an election timeout."""
+"""The number of rounds whose send time is kept: more than can start within an election timeout."""
 
 
 class Replication(Follower):
     """The leader's rules of replication."""
 
-    # The leader sends.
+    # Sending entries.
 
     def when_flush(self) -> None:
         """Write and broadcast what arrived in this turn, as one batch (5.3; thesis 10.2.2)."""
@@ -60,7 +61,7 @@ class Replication(Follower):
             led.sent.pop(led.round - ROUNDS_REMEMBERED, None)
 
     def was_lost(self, progress: Progress) -> bool:
-        """Tell whether entries went unanswered though a later message was answered (5.3: retry)."""
+        """Return whether entries went unanswered though a later message was answered (5.3: retry)."""
         unanswered = self.clock.steady - progress.flight_time > 2 * self.limits.heartbeat
         return progress.flight > 0 and unanswered and progress.round > progress.flight_round
 
@@ -89,16 +90,16 @@ class Replication(Follower):
             after=None,
         )
 
-    # The leader listens.
+    # Handling answers.
 
     def on_appended(self, follower: str, term: int, round_: int, match: int) -> None:
-        """Take a follower's consent: what a majority consented to may be committed (5.3)."""
+        """Handle an acknowledgement, and commit what a majority has acknowledged (5.3)."""
         led, progress = self.leadership, self.heard_from(follower, term, round_)
         if led is not None and progress is not None and self.advance(led, progress, match):
             self.commit(self.leader_commit(led))
 
     def on_recognised(self, follower: str, term: int, round_: int, match: int) -> None:
-        """Take the answer to a heartbeat: it says as much, of the entry that the heartbeat named."""
+        """Handle the answer to a heartbeat, which acknowledges the entry that the heartbeat named."""
         self.on_appended(follower, term, round_, match)
 
     def on_rejected(
@@ -110,7 +111,7 @@ class Replication(Follower):
         conflict_term: int | None,
         conflict_first: int,
     ) -> None:
-        """Send a follower earlier entries: it lacks the one at `previous`, before those it got (5.3)."""
+        """Send earlier entries to a follower that lacks the one at `previous` (5.3)."""
         led, progress = self.leadership, self.heard_from(follower, term, round_)
         if led is None or progress is None:
             return
@@ -120,13 +121,14 @@ class Replication(Follower):
             self.await_flush(led)
 
     def on_outdated(self, follower: str, term: int) -> None:
-        """Do nothing more: the newer term of a server that refused an old leader was adopted (5.1)."""
+        """Do nothing: `before_message` has already adopted the newer term (5.1)."""
 
     def advance(self, led: Leadership, progress: Progress, match: int) -> bool:
-        """Raise what is known to be replicated and tell whether it rose; it never falls (figure 2)."""
+        """Raise a follower's match index and return whether it rose. It never falls (figure 2)."""
         if match <= progress.match:
             return False
-        # A match beyond one's own log answers an earlier life, which takes a seeded bug: terms don't repeat.
+        # A match beyond this log answers an earlier incarnation. Only a seeded bug can repeat a term like
+        # that.
         progress.match = min(match, self.log.last_index)
         progress.next = max(progress.next, progress.match + 1)
         if progress.match >= self.commit_index:

@@ -1,10 +1,9 @@
 """Client sessions: each operation takes effect once, however often it is sent (thesis 6.3; paper, 8).
 
-A client that hears nothing sends its operation again, perhaps to another leader, though the
-first copy may be in the log. Each server therefore remembers the answer to each session's last operation.
-That table is part of the replicated state: every node builds it from the same entries. A session has one
-operation open at a time and numbers them upwards, so one answer is enough; a lower number is a late copy of
-an operation that its client has long completed.
+A client that gets no answer retries, perhaps at another leader, although the first copy may be in the log.
+Each server therefore keeps the answer to each session's last operation. That table is replicated state: every
+node builds it from the same entries. A session has one operation open at a time, with increasing numbers, so
+one answer is enough. A lower number is a late copy of an operation that its client has completed.
 """
 
 from __future__ import annotations
@@ -42,31 +41,31 @@ class ClientSessions(Replication):
     def propose(
         self, led: Leadership, operation: dict[str, Json], client: str | None = None, msg_id: int = 0
     ) -> int:
-        """Append an operation, and return its index: a client's, or one of the server's own (5.3).
+        """Append a client's or the server's own operation, and return its index (5.3).
 
-        The latter belongs to no session, so it has to be harmless if it is applied twice.
+        The server's own operations belong to no session, so they must be idempotent.
         """
         index = self.log.append(self.term, [client, msg_id, operation, self.clock.wall])
         self.await_flush(led)
         return index
 
     def was_executed(self, client: str, msg_id: int) -> bool:
-        """Recognise an operation that was applied before, so that it isn't again (thesis 6.3).
+        """Return whether an operation was already applied (thesis 6.3).
 
-        One that the state machine put off, with the error "try again", has yet to take effect.
+        An operation that the state machine answered with "try again" has not taken effect.
         """
         last, answer = self.sessions.get(client, (0, {}))
         return msg_id < last or (msg_id == last and answer.get("code") != TEMPORARILY_UNAVAILABLE)
 
     def answer_from_session(self, request: Request) -> None:
-        """Answer a session's last operation, again if need be; older ones nobody waits for (thesis 6.3)."""
+        """Send the cached answer to a session's last operation. Ignore older ones (thesis 6.3)."""
         last, answer = self.sessions[request.client]
         if last == request.msg_id:
             self.reply(request, answer, after=None)
             self.note("answered", client=request.client, msg_id=last, type_=answer["type"], after=None)
 
     def apply_committed(self) -> None:
-        """Apply committed entries in the order of the log, and answer who waits for them (5.3)."""
+        """Apply committed entries in log order, and answer the waiting clients (5.3)."""
         first, last = self.applied_index + 1, min(self.commit_index, self.applied_index + APPLY_LIMIT)
         self.note("applied", first=first, digests=self.log.digests(first, last), term=self.term, after=None)
         waiting = self.leadership.clients if self.leadership is not None else {}
@@ -80,7 +79,7 @@ class ClientSessions(Replication):
             self.timer("apply", delay=0)
 
     def when_apply(self) -> None:
-        """Go on applying, at the end of this step."""
+        """Cause a step, so that `end_step` applies more entries."""
 
     def execute(self, command: Json) -> None:
         """Apply one command to the state machine, unless it was before (thesis 6.3)."""

@@ -1,8 +1,8 @@
-"""Raft's settings: seconds for people, integer nanoseconds for the node.
+"""Raft's settings, given in seconds and converted to integer nanoseconds.
 
-A broadcast must be much faster than the election timeout, and that much shorter than the time
-between failures (Ongaro & Ousterhout 2014, section 5.6). The defaults leave room for a machine
-whose two cores carry five nodes, their proxies and the load.
+A broadcast must be much faster than the election timeout, which must be much shorter than the time between
+failures (Ongaro & Ousterhout 2014, section 5.6). The defaults leave room for a two-core machine that runs
+five nodes, their proxies and the clients.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ DEFAULTS: Mapping[str, Json] = {
     "snapshot_after": 1000,  # entries applied since the last snapshot that make a node take the next
     "snapshot_chunk": 65536,  # characters of a snapshot's text in one message
     "reads": "index",  # "index" asks a majority before each read, "lease" relies on clocks
-    # Leases hold if clocks run at 1 plus or minus this share of true time. Quartz is better by far; clocks
-    # that are being put right, and those of machines that are stopped and moved, are not.
+    # The maximum clock drift under which leases hold, as a fraction of true time. Quartz drifts far less, but
+    # clocks that are being slewed, or whose machines are paused and migrated, do not.
     "clock_bound": 0.2,
 }
 

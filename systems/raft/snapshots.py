@@ -1,8 +1,8 @@
-"""Snapshots as values: what one holds, its text, and the parts of one that arrive (paper 7; thesis 5).
+"""Raft snapshots: their content, their encoding, and the reassembly of chunks (paper 7; thesis 5).
 
-A snapshot stands for the log up to an index. It holds the state that applying that prefix led to, the
-table of client sessions included (thesis 6.3), and what replication needs of the prefix: index and term
-of its last entry for the consistency check, its digest for the chain, the configuration at it.
+A snapshot replaces the log up to an index. It holds the state after applying that prefix, including the
+client sessions (thesis 6.3). For replication it also holds the index and term of the prefix's last entry, its
+digest, and the configuration at that entry.
 """
 
 from __future__ import annotations
@@ -48,12 +48,11 @@ class Snapshot:
         }
 
     def text(self) -> str:
-        """Return it as JSON text in ASCII: equal for equal snapshots, so parts from two senders fit."""
+        """Return ASCII JSON that is equal for equal snapshots, so chunks from two senders fit together."""
         return _text(self.content())
 
 
 def from_content(content: Mapping[str, Json]) -> Snapshot:
-    """Return the snapshot of which `content` is the JSON object."""
     index, term, members = content["configuration"]
     return Snapshot(
         content["index"],
@@ -66,7 +65,6 @@ def from_content(content: Mapping[str, Json]) -> Snapshot:
 
 
 def from_text(text: str) -> Snapshot:
-    """Return the snapshot of which `text` is the JSON text."""
     return from_content(reread(text))
 
 
@@ -80,5 +78,5 @@ class Incoming:
     text: str = ""
 
     def with_part(self, offset: int, data: str) -> Incoming:
-        """Add what continues the text; what is there already, or leaves a gap, changes nothing."""
+        """Append a chunk that continues the text. Ignore a duplicate or one that would leave a gap."""
         return replace(self, text=self.text + data) if offset == len(self.text) else self

@@ -1,10 +1,10 @@
-"""Terms and roles: how a server becomes a follower, and of whom.
+"""A Raft server's volatile state: terms, roles and timers.
 
-The modules beside this one add the rules of elections, replication, reads, client sessions and membership;
-`node.py` joins them. A rule is one small method that cites the section that states it: in "Ongaro &
-Ousterhout 2014" (sections 5.x, 7 and 8) or in Ongaro's thesis of the same year ("thesis").
+The other modules add the rules of elections, replication, reads, client sessions and membership, and
+`node.py` combines them. Each rule is one small method that cites its section, in Ongaro & Ousterhout 2014
+(sections 5.x, 7 and 8) or in Ongaro's thesis of the same year ("thesis").
 
-Whatever a server sends or notes names what it waits for (`after`): most of it may leave at once.
+Every message and note names the record that it waits for (`after`), because most need not wait at all.
 """
 
 from __future__ import annotations
@@ -39,14 +39,14 @@ class RaftState(Storage):
         self.contact = NEVER  # when it last heard from a leader
         self.patience = self.limits.election_minimum
         self.election_deadline = 0
-        # Snapshots under way: the part of a leader's that has come, and the text of one's own.
+        # Snapshots in transfer: the received part of a leader's, and the cached text of this server's.
         self.incoming: Incoming | None = None
         self.encoded: tuple[int, str] | None = None
 
     def become_follower(self, leader: str | None) -> None:
-        """Follow `leader`, or nobody yet, in the current term.
+        """Follow `leader` (None: unknown) in the current term.
 
-        The election timer goes on as it is: only a leader and a granted vote move it (5.2).
+        The election timer keeps running: only a leader's message or a granted vote resets it (5.2).
         """
         led = self.leadership
         if led is not None:
@@ -58,20 +58,20 @@ class RaftState(Storage):
         self.note_role()
         if led is not None:
             self.await_leader()
-            # Reads have no effect, so refusing them is definite. Who waits for an entry is not
-            # answered: the entry may still be committed by another leader.
+            # Reads have no effect, so refusing them is definite. Clients that wait for an entry get no
+            # answer, because another leader may still commit it.
             for read in led.reads:
                 self.redirect(read.request, self.leader)
             if led.newcomer is not None:
                 self.redirect(led.newcomer.request, self.leader)
 
     def adopt_term(self, term: int, leader: str | None) -> None:
-        """Enter a newer term as a follower, whatever one was before (5.1)."""
+        """Enter a newer term as a follower (5.1)."""
         self.term, self.vote = term, None
         self.become_follower(leader)
 
     def hear_from(self, leader: str) -> None:
-        """Recognise the leader of the current term, and wait anew before an election (5.2)."""
+        """Recognise the leader of the current term, and reset the election deadline (5.2)."""
         if self.leader != leader or self.role != FOLLOWER:
             self.become_follower(leader)
         self.contact = self.clock.steady
@@ -84,7 +84,7 @@ class RaftState(Storage):
         self.timer("election", delay=self.patience / SECOND)
 
     def await_tick(self) -> None:
-        """Let a heartbeat pass until the next one, or until a question is repeated."""
+        """Schedule the next heartbeat or the next repeat of a vote request."""
         self.timer("tick", delay=self.limits.heartbeat / SECOND)
 
     def await_flush(self, led: Leadership) -> None:
@@ -101,13 +101,13 @@ class RaftState(Storage):
             self.note_appended(first, self.save_entries(first, self.log.entries(first)))
 
     def note_role(self) -> None:
-        """Tell the outside which role this server plays, if that changed."""
+        """Note the server's role, term and leader, if they changed."""
         role = (self.role, self.term, self.leader)
         if role != self.noted_role:
             self.noted_role = role
             self.note("role", role=self.role, term=self.term, leader=self.leader, after=None)
 
     def note_appended(self, first: int, after: int | None) -> None:
-        """Say that the durable log now holds these entries from `first` on, and none behind them."""
+        """Note that the durable log now ends with the entries from `first` on."""
         entries, previous = self.log.fingerprints(first, self.log.last_index), self.log.digest_at(first - 1)
         self.note("appended", first=first, entries=entries, previous=previous, after=after)

@@ -1,13 +1,13 @@
-"""What a server writes down, and what of it is durable (Ongaro & Ousterhout 2014, figure 2).
+"""A Raft server's persistent state and its durability (Ongaro & Ousterhout 2014, figure 2).
 
-Persistent state is the current term, the vote in it, and the log. It is what these records lead to:
+The persistent state is the current term, the vote in it, and the log. It is rebuilt from these records:
 
-    term      {"term", "vote"}      both at once: one record, so one atomic write
-    entries   {"first", "entries"}  the log goes on at `first` with these `[term, command]`
-    truncate  {"first"}             the entry at `first` and all after it are gone
-    snapshot  {"snapshot"}          stands for the log up to its index (`snapshots.py`)
+    term      {"term", "vote"}      both in one record, so the write is atomic
+    entries   {"first", "entries"}  append these `[term, command]` at index `first`
+    truncate  {"first"}             delete the entries from `first` on
+    snapshot  {"snapshot"}          replaces the log up to its index (`snapshots.py`)
 
-A snapshot comes first in a log that was replaced; the entries after it begin where it ends.
+After compaction the snapshot is the first record, and the entries begin where it ends.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class Storage(Node):
     """The persistent state, and the state machine that the log leads to."""
 
     machine: ClassVar[type[StateMachine]] = TransactionalMachine
-    """What is replicated."""
+    """The replicated state machine."""
 
     def setup(self) -> None:
         """Begin in term 0 with an empty log, and with all members in the configuration."""
@@ -46,14 +46,13 @@ class Storage(Node):
         self.durability = Durability()
         self.leadership: Leadership | None = None
 
-    # What the records say.
+    # Record handlers.
 
     def wrote_term(self, term: int, vote: str | None) -> None:
-        """Know the newest term, and who got one's vote in it."""
         self.term, self.vote = self.saved = (term, vote)
 
     def wrote_entries(self, first: int, entries: list[list[Json]]) -> None:
-        """Let the log go on with these. A leader's holds them already (thesis 10.2.1)."""
+        """Append the entries, unless this server is the leader and has them already (thesis 10.2.1)."""
         if first == self.log.last_index + 1:
             self.log.extend(entries)
         elif self.leadership is None:
@@ -63,15 +62,13 @@ class Storage(Node):
             )
 
     def wrote_truncate(self, first: int) -> None:
-        """Cut the log before `first`."""
         self.log.truncate(first)
 
     def wrote_snapshot(self, snapshot: dict[str, Json]) -> None:
-        """Begin where the snapshot ends (7)."""
         self.take_over(from_content(snapshot))
 
     def take_over(self, snapshot: Snapshot) -> None:
-        """Take log, state and sessions from a snapshot: what it stands for was committed (7, figure 13)."""
+        """Restore log, state and sessions from a snapshot, which is all committed (7, figure 13)."""
         self.snapshot = snapshot
         self.log = Log(snapshot.index, snapshot.term, snapshot.digest, snapshot.configuration)
         self.state_machine.restore(snapshot.machine)
@@ -84,7 +81,7 @@ class Storage(Node):
         """Return the record that term and vote wait for, writing it if they changed; None if durable."""
         if self.saved != (self.term, self.vote):
             self.save_term_and_vote()
-        # What `hard` says, without the call: this is asked several times a step.
+        # `Durability.hard`, inlined because this runs several times per step.
         durability = self.durability
         return durability.term if durability.term > durability.newest else None
 
@@ -99,10 +96,10 @@ class Storage(Node):
         return record
 
     def save_truncation(self, first: int) -> None:
-        """Cut the log before `first`, for good."""
+        """Persist a truncation of the log from `first` on."""
         self.persist("truncate", first=first)
         self.durability.cut(first)
-        # Only a seeded bug can make a committed entry conflict. It is left to show its harm.
+        # Only a seeded bug can make a committed entry conflict. Continue, so that its effects become visible.
         self.commit_index = max(min(self.commit_index, first - 1), self.log.base_index)
 
     def save_snapshot(self, snapshot: Snapshot) -> int:
@@ -120,10 +117,10 @@ class Storage(Node):
 
 
 class Durability:
-    """Knows which records are durable, and so up to where the log is.
+    """Tracks which records, and so which log entries, are durable.
 
-    `index` is the last index such that the log up to it, as it is now, would survive a crash; `term` is the
-    newest record of term and vote that somebody has to wait for.
+    `index` is the last index up to which the current log would survive a crash. `term` is the newest
+    term-and-vote record that effects must wait for.
     """
 
     def __init__(self, index: int = 0) -> None:
@@ -133,16 +130,16 @@ class Durability:
         self._waiting: deque[tuple[int, int]] = deque()
 
     def wrote_entries(self, record: int, last: int) -> None:
-        """Take into account that a record of entries up to `last` was written."""
+        """Register a record of entries up to `last`."""
         self._waiting.append((record, last))
 
     def cut(self, first: int) -> None:
-        """Take into account that the log was truncated from `first` on."""
+        """Register a truncation from `first` on."""
         self.index = min(self.index, first - 1)
         self._waiting = deque((record, min(last, first - 1)) for record, last in self._waiting)
 
     def done(self, record: int) -> None:
-        """Take into account that this record, and all before it, are durable."""
+        """Mark this record and all earlier ones as durable."""
         self.newest = record
         while self._waiting and self._waiting[0][0] <= record:
             self.index = self._waiting.popleft()[1]

@@ -1,7 +1,7 @@
-"""The clocks that a node reads, which a fault may have set, and the true one, by which it dates its notes.
+"""A node's clocks, which faults may skew, and the true clock that timestamps its notes.
 
-Where clocks can be set, the agent starts the node with a library that answers for them, and for one clock
-more.
+Where clock faults are possible, the agent starts the node with a library that intercepts clock reads and
+provides one extra clock.
 """
 
 from __future__ import annotations
@@ -12,13 +12,13 @@ import time
 from ..contract import Now
 
 TRUE_STEADY = 4242
-"""The number by which that library knows the steady clock of the host."""
+"""The clock id under which that library provides the host's real steady clock."""
 
 _SET = "SPLITBRAIN_CLOCK" in os.environ
 
 
 def read_clock() -> Now:
-    """Return the two readings that the node is given."""
+    """Return the steady and wall time as the node sees them."""
     return Now(time.monotonic_ns(), time.time_ns())
 
 

@@ -1,4 +1,4 @@
-"""The first line that a node reads: who it is, whom it talks to, and which class it runs."""
+"""The configuration line that a node process reads first: its name, its peers and its system."""
 
 from __future__ import annotations
 
@@ -18,20 +18,20 @@ if TYPE_CHECKING:
 
 
 class ConfigError(Exception):
-    """The configuration can't be used; the text is a sentence that says why."""
+    """The configuration is invalid. The message is a full sentence."""
 
 
 @dataclass(frozen=True)
 class Config:
-    """What one life of one node needs to know. `seed` feeds its randomness.
+    """The configuration of one incarnation of a node. `seed` seeds its randomness.
 
-    It listens on `host`, at the `ports` of clients and peers; 0 leaves the choice to the system.
+    The node listens on `host`, at the `ports` for clients and peers. With 0 the OS chooses a port.
     """
 
     name: str
     members: tuple[Member, ...]
     peers: Mapping[str, tuple[str, int]]
-    """Where each other member is reached."""
+    """The address of each other member."""
     system: str
     bugs: tuple[str, ...]
     seed: int
@@ -48,11 +48,7 @@ class Config:
 
 
 def read_config(line: bytes) -> Config:
-    """Read the configuration line.
-
-    Raises:
-        ConfigError: it is not one; the sentence names what is wrong.
-    """
+    """Parse the configuration line, or raise `ConfigError`."""
     try:
         document = decode(line)["config"]
         config = Config(
@@ -85,7 +81,7 @@ def read_config(line: bytes) -> Config:
 
 
 def load_system(name: str) -> type[System]:
-    """Return the system class named "module:Class"; of a node class, what it is by itself.
+    """Return the system class named "module:Class". A bare node class gets a default system.
 
     Raises:
         ConfigError: there is no such module or class, or it is not a `System`.
@@ -130,7 +126,7 @@ def build_node(config: Config) -> BaseNode:
         raise ConfigError(str(error)) from error
     try:
         built = node(config.me, config.members)
-    except OSError as error:  # a node has no files: that is its mistake, and no trouble of the machine
+    except OSError as error:  # nodes must do no I/O, so this is the node's bug and not a host error
         raise ContractError(f"the construction of {config.me.name} did input or output: {error}") from error
     if isinstance(built, External):
         built.process_folder = config.directory

@@ -1,21 +1,21 @@
 """A node's connections: links to and from its peers, and the port where clients connect.
 
-Every connection opens with `{"hello": {"token", "src"}}`. The token is made of the name and the run's secret
-(`wire.credential`), so that no stranger on the machine can write into a test, and nobody in another's name. A
-message in another name than that is refused as well. Who says nothing keeps nobody out: of the connections
-that wait for a hello only the newest stay.
+Every connection opens with `{"hello": {"token", "src"}}`. The token is derived from the name and the run's
+secret (`wire.credential`), so other processes on the machine can't write into a test and no sender can
+impersonate another. A message with any other `src` is refused too. Of the connections that have not sent a
+hello only the newest are kept, so idle connections can't lock others out.
 
-Refused and broken connections are counted, and the first of them logged and noted: what strangers do must not
-fill the disk.
+Refused and broken connections are counted, but only some are logged and noted, so that outsiders can't fill
+the disk.
 
-Messages from i to j travel only on a connection that i opened to j, so that cutting that direction
-cuts exactly them.
+Messages from i to j travel only on a connection that i opened to j, so cutting that direction cuts exactly
+those messages.
 
-A link that is down is tried again after a pause that doubles. What is sent meanwhile is dropped:
-protocols tolerate loss, and a peer that comes back should not be met by a backlog of stale news.
+A link that is down reconnects with exponential backoff. Messages sent meanwhile are dropped: protocols
+tolerate loss, and a returning peer should not get a backlog of stale messages.
 
-Answers go to the newest connection of a client. A client may not have the name of a node: what a peer says
-is only believed on a peer link.
+Answers go to a client's newest connection. A client may not use a node's name, because peer messages are
+trusted only on peer links.
 """
 
 from __future__ import annotations
@@ -49,31 +49,32 @@ MILLISECOND = 1_000_000
 FIRST_PAUSE = 10 * MILLISECOND
 LONGEST_PAUSE = 250 * MILLISECOND
 STEADY = 1_000 * MILLISECOND
-"""Nanoseconds after which an attempt to connect is given up, and a connection counts as good."""
+"""Nanoseconds after which a connection attempt is abandoned, or an open connection counts as stable."""
 
 UNHEARD = 1_000
-"""Milliseconds after which a link to another host on which nothing is acknowledged is given up for a new one.
-TCP itself waits for minutes, and longer from try to try, so that a network that is whole again would stay
-unused."""
+"""Milliseconds without an acknowledgement after which a link to another host reconnects.
+
+TCP itself retransmits for minutes with growing pauses, which would leave a healed network unused.
+"""
 
 EARLY = 1_000
-"""Messages that a link keeps for its first connection, if it keeps any."""
+"""The most messages that a link buffers before its first connection (see `keep_early`)."""
 
 SILENT = 64
-"""Connections to one port that may be open without a hello."""
+"""The most connections to one port that may be open without a hello."""
 
 TOLD = 100
-"""Closed connections that are told of one by one; of the others only each hundredth is."""
+"""This many closed connections are reported individually; after that, only every hundredth."""
 
 LONGEST_REASON = 200
-"""Letters of a reason that are logged: some of them are a stranger's."""
+"""The most characters of a reason that are logged, since it may contain untrusted text."""
 
 
 class Link:
     """The link to one peer. Times are steady nanoseconds.
 
-    `due` is when it wants to be tended: to connect, to give up an attempt that hangs, or to take a
-    connection that held so long for a good one. None if there is nothing to do.
+    `due` is the next time to call `tend`: to connect, to abandon a hanging attempt, or to mark the connection
+    as stable. It is None if there is nothing to do.
     """
 
     def __init__(self, sockets: Sockets, me: str, peer: str, address: tuple[str, int], token: str) -> None:
@@ -87,7 +88,7 @@ class Link:
         self._began = 0
         self._pause = FIRST_PAUSE
         self.early: list[bytes] | None = None
-        """If this is a list, it keeps what is sent until a connection has been made for the first time."""
+        """If not None, buffers the messages sent before the first successful connection."""
 
     def send(self, body: Body) -> None:
         """Send a message, or drop it where there is no connection."""
@@ -98,12 +99,12 @@ class Link:
             self._connection.write(line)
 
     def probe(self, probe: Json) -> None:
-        """Send a probe line, as a message would go."""
+        """Send a probe line on the same connection as messages."""
         if self._connection is not None:
             self._connection.write((encode({"probe": probe}) + "\n").encode())
 
     def tend(self, now: int) -> None:
-        """Do what is due."""
+        """Connect, abandon a hanging attempt, or reset the backoff of a stable connection."""
         if self._connection is None:
             self._connect(now)
         elif not self._connection.stream.connected:
@@ -130,7 +131,7 @@ class Link:
         self._back_off()
 
     def _back_off(self) -> None:
-        """Try again a pause after the last try began: at once, if that was long ago."""
+        """Schedule the next attempt one pause after the start of the last, which may be immediately."""
         self.due = self._began + self._pause
         self._pause = min(2 * self._pause, LONGEST_PAUSE)
 
@@ -142,7 +143,7 @@ class Links:
         self._links = {peer: Link(sockets, me, peer, address, token) for peer, address in peers.items()}
 
     def keep_early(self) -> None:
-        """Have each link keep what is sent before it first connects, instead of dropping it."""
+        """Make each link buffer the messages sent before its first connection, instead of dropping them."""
         for link in self._links.values():
             link.early = []
 
@@ -163,20 +164,20 @@ class Links:
         return min((link.due for link in self._links.values() if link.due is not None), default=None)
 
     def tend(self, now: int) -> None:
-        """Connect what is to be connected by `now`."""
+        """Tend the links that are due by `now`."""
         for link in self._links.values():
             if link.due is not None and link.due <= now:
                 link.tend(now)
 
 
 def _ignore(_connection: Connection, _lines: list[bytes]) -> None:
-    """Nothing is expected on a link of one's own; answers come on the peer's."""
+    """Discard input on an outgoing link. Answers arrive on the peer's own link."""
 
 
 class Port(ABC):
     """A port whose connections open with a hello.
 
-    `closed(why, count)` hears of those that broke or were refused, and how many there were so far.
+    `closed(why, count)` is called for broken or refused connections, with their total so far.
     """
 
     kind: str
@@ -203,11 +204,11 @@ class Port(ABC):
 
     @abstractmethod
     def _introduce(self, connection: Connection, src: str) -> None:
-        """Take in a connection whose hello knows the token. Raises GarbageError if it has no place here."""
+        """Accept a connection with a valid token. Raise GarbageError if `src` may not use this port."""
 
     @abstractmethod
     def _message(self, owner: str, line: bytes) -> None:
-        """Take in a line. Raises GarbageError if it says nothing, or not in its owner's name."""
+        """Handle a line. Raise GarbageError if it is malformed or not from the connection's owner."""
 
     def _accept(self, sock: socket.socket) -> None:
         if self._open >= CONNECTIONS:
@@ -233,7 +234,7 @@ class Port(ABC):
             connection.close(f"refused: {error}")
 
     def _greeted(self, value: Json) -> str:
-        """Return who a hello line names, if it knows the token."""
+        """Return the sender named in a hello line, after checking its token."""
         hello = value.get("hello") if isinstance(value, dict) else None
         if not isinstance(hello, dict):
             raise GarbageError("it doesn't open with a hello")
@@ -246,7 +247,7 @@ class Port(ABC):
         return src
 
     def _addressed(self, owner: str, message: Envelope) -> Body:
-        """Return the body of a message to this node, in the name of the connection's owner."""
+        """Return a message's body, after checking that it is from the connection's owner to this node."""
         src, dest, body = message
         if src != owner or dest != self._me:
             raise GarbageError(f"a message from {src!r} to {dest!r} on the connection of {owner!r}")

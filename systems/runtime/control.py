@@ -25,10 +25,10 @@ if TYPE_CHECKING:
 
 
 class Control:
-    """Reads commands and gathers reports, which are written once a turn."""
+    """Reads commands and buffers reports, which are written once per turn."""
 
     def __init__(self, commands: int, reports: int, log: Callable[[str], None]) -> None:
-        """Use two file descriptors, and `log(text)` for lines that are no commands."""
+        """Use two file descriptors, and `log(text)` for lines that are not commands."""
         self.commands = commands
         self._reports = reports
         self._log = log
@@ -71,15 +71,11 @@ class Control:
         return b"\n" in self._partial
 
     def report(self, kind: str, value: Json) -> None:
-        """Gather one report."""
+        """Buffer one report."""
         self._lines.append(encode({kind: value}) + "\n")
 
     def flush(self) -> None:
-        """Write what was gathered.
-
-        Raises:
-            SystemExit: the supervisor is gone.
-        """
+        """Write the buffered reports. Raise SystemExit if the supervisor is gone."""
         if self._lines:
             data = memoryview("".join(self._lines).encode())
             self._lines.clear()

@@ -1,10 +1,10 @@
-"""Steps the node and performs its effects: the part of the runtime that knows the contract.
+"""The runtime's driver: steps the node and performs its effects.
 
-- Which effects wait for the disk, and what leaves when, is decided by the outbox (`systems/outbox.py`).
-- Persists wait for the end of the turn: `settle` then syncs them all at once (group commit), tells
-  the node, and releases. That may make the node persist more, so it repeats until nothing waits.
-- Timers are due by their instants. One set with delay 0 fires when the input of the turn has been
-  taken, which lets a node gather a turn's requests into one batch.
+- The outbox (`systems/outbox.py`) decides which effects wait for the disk and when they are released.
+- Persists wait for the end of the turn. `settle` then syncs them all at once (group commit), notifies the
+  node, and releases the effects. The node may persist more in response, so this repeats until all is synced.
+- A timer with delay 0 fires after the turn's input has been handled, which lets a node batch the requests of
+  one turn.
 """
 
 from __future__ import annotations
@@ -39,11 +39,11 @@ if TYPE_CHECKING:
 
 
 class Driver:
-    """One life of one node.
+    """Drives one incarnation of a node.
 
-    `now()` reads the clock, and `date(now)` is when that truly was. `send(dest, body)` passes on a message,
-    `note(time, note)` tells what the node noted in the step that began then; `flush()` lets both out, and
-    `stop(trigger, effect)` holds the node where a trigger fired.
+    `now()` reads the node's clock, and `date(now)` converts that to true time. `send(dest, body)` queues a
+    message, `note(time, note)` queues a note with the start time of its step, and `flush()` writes both.
+    `stop(trigger, effect)` suspends the node when a trigger fires.
     """
 
     def __init__(
@@ -74,12 +74,12 @@ class Driver:
         self._to_itself: deque[Body] = deque()
 
     def start(self, records: Sequence[Json], torn: str | None, seed: int) -> None:
-        """Hand the node what survived."""
+        """Start the node with the recovered records."""
         self._step(Started(records, torn, seed))
         self.settle()
 
     def receive(self, src: str, body: Body) -> None:
-        """Hand the node a message."""
+        """Deliver a message to the node."""
         self._step(Received(src, body))
 
     def wake(self, name: str) -> None:
@@ -87,11 +87,11 @@ class Driver:
         self._step(TimerFired(name))
 
     def finish_turn(self) -> None:
-        """Fire what is due, deliver what the node sent to itself, and make durable what it wrote."""
+        """Fire due timers, deliver the node's messages to itself, and sync its records."""
         now = self._now().steady
         due = sorted((instant, name) for name, instant in self._timers.items() if instant <= now)
         for instant, name in due:
-            if self._timers.get(name) == instant:  # else an earlier one cancelled or moved it
+            if self._timers.get(name) == instant:  # otherwise an earlier timer cancelled or rescheduled it
                 del self._timers[name]
                 self._step(TimerFired(name))
         for _ in range(len(self._to_itself)):
@@ -99,9 +99,10 @@ class Driver:
         self.settle()
 
     def settle(self) -> None:
-        """Sync, tell the node and release, until nothing is unsynced.
+        """Sync, notify the node and release effects, until nothing is unsynced.
 
-        What need not wait goes out first: others work on it while this node's disk does.
+        Effects that need no sync are flushed first, so that peers can work while this node waits for its
+        disk.
         """
         outbox = self._outbox
         while outbox.durable < outbox.written:
@@ -125,7 +126,7 @@ class Driver:
         try:
             effects = self._node.step(event, now)
         except OSError as error:
-            # Elsewhere in the runtime that is trouble of the machine.
+            # Elsewhere in the runtime an OSError means a host error.
             raise ContractError(
                 f"{self._node.name} did input or output itself, and a node only returns effects"
             ) from error

@@ -1,34 +1,34 @@
-"""The write-ahead log of one node: one record a line, checksummed, synced in groups.
+"""The write-ahead log of one node: one record per line, checksummed, synced in groups.
 
     crc32 of the JSON text (8 hex digits), space, JSON text, newline
 
-*Torn tail.* A crash can leave the last record partly written. Recovery drops it: it was never
-synced, so nobody was told of it. It is truncated, and its text is handed on for those who want to see.
+*Torn tail.* A crash can leave the last record partly written. It was never synced, so no effect depends on
+it. Recovery truncates it and returns its text for inspection.
 
-*Corruption.* A bad record with more behind it was synced once, so something else broke it. To go on
-without it could forget a promise, so recovery refuses.
+*Corruption.* A bad record before the last was synced once, so something else damaged it. Skipping it could
+lose acknowledged state, so recovery fails.
 
-*Unsynced bytes.* A real disk keeps them in the page cache. They survive the death of the process and are
-lost, in part or whole, with the power. To have both without privileges, unsynced bytes never reach
-the log file. They wait in a shared mapping, `pending.map`, which outlives the process:
+*Unsynced bytes.* A real disk keeps them in the page cache. They survive the death of the process, and a power
+cut loses some or all of them. To model both without privileges, unsynced bytes never reach the log file. They
+wait in a shared mapping, `pending.map`, which outlives the process:
 
-    8 bytes  length: how many bytes wait (native order)
-    8 bytes  offset: how long the log file is without them
+    8 bytes  length: the number of pending bytes (native order)
+    8 bytes  offset: the length of the log file without them
     the bytes
 
-A sync writes them to the log, fsyncs it, and sets length to 0. After a node was killed its
-supervisor decides what had been on the platter: `materialise` gives the log all of them, `cut` a
-seeded prefix. Each step changes one aligned word, after the bytes that it vouches for, so a kill
-between any two instructions leaves either the old or the new state:
+A sync writes them to the log, fsyncs it, and sets length to 0. After a node is killed, its supervisor decides
+which of them reached the disk: `materialise` writes all of them to the log, `cut` a seeded prefix. Each step
+changes one aligned word, after writing the bytes that the word covers, so a kill between any two instructions
+leaves either the old or the new state:
 
-- length > 0: the log up to `offset` is synced, anything behind that is a sync that was not
-  finished, and the waiting bytes hold all of it. Both functions begin by truncating the log there.
-- length = 0: the log is synced to its end, and `offset` means nothing.
+- length > 0: the log is synced up to `offset`. Anything after that is from an unfinished sync, and is also in
+  the pending bytes. Both functions begin by truncating the log there.
+- length = 0: the log is synced to its end, and `offset` is unused.
 
-Both functions leave length 0, so doing either again changes nothing.
+Both functions leave length 0, so they are idempotent.
 
-The log file itself receives synced bytes only. `replace` swaps the whole log by renaming a synced file
-over it, and syncs the directory, without which the rename itself could be lost.
+`replace` swaps the whole log by renaming a synced file over it. It also syncs the directory, because
+otherwise the rename could be lost.
 """
 
 from __future__ import annotations
@@ -48,39 +48,39 @@ if TYPE_CHECKING:
     from ..contract import Json
 
 DISK = "disk"
-"""The folder in a node's own that has what it keeps. A disk of its own may be mounted there."""
+"""The subfolder of a node's folder that holds its persistent data. A separate disk may be mounted there."""
 
 PENDING = "pending.map"
 LOG = "log"
 HEADER = 16
 CHECKSUM = 9
-"""Bytes of a record's checksum and the space behind it (see log.py)."""
+"""Bytes in a record's checksum and the space after it."""
 _ROOM = 1 << 20
 _TAIL = 8
 
 
 class DiskError(Exception):
-    """The log can't be used; the text is a sentence that says where and why."""
+    """The log can't be used. The message is a full sentence with the location and the reason."""
 
 
 class Recovered(NamedTuple):
-    """What recovery found: the whole records, and the text of a torn one (None if there was none)."""
+    """The result of recovery: the complete records, and the text of a torn one (or None)."""
 
     records: Sequence[Json]
     torn: str | None
     size: int
-    """Bytes of the whole records: where a torn one begins."""
+    """Bytes in the complete records, which is the offset of a torn one."""
 
 
 class Log:
     """The log of a running node.
 
-    `fsync=False` skips the system call (for measurements); `delay` seconds pass before each sync,
-    which stands for a slow disk.
+    `fsync=False` skips the system call (for benchmarks). `delay` adds that many seconds to each sync, to
+    model a slow disk.
     """
 
     def __init__(self, directory: Path, *, fsync: bool = True, delay: float = 0.0) -> None:
-        """Recover the log in `directory`, or begin one; `recovered` holds what was found.
+        """Recover the log in `directory` into `recovered`, or create an empty log.
 
         Raises:
             DiskError: a record before the last is corrupt, or the disk failed.
@@ -108,11 +108,7 @@ class Log:
         return self._pending.length > 0
 
     def append(self, record: str) -> None:
-        """Let a record, which is JSON text, wait for the next sync.
-
-        Raises:
-            DiskError: the disk failed.
-        """
+        """Queue a record of JSON text for the next sync. Raise DiskError if the disk failed."""
         try:
             self._pending.append(record_line(record))
         except OSError as error:
@@ -122,8 +118,8 @@ class Log:
         """Make every appended record durable.
 
         Raises:
-            DiskError: the disk failed. After a failed fsync nobody knows what is durable, and a
-                second one may claim success, so the node must end.
+            DiskError: the disk failed. After a failed fsync it is unknown what is durable, and a second fsync
+                may falsely succeed, so the node must exit.
         """
         data = self._pending.waiting()
         try:
@@ -159,7 +155,7 @@ class Log:
         self._pending.clear(self._offset)
 
     def close(self) -> None:
-        """Let go of the files; what waits stays in the mapping."""
+        """Close the files. Pending bytes stay in the mapping."""
         self._pending.close()
         os.close(self._descriptor)
 
@@ -220,7 +216,7 @@ def _sync_directory(directory: Path) -> None:
 
 
 class Outcome(NamedTuple):
-    """What a power cut left: unsynced bytes, how many were kept, and whether a record was torn."""
+    """The result of a power cut: unsynced bytes, how many were kept, and whether a record was torn."""
 
     unsynced: int
     kept: int
@@ -228,14 +224,10 @@ class Outcome(NamedTuple):
 
 
 class Pending:
-    """The mapping as its node sees it."""
+    """The node's view of `pending.map`."""
 
     def __init__(self, directory: Path, offset: int) -> None:
-        """Open it empty for a log of `offset` bytes.
-
-        Raises:
-            OSError: the file can't be made or mapped.
-        """
+        """Open the mapping, empty, for a log of `offset` bytes."""
         self._descriptor = os.open(directory / PENDING, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
         if os.fstat(self._descriptor).st_size < HEADER + _ROOM:
             os.ftruncate(self._descriptor, HEADER + _ROOM)
@@ -245,7 +237,7 @@ class Pending:
         self.clear(offset)
 
     def append(self, data: bytes) -> None:
-        """Let bytes wait for the next sync."""
+        """Queue bytes for the next sync."""
         end = self.length + len(data)
         if HEADER + end > len(self._map):
             self._grow(HEADER + end)
@@ -254,23 +246,23 @@ class Pending:
         self._words[0] = end
 
     def waiting(self) -> bytes:
-        """Return the bytes that wait, in order."""
+        """Return the pending bytes."""
         return self._map[HEADER : HEADER + self.length]
 
     def clear(self, offset: int) -> None:
-        """The log is synced up to `offset`, its end, and nothing waits."""
+        """Record that the log is synced to its end, `offset`, and nothing is pending."""
         self._words[0] = 0
         self._words[1] = offset
         self.length = 0
 
     def close(self) -> None:
-        """Unmap the file; what waits stays in it."""
+        """Unmap the file. Pending bytes stay in it."""
         self._words.release()
         self._map.close()
         os.close(self._descriptor)
 
     def _grow(self, size: int) -> None:
-        """Map a longer file: the shared pages stay as they are."""
+        """Extend the file and map it again, keeping its contents."""
         os.ftruncate(self._descriptor, 2 * size)
         self._words.release()
         self._map.close()
@@ -279,28 +271,21 @@ class Pending:
 
 
 def materialise(directory: Path) -> int:
-    """Write all unsynced bytes of a dead node to its log, as a page cache would; return how many.
-
-    Raises:
-        OSError: the files can't be read or written.
-    """
+    """Write all unsynced bytes of a dead node to its log, as a page cache would, and return their number."""
     return _settle(directory, len).kept
 
 
 def cut(directory: Path, seed: int, tear: bool | None = None) -> Outcome:
     """Write a seeded prefix of the unsynced bytes of a dead node to its log, as a power cut would.
 
-    With `tear` the prefix ends inside a record, behind its checksum and inside its JSON, if any record
-    waits; `tear=False` keeps whole records only; None lets the seed decide.
-
-    Raises:
-        OSError: the files can't be read or written.
+    With `tear` the prefix ends inside a record's JSON, if any record is pending. `tear=False` keeps only
+    complete records. None lets the seed decide.
     """
     return _settle(directory, lambda data: _prefix(data, random.Random(seed), tear))
 
 
 def _settle(directory: Path, choose: Callable[[bytes], int]) -> Outcome:
-    """Give the log the chosen prefix of what waits, durably, then forget the rest."""
+    """Durably append the chosen prefix of the pending bytes to the log, and discard the rest."""
     try:
         descriptor = os.open(directory / PENDING, os.O_RDWR | os.O_CLOEXEC)
     except FileNotFoundError:
@@ -338,8 +323,8 @@ def _prefix(data: bytes, draw: random.Random, tear: bool | None) -> int:
     end = draw.choice(ends)
     start = data.rfind(b"\n", 0, end - 1) + 1
     first, last = start + CHECKSUM + 1, end - 2
-    # Half of all tears fall close to the record's end: that is where a reader that trusts a torn
-    # record gets furthest with it.
+    # Half of all tears fall near the record's end, where a reader that trusts a torn record is most likely to
+    # accept it.
     if draw.random() < 0.5:
         first = max(first, last - _TAIL)
     return draw.randint(first, last) if first <= last else end

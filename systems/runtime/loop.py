@@ -1,9 +1,8 @@
-"""One node process: the turn, and what happens when a trigger fires.
+"""The event loop of a node process, including trigger handling.
 
-A turn reads every ready socket, steps the node for each line, fires due timers, and makes durable
-what the node wrote. What waits for no disk leaves before that, the rest after it. Notes always reach
-`notes.jsonl` before messages reach the sockets, so whatever another process has seen of this node is in its
-notes too.
+One turn reads every ready socket, steps the node for each line, fires due timers, and syncs the node's
+records. Effects that don't wait for the disk leave before the sync, the rest after it. Notes always reach
+`notes.jsonl` before messages reach the sockets, so the notes cover everything that other processes have seen.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ DRAIN = 0.25
 
 
 class Runtime:
-    """The parts of a node process, put together."""
+    """Connects a node to its log, sockets and control channel."""
 
     def __init__(
         self,
@@ -142,7 +141,7 @@ class Runtime:
         self._control.flush()
 
     def _patience(self) -> float | None:
-        """Seconds until something is due; None for ever."""
+        """Return the seconds until the next timer or link is due, or None if none is."""
         dues = [due for due in (self._driver.due(), self._links.due()) if due is not None]
         if not dues:
             return None
@@ -169,7 +168,7 @@ class Runtime:
         self._noted(date(read_clock()), Note(kind, fields))
 
     def _closed(self, why: str, count: int) -> None:
-        """Tell of a connection that broke, or was closed because of what came on it."""
+        """Log and note a connection that broke or was closed for invalid input."""
         self._log(why)
         self._note("closed", {"why": why, "count": count})
 
@@ -179,7 +178,7 @@ class Runtime:
             self._control.report("note", {"kind": note.kind, "fields": note.fields})
 
     def _stop_at(self, trigger: str, effect: Effect) -> None:
-        """Let out everything up to an effect, then wait for the supervisor."""
+        """Flush everything up to an effect, then wait for the supervisor."""
         self._notes.flush()
         self._sockets.drain(DRAIN)
         self._control.report("triggered", {"trigger": trigger, "effect": label(effect)})

@@ -1,9 +1,8 @@
 """The entry point of a node process.
 
-Exit status: 0 when the supervisor says `stop` or is gone, 128 + the signal after SIGTERM or SIGINT, and 1
-when the node can't start or go on. The reason stands in the log (standard error) and on the control
-channel: `raised` if it is the node's own code, which is a crash, and `failed` with a sentence if it is this
-machine.
+Exit status: 0 when the supervisor sends `stop` or is gone, 128 + the signal after SIGTERM or SIGINT, and 1
+when the node can't start or continue. The reason goes to the log (standard error) and to the control channel:
+as `raised` for a crash in the node's own code, and as `failed` for a host error.
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ if TYPE_CHECKING:
 
 
 class Journal:
-    """The node's log for people: lines on standard error, with wall time and name."""
+    """The node's human-readable log: lines on standard error, with wall time and name."""
 
     def __init__(self) -> None:
         self.name = "node"
@@ -45,12 +44,12 @@ class Journal:
 
 
 def main() -> int:
-    """Run one life of one node and return the exit status."""
+    """Run one incarnation of a node and return the exit status."""
     signal.signal(signal.SIGTERM, _ended)
     signal.signal(signal.SIGINT, _ended)
     journal = Journal()
     control = Control(os.dup(0), os.dup(1), journal)
-    os.dup2(2, 1)  # a node that prints writes in its log, never on the control channel
+    os.dup2(2, 1)  # a node's prints go to its log, never to the control channel
     sys.stdout = sys.stderr
     try:
         runtime = _prepare(control, journal)
@@ -60,7 +59,7 @@ def main() -> int:
         _say(journal, sentence)
         control.report("failed", sentence)
     except Exception as error:  # noqa: BLE001 - a crash of the node under test ends its process, whatever it is
-        # Our frames would push a program's last words out of sight.
+        # For an external program, our traceback would only bury its last output.
         if not isinstance(error, ProgramError | ExternalError):
             _say(traceback.print_exception, error)
         control.report("raised", describe_crash(error))
@@ -71,7 +70,7 @@ def main() -> int:
 
 
 def _say(write: Callable[[Any], None], what: object) -> None:
-    """Write in the log, which may be on the disk that is full."""
+    """Write to the log, ignoring errors: it may be on the full disk."""
     with suppress(OSError):
         write(what)
 
@@ -87,7 +86,7 @@ def _prepare(control: Control, journal: Journal) -> Runtime:
     except OSError as error:
         why = f"{error.strerror} ({error.filename})" if error.filename else error.strerror
         raise ConfigError(f"Node {config.name} can't be set up in {config.directory}: {why}.") from error
-    # What lives by now lives as long as the process: the collector need not look at it again.
+    # Objects that exist by now last as long as the process, so the collector can skip them.
     gc.collect()
     gc.freeze()
     return runtime

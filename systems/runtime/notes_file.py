@@ -1,11 +1,11 @@
-"""`notes.jsonl`: every note of a node, over all its lives, one JSON object a line.
+"""Writes `notes.jsonl`: a node's notes across all its restarts, one JSON object per line.
 
     {"time": steady nanoseconds, "kind": ..., "fields": {...}}
 
-and `"again": true` where a restart notes what was noted before.
+A note that a restart repeats also has `"again": true`.
 
-It tells the outside what the node believed; it is no part of the node's disk, so a power cut leaves
-it alone. Lines are gathered and written once a turn, with one system call.
+The file is not part of the node's disk, so a power cut does not affect it. Lines are buffered and written
+once per turn, with one system call.
 """
 
 from __future__ import annotations
@@ -24,32 +24,24 @@ NOTES = "notes.jsonl"
 
 
 class NotesFile:
-    """The file of one life. A line that the last life left torn is dropped on opening."""
+    """The notes file, opened by one incarnation. Opening drops a torn last line."""
 
     def __init__(self, directory: Path) -> None:
-        """Open it for appending.
-
-        Raises:
-            OSError: it can't be opened.
-        """
+        """Open the file for appending."""
         path = directory / NOTES
         self._descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o644)
         _drop_torn_line(self._descriptor)
         self._lines: list[str] = []
 
     def add(self, time: int, note: Note) -> None:
-        """Gather one note, taken at steady `time`."""
+        """Buffer one note, made at steady `time`."""
         again = ',"again":true' if note.again else ""
         self._lines.append(
             f'{{"time":{time},"kind":{encode(note.kind)},"fields":{encode(note.fields)}{again}}}\n'
         )
 
     def flush(self) -> None:
-        """Write what was gathered.
-
-        Raises:
-            OSError: the disk is full or failed.
-        """
+        """Write the buffered notes. Raise OSError if the disk is full or failed."""
         if self._lines:
             data = memoryview("".join(self._lines).encode())
             self._lines.clear()
@@ -62,7 +54,7 @@ class NotesFile:
 
 
 def _drop_torn_line(descriptor: int) -> None:
-    """Truncate the file behind its last newline."""
+    """Truncate the file after its last newline."""
     end = os.fstat(descriptor).st_size
     position = end
     while position > 0:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 UNSENT = 8 << 20
-"""Bytes that may wait for a slow reader."""
+"""The most bytes that are buffered for a slow reader."""
 
 CONNECTIONS = 512
 """Connections accepted at a time on one port."""
@@ -39,10 +39,10 @@ class Sockets:
         self.selector.register(descriptor, selectors.EVENT_READ, ready)
 
     def poll(self, timeout: float | None) -> None:
-        """Wait up to `timeout` seconds (None: for ever) and serve what is ready.
+        """Wait up to `timeout` seconds (None: for ever) and serve the ready descriptors.
 
-        A wait that ends empty is looked at once more: a process that was stopped meanwhile is woken
-        with nothing although messages lie waiting, and what arrived before a timer fires comes first.
+        An empty result is polled once more. A process that was paused wakes with no events although messages
+        are waiting, and those must be handled before timers fire.
         """
         ready = self.selector.select(timeout) or self.selector.select(0)
         for key, mask in ready:
@@ -57,14 +57,14 @@ class Sockets:
         self._dirty.append(connection)
 
     def flush(self) -> None:
-        """Send what was written."""
+        """Send the queued lines of all connections."""
         if self._dirty:
             dirty, self._dirty = self._dirty, []
             for connection in dirty:
                 connection.flush()
 
     def drain(self, seconds: float) -> None:
-        """Send what was written and wait for slow readers, up to `seconds`."""
+        """Flush, and wait up to `seconds` for slow readers."""
         waiting = [connection.stream for connection in self._dirty]
         self.flush()
         deadline = time.monotonic() + seconds
@@ -149,7 +149,7 @@ class Connection:
         """Close it, once."""
         if not self.closed:
             self.closed = True
-            self._ended(self, why)  # first, so that the log says why before the other end can see it
+            self._ended(self, why)  # first, so that the reason is logged before the other end sees the close
             self.stream.close()
 
     def _broken(self) -> None:

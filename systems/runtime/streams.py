@@ -1,7 +1,7 @@
 """Non-blocking TCP streams in a `selectors` loop, for nodes, agents and the controller.
 
-Each selector key holds a callable that takes the event mask. No call blocks: what the kernel doesn't take at
-once waits in a buffer.
+Each selector key holds a callable that takes the event mask. No call blocks: bytes that the kernel doesn't
+accept at once are buffered.
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ class Stream:
         except BlockingIOError:
             sent = 0
         except OSError:
-            return  # broken: the loop sees it as an end, after what can still be read
+            return  # broken: the loop sees the end after reading the remaining data
         if sent < len(data):
             self._buffer += memoryview(data)[sent:]
             self._watch(self._mask | WRITE)
@@ -97,14 +97,14 @@ class Stream:
         self._watch(self._mask | READ if on else self._mask & ~READ)
 
     def ready(self, mask: int) -> None:
-        """Do what the selector says is possible."""
+        """Handle the selector's events."""
         if mask & WRITE and self._mask & WRITE and not self.closed:
             self._flush()
         if mask & READ and self._mask & READ and not self.closed:
             self._read()
 
     def finish(self) -> None:
-        """Close in good order, after what is still buffered."""
+        """Close gracefully once the buffer is sent."""
         self._finishing = True
         if not self._buffer and self.connected:
             self.close()
@@ -179,9 +179,9 @@ def connect(
     on_end: Callable[[], None],
     unheard: int | None = None,
 ) -> Stream | None:
-    """Begin to connect to a port; None if it was refused at once.
+    """Start connecting to a port. Return None if that fails at once.
 
-    With `unheard` the connection ends if nothing is acknowledged for so many milliseconds.
+    `unheard` is a timeout in milliseconds: the connection ends if nothing is acknowledged for that long.
     """
     sock = begin_connect(address, unheard)
     return None if sock is None else Stream(selector, sock, on_data, on_end, connected=False)

@@ -1,4 +1,4 @@
-"""Armed triggers: after which effect the node stops and waits for its supervisor."""
+"""Triggers, which suspend a node after a matching effect until its supervisor resumes it."""
 
 from __future__ import annotations
 
@@ -33,17 +33,17 @@ class Triggers:
         return bool(self._armed)
 
     def arm(self, trigger: str, effect: str, where: Mapping[str, Json], skip: int) -> None:
-        """Have the `skip + 1`-th effect of that name (`send vote`) whose fields hold `where` fire."""
+        """Fire at the `skip + 1`-th effect with that label (`send vote`) whose fields match `where`."""
         self._armed[trigger] = _Armed(effect, where, skip)
 
     def disarm(self, trigger: str) -> None:
-        """Forget a trigger, if it is armed."""
+        """Remove a trigger, if it is armed."""
         self._armed.pop(trigger, None)
 
     def performed(self, effect: Effect) -> str | None:
-        """Count an effect; return the trigger that it fires, which is spent thereby.
+        """Count an effect. Disarm and return the trigger that it fires, if any.
 
-        Of several that would fire the one armed first does; the others stay armed.
+        If several match, the one armed first fires and the others stay armed.
         """
         if not self._armed:
             return None

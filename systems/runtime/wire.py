@@ -1,8 +1,8 @@
-"""Lines and envelopes: JSON in and out of a node, and what counts as a message.
+"""The wire format of messages, and its validation.
 
-An envelope is `{"src", "dest", "body"}` on one line; its body is an object whose `type` is a string
-and whose `msg_id` and `in_reply_to`, where it has them, are integers. Everything else is garbage,
-which closes the connection it came on and never reaches the node, so a node may rely on this much.
+An envelope is `{"src", "dest", "body"}` on one line. Its body is an object whose `type` is a string and whose
+`msg_id` and `in_reply_to`, if present, are integers. Any other line closes its connection and never reaches
+the node, so a node may rely on this format.
 """
 
 from __future__ import annotations
@@ -27,16 +27,16 @@ DEEPEST = 100
 
 
 def credential(secret: str, name: str) -> str:
-    """Return the token with which `name` shows that it is who it says; it fits no other name."""
+    """Return the token that authenticates `name`. It is valid for no other name."""
     return hmac.new(secret.encode(), name.encode("utf-8", "surrogatepass"), "sha256").hexdigest()
 
 
 class GarbageError(ValueError):
-    """A line that is not a message; the text says why."""
+    """A line that is not a valid message."""
 
 
 class Envelope(NamedTuple):
-    """One message with both its ends."""
+    """A message with its sender and recipient."""
 
     src: str
     dest: str
@@ -44,11 +44,7 @@ class Envelope(NamedTuple):
 
 
 def decode(line: bytes) -> Json:
-    """Return the JSON value on a line.
-
-    Raises:
-        GarbageError: it is not JSON, or too deep to handle.
-    """
+    """Return the JSON value on a line. Raise GarbageError if it is not JSON or is nested too deeply."""
     try:
         return parse(line.decode())
     except (ValueError, RecursionError) as error:
@@ -56,11 +52,7 @@ def decode(line: bytes) -> Json:
 
 
 def as_envelope(value: Json) -> Envelope:
-    """Return the message that a decoded line is.
-
-    Raises:
-        GarbageError: it is not an envelope.
-    """
+    """Return a decoded line as an envelope, or raise GarbageError."""
     if type(value) is not dict:
         raise GarbageError("not an envelope")
     src, dest, body = value.get("src"), value.get("dest"), value.get("body")
@@ -75,7 +67,7 @@ def as_envelope(value: Json) -> Envelope:
 
 
 def depth_exceeds(value: Json, limit: int) -> bool:
-    """Tell whether lists and objects nest deeper than `limit` levels."""
+    """Return whether lists and objects nest deeper than `limit` levels."""
     level = [value]
     for _ in range(limit + 1):
         inner: list[Json] = []
@@ -91,18 +83,14 @@ def depth_exceeds(value: Json, limit: int) -> bool:
 
 
 def client_envelope(line: bytes) -> Envelope:
-    """Return the message on a client's line.
-
-    Raises:
-        GarbageError: it is not one.
-    """
+    """Return the message on a client's line, or raise GarbageError."""
     value = decode(line)
     if line.count(b"[") + line.count(b"{") > DEEPEST and depth_exceeds(value, DEEPEST):
         raise GarbageError(f"nested deeper than {DEEPEST} levels")
     if b"\\u" in line:
         try:
             json.dumps(value, ensure_ascii=False).encode()
-        except UnicodeEncodeError as error:  # half of a surrogate pair, which no file or hash takes
+        except UnicodeEncodeError as error:  # a lone surrogate, which can't be written or hashed
             raise GarbageError("text that is no Unicode") from error
     return as_envelope(value)
 

@@ -1,9 +1,9 @@
-"""A key-value store in shards, which move between groups of replicas while it serves.
+"""A sharded key-value store whose shards move between replica groups while it serves.
 
-- `placement.py`: who gets which shard
-- `shard_map.py`: the map of that, replicated by Raft
-- `shards.py`: what a group replicates: the shards that it serves, and those on their way to another one
-- `replica.py`: a server of a group: it serves the keys that are there, and hands shards over
+- `placement.py`: the assignment of shards to groups
+- `shard_map.py`: that assignment, replicated by Raft
+- `shards.py`: a group's state machine, with the shards that it serves and those that it is handing over
+- `replica.py`: a server of a group, which serves its keys and hands shards over
 """
 
 from .system import ShardedKv

@@ -22,7 +22,7 @@ class OldOwnerServes(Replica):
 
 
 class DedupeNotMoved(Replica):
-    """S2: a shard moves without the answers to its clients. Who asks again is served again."""
+    """S2: a shard moves without its clients' cached answers, so a retry is applied again."""
 
     def sessions_to_move(self) -> dict[str, Json]:
         """Send none (removes: the new owner recognises what the old one carried out)."""
@@ -38,7 +38,7 @@ class TakesEveryCopy(Shards):
 
 
 class LateCopyTaken(Replica):
-    """S3: a handover that comes late, or twice, brings a shard back that has gone on since."""
+    """S3: a late or duplicated handover brings back a shard that has since moved on."""
 
     machine = TakesEveryCopy
 
@@ -53,7 +53,7 @@ class OnePointAGroup(ShardMap):
 
 
 class NoVirtualNodes(MapServer):
-    """S4: groups are hashed onto the ring as they are, so their shares are as unequal as chance has it."""
+    """S4: each group has a single point on the ring, so their shares are randomly unequal."""
 
     machine = OnePointAGroup
 

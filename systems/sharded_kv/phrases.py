@@ -1,4 +1,4 @@
-"""The messages and notes of moving shards in words; those of its groups are Raft's."""
+"""Descriptions of the messages and notes of shard moves. All others are Raft's."""
 
 from __future__ import annotations
 
@@ -13,11 +13,7 @@ QUIET = raft.QUIET
 
 
 def message(body: Mapping[str, Any]) -> tuple[str, str]:
-    """Return the family of a message, and the message in words.
-
-    Raises:
-        KeyError: it is none of theirs.
-    """
+    """Return a message's family and description. Raise KeyError for an unknown message."""
     if body["type"] == "shard_map":
         return f"map {body['number']}", f"tells {{to}} shard map {body['number']}"
     if body["type"] == "shard":
@@ -31,11 +27,7 @@ def message(body: Mapping[str, Any]) -> tuple[str, str]:
 
 
 def note(kind: str, fields: Mapping[str, Any]) -> str:
-    """Return a note in words.
-
-    Raises:
-        KeyError: it is none of those that have words.
-    """
+    """Return a note's description. Raise KeyError for an unknown note."""
     if kind == "owns":
         shards = ", ".join(str(shard) for shard, _ in fields["shards"]) or "none"
         return f"serves shards of {fields['group']}: {shards}"

@@ -1,12 +1,12 @@
-"""Who gets which shard: consistent hashing with virtual nodes (DeCandia et al. 2007, "Dynamo").
+"""Shard placement by consistent hashing with virtual nodes (DeCandia et al. 2007, "Dynamo").
 
-Keys are hashed onto a ring (section 4.2). The ring is cut into equal arcs once and for all, and each arc is a
-virtual node: a shard, which some group owns (section 6.2, strategy 3). So a key never changes its shard, and
-a shard moves as a whole.
+Keys are hashed onto a ring (section 4.2). The ring is cut into fixed, equal arcs. Each arc is a virtual node:
+a shard, owned by one group (section 6.2, strategy 3). So a key never changes its shard, and a shard moves as
+a whole.
 
-All groups have equally many shards, give or take one. A group that joins takes shards from the others until
-that is so again; those of one that leaves go to whoever has fewest. Nothing else moves (Karger et al. 1997,
-monotonicity). With `hash(key) % groups` in its place nearly every key would.
+All groups have the same number of shards, give or take one. A group that joins takes shards from the others
+until that holds again. The shards of a group that leaves go to the groups with the fewest. Nothing else moves
+(Karger et al. 1997, monotonicity), whereas `hash(key) % groups` would move nearly every key.
 """
 
 from collections.abc import Sequence
@@ -44,6 +44,6 @@ def groups_of(members: Sequence[Member]) -> list[str]:
 
 
 def first_map(members: Sequence[Member]) -> tuple[int, list[str], list[str]]:
-    """Return the number, the groups and the owners that a system begins with: everyone can work them out."""
+    """Return the initial map's number, groups and owners, which every member can compute."""
     groups = groups_of(members)
     return 1, groups, share_out([""] * SHARDS, groups)

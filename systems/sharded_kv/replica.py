@@ -1,14 +1,13 @@
-"""A replica of a group: it serves the keys that are there, and moves shards to where the map wants them.
+"""A replica of a group, which serves the group's keys and moves shards as the map directs.
 
-Whatever changes who serves a shard goes through the log of the group (`shards.py` has what it does there).
-The leader proposes it:
+Every change of ownership goes through the group's log (`shards.py` applies it). The leader proposes:
 
-    adopt   a newer map was heard of: give up what belongs elsewhere now
+    adopt   a newer map has arrived: give up the shards that now belong elsewhere
     take    a shard has arrived
-    forget  a shard that was given up has arrived
+    forget  a shard that was given up has reached its new owner
 
-With a shard go the newest answers to clients. Who has lost an answer asks again, perhaps only when the shard
-is elsewhere, and its operation must not take effect twice (Ongaro's thesis, 6.3).
+The clients' newest answers move with a shard. A client that lost an answer may retry after the move, and its
+operation must not take effect twice (Ongaro's thesis, 6.3).
 """
 
 from .. import Json, Request
@@ -35,7 +34,6 @@ class Replica(RaftNode):
                 self.state_machine.take(shard, 1, {})
 
     def started(self) -> None:
-        """Come up, and hand over from now on."""
         super().started()
         self.note_owned()
         self.timer("hand_over", delay=self.settings["retry"])
@@ -53,9 +51,9 @@ class Replica(RaftNode):
     # What the leader proposes.
 
     def propose_own(self, kind: str, **fields: Json) -> None:
-        """Have the group do something with its shards, if this server leads it and is not at it already.
+        """Propose a shard command, if this server leads and the same one is not still pending.
 
-        All is said again until it is done: with an entry each time, a slow log would never catch up.
+        Messages are repeated until they take effect. With an entry for each, a slow log would never catch up.
         """
         what = kind, fields.get("shard")
         if self.leadership is not None and self.proposed.get(what, (0, 0)) <= (self.term, self.applied_index):
@@ -91,7 +89,7 @@ class Replica(RaftNode):
         return {client: list(newest) for client, newest in self.sessions.items()}
 
     def on_shard(self, src: str, handover: dict[str, Json]) -> None:
-        """Take a shard, and say so only when the group's log has it."""
+        """Take a shard, and acknowledge it only once the group's log has it."""
         shard, turn = handover["shard"], handover["turn"]
         if self.state_machine.is_new(shard, turn):
             self.propose_own("take", **handover)
@@ -103,10 +101,10 @@ class Replica(RaftNode):
         if shard in self.state_machine.leaving:
             self.propose_own("forget", shard=shard, turn=turn)
 
-    # What the group does when that is committed.
+    # Applying committed commands.
 
     def execute(self, command: Json) -> None:
-        """Do what the group decided about its shards, which no client asked for; note what clients did."""
+        """Apply the group's own shard commands, and note the client operations that take effect."""
         match command:
             case [None, _, {"type": kind, "fields": fields}, _]:
                 getattr(self, f"do_{kind}")(**fields)
@@ -125,7 +123,7 @@ class Replica(RaftNode):
     def do_take(
         self, shard: int, turn: int, content: Json, sessions: dict[str, Json], number: int, owners: list[str]
     ) -> None:
-        """Serve a shard, know what its clients were answered, and hand it on if it belongs elsewhere."""
+        """Serve a shard, merge its clients' answers, and hand it on if it belongs elsewhere."""
         self.state_machine.take(shard, turn, content)
         for client, (msg_id, answer) in sessions.items():
             if not self.was_executed(client, msg_id):
@@ -133,11 +131,11 @@ class Replica(RaftNode):
         self.do_adopt(number, owners)
 
     def do_forget(self, shard: int, turn: int) -> None:
-        """Drop what has arrived."""
+        """Drop a shard that its new owner has received."""
         self.state_machine.forget(shard, turn)
         self.note("handed-over", shard=shard, turn=turn)
 
     def note_owned(self) -> None:
-        """Say which shards the group serves, and in which turn of each."""
+        """Note which shards the group serves, with the turn of each."""
         turns = [[shard, self.state_machine.turns[shard]] for shard in sorted(self.state_machine.served)]
         self.note("owns", group=self.me.group, shards=turns)

@@ -1,10 +1,10 @@
 """The shard map: which group owns which shard, as a state machine that Raft replicates.
 
-    {"type": "join" | "leave", "group"}    join_ok, leave_ok; harmless if it is so already
-    {"type": "shard_map"}                  shard_map_ok {"number", "owners"}: the owner of each shard in turn
+    {"type": "join" | "leave", "group"}    join_ok, leave_ok; idempotent
+    {"type": "shard_map"}                  shard_map_ok {"number", "owners"}: the owner of each shard
 
-The map says where shards belong, and the groups bring them there (`replica.py`). They don't need the newest
-map to be right, only to know in the end where shards go. The higher number is the newer map.
+The map assigns the shards, and the groups move them (`replica.py`). Groups need the newest map only for
+progress, not for safety. A higher number is a newer map.
 """
 
 from .. import PRECONDITION_FAILED, Json, Request
@@ -24,11 +24,10 @@ class ShardMap:
         self.owners = [""] * SHARDS
 
     def is_read(self, command: Body) -> bool:
-        """Tell whether a command leaves the map as it is."""
         return command["type"] not in ("join", "leave")
 
     def apply(self, command: Body, at: int) -> dict[str, Json]:
-        """Let a group join or leave, or tell the map."""
+        """Let a group join or leave, or return the map."""
         del at
         kind, group = command["type"], str(command.get("group"))
         if kind == "shard_map":
@@ -47,11 +46,9 @@ class ShardMap:
         return share_out(self.owners, self.groups)
 
     def snapshot(self) -> Json:
-        """Return the state as a JSON value."""
         return [self.number, self.groups, self.owners]
 
     def restore(self, snapshot: Json) -> None:
-        """Take over the state that `snapshot` returned."""
         self.number, self.groups, self.owners = snapshot
 
 
@@ -63,12 +60,11 @@ class MapServer(RaftNode):
     administration = (*RaftNode.administration, "join", "leave")
 
     def setup(self) -> None:
-        """Begin with all groups that there are, as these do themselves."""
+        """Start with the same initial map that the groups compute."""
         super().setup()
         self.state_machine.restore(first_map(self.members))
 
     def started(self) -> None:
-        """Come up, and tell the map from now on."""
         super().started()
         self.note_placed(self.state_machine.owners)
         self.timer("publish", delay=self.settings["publish"])
@@ -81,7 +77,7 @@ class MapServer(RaftNode):
         self.timer("publish", delay=self.settings["publish"])
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
-        """Send who asks for a key to a replica of its group. What is about the map, answer as a leader."""
+        """Redirect key operations to a replica of the key's group, and serve map operations."""
         kind, group = operation["type"], operation.get("group")
         if kind in OPERANDS:
             owner = self.state_machine.owners[shard_of(operation.get("key"))]
@@ -99,6 +95,6 @@ class MapServer(RaftNode):
             self.note_placed(before)
 
     def note_placed(self, before: list[str]) -> None:
-        """Say where shards belong now, and where they did before."""
+        """Note the new placement and the previous one."""
         known = self.state_machine
         self.note("placed", number=known.number, groups=known.groups, owners=known.owners, before=before)

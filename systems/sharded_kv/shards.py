@@ -1,11 +1,11 @@
-"""What the replicas of a group replicate: the shards that they serve, and those that they hand over.
+"""A group's replicated state machine: the shards that it serves, and those that it is handing over.
 
-A shard is somewhere exactly once, like a token. A group that gives one up stops serving it *at a place in
-its log*, so that nothing later in that log changes it, and keeps what it held until the new owner has it.
-That one serves it from the place in *its* log where it took it. So this is right whatever map anybody knows.
+A shard has at most one owner, like a token. A group stops serving a shard *at a position in its log*, so no
+later entry changes it, and keeps the data until the new owner has it. The new owner serves it from the
+position in *its* log where it took it. So safety does not depend on which map any member knows.
 
-Each shard counts its turns. Handovers come late and twice, and only one with a higher turn than the group has
-seen is new: an old copy would bring back a shard that has gone on since.
+Each shard has a turn number that counts its moves. Handovers may be late or duplicated, so a group takes only
+one with a higher turn than it has seen. An old copy would bring back a shard that has since moved on.
 """
 
 from .. import TEMPORARILY_UNAVAILABLE, Json, KeyValueMachine
@@ -25,7 +25,6 @@ class Shards:
         self.leaving: dict[int, tuple[str, Json]] = {}  # to which group, and what it holds
 
     def is_read(self, command: Body) -> bool:
-        """Tell whether an operation changes nothing."""
         return bool(command["type"] == "read")
 
     def apply(self, command: Body, at: int) -> dict[str, Json]:
@@ -57,7 +56,6 @@ class Shards:
             self.served[shard].restore(content)
 
     def is_new(self, shard: int, turn: int) -> bool:
-        """Tell whether a handover is none that was taken before."""
         return turn > self.turns[shard]
 
     def forget(self, shard: int, turn: int) -> None:
@@ -66,13 +64,11 @@ class Shards:
             self.leaving.pop(shard, None)
 
     def snapshot(self) -> Json:
-        """Return the state as a JSON value."""
         served = [[shard, self.served[shard].snapshot()] for shard in sorted(self.served)]
         leaving = [[shard, *self.leaving[shard]] for shard in sorted(self.leaving)]
         return [self.number, self.owners, self.turns, served, leaving]
 
     def restore(self, snapshot: Json) -> None:
-        """Take over the state that `snapshot` returned."""
         self.number, self.owners, turns, served, leaving = snapshot
         self.turns, self.served = list(turns), {}
         for shard, content in served:

@@ -1,4 +1,4 @@
-"""What the sharded store says about itself."""
+"""The `System` description of the sharded store."""
 
 from .. import KeyValueRequests, NotePattern, Role, System, Up
 from ..raft import RaftSystem

@@ -5,10 +5,10 @@ from .participant import Participant
 
 
 class TimeoutTransitions(Participant):
-    """T7: whoever misses the coordinator decides for itself: commit if it was told to get ready."""
+    """T7: a participant that loses the coordinator decides alone, and commits if it is committable."""
 
     def up(self, txn: str) -> list[str]:
-        """Count on the coordinator alone (removes: who decides first takes all others into its own state)."""
+        """Ignore other participants (removes: the leader first moves all others to its state)."""
         return [each for each in super().up(txn) if each in (self.sites[0], self.name)]
 
 
@@ -16,7 +16,7 @@ class RejoinAfterCrash(Participant):
     """T8: a participant that crashed goes on as if it had been there all the time."""
 
     def started(self) -> None:
-        """Take part again (removes: who was down asks, since the others may have decided without it)."""
+        """Take part again (removes: a restarted site only asks, since the others may have decided)."""
         super().started()
         self.recovering = []
 

@@ -1,4 +1,4 @@
-"""The coordinator: that of two-phase commit, with a phase between the last yes and the commit."""
+"""The coordinator of three-phase commit, which adds a phase between the last yes vote and the commit."""
 
 from .. import ABORT, Json, Request
 from ..two_phase_commit.coordinator import Coordinator as TwoPhaseCoordinator
@@ -9,29 +9,28 @@ class Coordinator(Site, TwoPhaseCoordinator):
     """Collects votes, and then leads the transaction to its end, as any participant could."""
 
     def setup(self) -> None:
-        """Know of no transaction."""
         super().setup()
         self.voted_for: dict[str, tuple[Request, list[Json]]] = {}  # all said yes, and nothing is decided
 
     def commit(self, txn: str) -> None:
-        """Write down that all voted yes, before anybody hears of it."""
+        """Persist that all voted yes, then start the extra phase."""
         request, actions, _ = self.voting.pop(txn)
         self.out[txn] = set(self.others).difference(self.owners(actions))
         self.persist("yes", txn=txn, request=request, actions=actions)
         self.lead(txn)
 
     def wrote_yes(self, txn: str, request: Request, actions: list[Json]) -> None:
-        """Be the first that is ready to commit."""
+        """Become the first committable site."""
         self.voted_for[txn] = request, actions
         self.committable.add(txn)
         self.timer("settle", txn, delay=self.settings["retry"])
 
     def undecided(self) -> list[str]:
-        """Return what is being voted on, and what all have voted for."""
+        """Return the transactions that are collecting votes, or have all votes but no decision."""
         return [*self.voting, *self.voted_for]
 
     def outcome_of(self, txn: str) -> str | None:
-        """Presume that what one knows nothing of was aborted: nobody was ever told to get ready."""
+        """Presume that an unknown transaction was aborted: no site was ever made committable."""
         if txn in self.undecided():
             return None
         return "commit" if txn in self.committed else "abort"
@@ -46,12 +45,11 @@ class Coordinator(Site, TwoPhaseCoordinator):
             self.resolve(txn, outcome)
 
     def resolve(self, txn: str, outcome: str) -> None:
-        """Write a decision down before anybody hears of it."""
+        """Persist a decision before sending it."""
         request, actions = self.voted_for[txn]
         self.persist(outcome, txn=txn, request=request, actions=actions)
 
     def wrote_commit(self, txn: str, request: Request, actions: list[Json]) -> None:
-        """Go on as in two-phase commit."""
         del self.voted_for[txn]
         super().wrote_commit(txn, request, actions)
 

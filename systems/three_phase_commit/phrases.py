@@ -1,4 +1,4 @@
-"""The messages and notes of three-phase commit in words."""
+"""Descriptions of the messages and notes of three-phase commit."""
 
 from __future__ import annotations
 
@@ -31,11 +31,7 @@ def _outcome(body: Mapping[str, Any]) -> str:
 
 
 def note(kind: str, fields: Mapping[str, Any]) -> str:
-    """Return a note in words.
-
-    Raises:
-        KeyError: it is none of theirs.
-    """
+    """Return a note's description. Raise KeyError for an unknown note."""
     return NOTES[kind](fields)
 
 
@@ -45,4 +41,4 @@ NOTES: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
 }
 
 QUIET = frozenset({"voted"})
-"""What messages tell as well."""
+"""Notes that duplicate messages."""

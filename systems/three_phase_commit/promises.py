@@ -1,4 +1,4 @@
-"""What only three-phase commit promises: nobody who stays up is ever left in doubt."""
+"""The liveness promise of three-phase commit: a participant that stays up is never left in doubt."""
 
 from collections.abc import Iterator, Mapping
 from itertools import pairwise
@@ -12,18 +12,18 @@ BOUND = 5 * SECOND
 
 
 class NeverBlocks(Promise):
-    """A participant that voted yes, and stays up, learns the outcome soon, whoever else is gone."""
+    """A participant that voted yes, and stays up, learns the outcome soon, whichever other sites are down."""
 
     name = "never-blocks"
     summary = "participants that stay up never wait for one that is gone"
     reads = {"voted": {"txn": str, "yes": bool}, "decided": {"txn": str}}
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Find those that waited too long although nothing more happened."""
+        """Yield the participants that stayed in doubt too long with no new disturbance."""
         for voted, until in doubts(run):
             since = [each for each in run.disturbances if voted.time <= each.time < until]
             if any(voted.node in each.silent for each in since):
-                continue  # who crashed itself may have to wait for the others
+                continue  # a participant that crashed may have to wait for the others
             quiet = max(b - a for a, b in pairwise([voted.time, *(each.time for each in since), until]))
             if quiet > BOUND:
                 yield Broken(
@@ -34,7 +34,6 @@ class NeverBlocks(Promise):
                 )
 
     def measure(self, run: Run) -> Mapping[str, float]:
-        """Tell how long the longest doubt was."""
         return {
             "longest doubt (s)": max((until - voted.time for voted, until in doubts(run)), default=0) / SECOND
         }

@@ -1,4 +1,4 @@
-"""What three-phase commit says about itself."""
+"""The `System` description of three-phase commit."""
 
 from .. import ABORT, NotePattern, Role, System, Transactions, Up
 from .bugs import BUGS
@@ -7,7 +7,7 @@ from .participant import Participant
 
 
 class ThreePhaseCommit(System):
-    """Transactions that are committed by all or by none, and wait for nobody who has crashed."""
+    """Transactions that are committed by all or by none, and never block on a crashed site."""
 
     name = "three-phase-commit"
     summary = "three-phase commit with its termination protocol (Skeen 1981)"
@@ -25,5 +25,5 @@ class ThreePhaseCommit(System):
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Serve while everybody is there: any transaction may need any participant, and clients the first."""
+        """Require all members: clients need the coordinator, and a transaction may need any participant."""
         return up.coordinator.all and up.participant.all

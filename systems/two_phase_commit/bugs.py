@@ -35,14 +35,13 @@ class AbortAfterYes(Participant):
     """T3: a participant that hears no outcome for a while aborts by itself, though it has voted yes."""
 
     def when_vote(self, txn: str) -> None:
-        """Ask after the outcome a few times, then give up (removes: whoever voted yes can't abort)."""
+        """Ask for the outcome a few times, then abort (removes: no abort after a yes vote)."""
         asked = self.asked[txn] = self.asked.get(txn, 0) + 1
         if asked > PATIENCE and txn in self.prepared:
             self.persist("outcome", txn=txn, outcome="abort")
         super().when_vote(txn)
 
     def setup(self) -> None:
-        """Count how often the outcome of a transaction was asked after."""
         super().setup()
         self.asked: dict[str, int] = {}
 
@@ -52,17 +51,17 @@ PATIENCE = 3
 
 
 class NoRecovery(Coordinator):
-    """T5: a participant in doubt never learns what became of its transaction, and holds its cells."""
+    """T5: a participant in doubt never learns the outcome, and keeps its cells locked."""
 
     def answer_in_doubt(self, participant: str, txn: str) -> None:
-        """Stay silent (removes: what has no commit record was aborted, and is told so)."""
+        """Don't answer (removes: a transaction without a commit record is reported as aborted)."""
 
 
 class TrustsAnyPeer(Participant):
-    """X1: whoever sends a participant what the coordinator would send is taken for the coordinator."""
+    """X1: a participant treats any client's message as the coordinator's."""
 
     def receive_request(self, client: str, body: Body) -> None:
-        """Believe a client (removes: a client can only ask)."""
+        """Trust a client (removes: a client's message is always a request)."""
         self.step(Received(self.of_role("coordinator")[0], body), self.clock)
 
 
@@ -105,7 +104,7 @@ BUGS = (
         verdicts=("LIVE",),
         changes={"coordinator": NoRecovery},
         plan="no-recovery.json",
-        # On real processes nobody knows for certain that nothing kept the system from answering.
+        # On real processes, something outside the test may have kept the system from answering.
         options={"time_limit": 12, "on": "sim"},
     ),
     Bug(

@@ -1,8 +1,8 @@
 """The coordinator of two-phase commit with presumed abort (Mohan & Lindsay 1983, section 3).
 
-It asks every participant of a transaction to prepare. If all vote yes in time it writes a commit record,
-and that record is the decision. Aborts are not written down: what has no commit record was aborted, and
-whoever asks after it is told so. A commit record is needed until all participants have acknowledged.
+It asks every participant of a transaction to prepare. If all vote yes in time it writes a commit record, and
+that record is the decision. Aborts are not logged: a transaction without a commit record is reported as
+aborted. A commit record is needed until all participants have acknowledged.
 """
 
 from .. import ABORT, Json, Node, Request
@@ -12,9 +12,8 @@ class Coordinator(Node):
     """Decides transactions."""
 
     def setup(self) -> None:
-        """Know of no transaction."""
-        self.voting: dict[str, tuple[Request, list[Json], list[str]]] = {}  # ... and who has voted yes
-        self.committed: dict[str, list[str]] = {}  # who may not know yet that it was committed
+        self.voting: dict[str, tuple[Request, list[Json], list[str]]] = {}  # request, actions, yes voters
+        self.committed: dict[str, list[str]] = {}  # the participants that have not acknowledged
 
     # Phase 1: can everyone commit?
 
@@ -28,12 +27,12 @@ class Coordinator(Node):
         self.timer("votes_overdue", txn, delay=self.settings["vote_timeout"])
 
     def owners(self, actions: list[Json]) -> list[str]:
-        """Return who holds the cells of some actions: the last letter of its name says it of each."""
+        """Return the participants that own these actions' cells, by the last letter of each cell's name."""
         all_of_them = self.of_role("participant")
         return sorted({all_of_them[ord(cell[-1:] or "0") % len(all_of_them)] for _, cell, _ in actions})
 
     def on_vote(self, src: str, txn: str, yes: bool, results: list[Json]) -> None:
-        """Count a vote. One for a transaction that was decided is a question after the outcome."""
+        """Count a vote. A vote for a decided transaction is a query for its outcome."""
         if txn not in self.voting:
             self.answer_in_doubt(src, txn)
             return
@@ -47,14 +46,14 @@ class Coordinator(Node):
             self.commit(txn)
 
     def when_votes_overdue(self, txn: str) -> None:
-        """Abort what is not decided in time: nobody may wait for a participant that is down."""
+        """Abort an undecided transaction, so that a participant that is down blocks no others."""
         if txn in self.voting:
             self.abort(txn)
 
     # Phase 2: tell everyone.
 
     def commit(self, txn: str) -> None:
-        """Write the decision down before anybody hears of it."""
+        """Persist the decision before sending it."""
         request, actions, _ = self.voting.pop(txn)
         self.persist("commit", txn=txn, request=request, actions=actions)
 
@@ -79,11 +78,10 @@ class Coordinator(Node):
                 self.persist("end", txn=txn)
 
     def wrote_end(self, txn: str) -> None:
-        """Nobody will ask after it."""
         del self.committed[txn]
 
     def abort(self, txn: str) -> None:
-        """Tell everyone once, and write nothing: an abort is what is presumed."""
+        """Send the abort once, and log nothing: abort is presumed."""
         request, actions, voted = self.voting.pop(txn)
         self.note("decided", txn=txn, outcome="abort", yes=sorted(voted), of=self.owners(actions))
         self.send(self.owners(actions), "decision", txn=txn, outcome="abort")

@@ -1,8 +1,8 @@
 """A participant of two-phase commit (Gray & Lamport 2006, section 3).
 
 It votes yes only when its share of the transaction is on disk, and gives up its right to abort with that
-vote. From then on it is in doubt and holds the cells of the transaction, however long it takes to learn the
-outcome. A transaction that needs a held cell is voted down at once, so nobody waits and nothing deadlocks.
+vote. It is then in doubt, and locks the transaction's cells until it learns the outcome. A transaction that
+needs a locked cell gets a no vote at once, so there is no waiting and no deadlock.
 """
 
 from .. import Json, Node, act, fits
@@ -12,7 +12,6 @@ class Participant(Node):
     """Holds cells, and changes those of a transaction together with all others or not at all."""
 
     def setup(self) -> None:
-        """Begin with empty cells."""
         self.cells: dict[str, Json] = {}
         self.prepared: dict[
             str, tuple[dict[str, Json], list[Json]]
@@ -20,7 +19,7 @@ class Participant(Node):
         self.outcomes: dict[str, str] = {}
 
     def on_prepare(self, src: str, txn: str, key: Json, actions: list[Json]) -> None:
-        """Run the actions on the side and vote."""
+        """Run the actions on a copy of the cells, and vote."""
         if txn in self.outcomes or txn in self.prepared:
             return
         values = {f"{key}/{cell}": self.cells.get(f"{key}/{cell}") for _, _, cell, _ in actions}
@@ -37,13 +36,13 @@ class Participant(Node):
         self.prepare(txn, values, results)
 
     def refuse_to_prepare(self, coordinator: str, txn: str) -> None:
-        """Vote no, and forget the transaction: nobody can commit it any more."""
+        """Vote no, which aborts the transaction."""
         self.outcomes[txn] = "abort"
         self.note("voted", txn=txn, yes=False)
         self.send(coordinator, "vote", txn=txn, yes=False, results=[])
 
     def prepare(self, txn: str, values: dict[str, Json], results: list[Json]) -> None:
-        """Write down what a yes promises, before it is said."""
+        """Persist the prepared values before voting yes."""
         self.persist("prepared", txn=txn, values=values, results=results)
 
     def wrote_prepared(self, txn: str, values: dict[str, Json], results: list[Json]) -> None:
@@ -53,20 +52,20 @@ class Participant(Node):
         self.timer("vote", txn, delay=0)
 
     def when_vote(self, txn: str) -> None:
-        """Vote yes; said again, it asks after the outcome."""
+        """Vote yes. A repeated vote is a query for the outcome."""
         if txn in self.prepared:
             self.send(self.of_role("coordinator"), "vote", txn=txn, yes=True, results=self.prepared[txn][1])
             self.timer("vote", txn, delay=self.settings["retry"])
 
     def on_decision(self, src: str, txn: str, outcome: str) -> None:
-        """Carry a decision out once, and acknowledge it each time. An abort may come before the question."""
+        """Apply a decision once, and acknowledge it each time. An abort may overtake the prepare."""
         if txn in self.prepared:
             self.persist("outcome", txn=txn, outcome=outcome)
         self.outcomes.setdefault(txn, outcome)
         self.send(src, "done", txn=txn)
 
     def wrote_outcome(self, txn: str, outcome: str) -> None:
-        """Change the cells, or leave them, and let go of them."""
+        """Apply or discard the prepared values, and unlock the cells."""
         self.outcomes[txn] = outcome
         values, _ = self.prepared.pop(txn, ({}, []))
         self.cells.update(values if outcome == "commit" else {})

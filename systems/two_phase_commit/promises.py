@@ -1,4 +1,4 @@
-"""What only two-phase commit promises: whoever is in doubt waits for the coordinator, and for nobody else."""
+"""The liveness promise of two-phase commit: participants block only while the coordinator is unavailable."""
 
 from collections.abc import Iterator, Mapping
 
@@ -18,7 +18,7 @@ class BlocksOnlyWithoutCoordinator(Promise):
     reads = {"voted": {"txn": str, "yes": bool}, "decided": {"txn": str}}
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Find those that waited too long while the coordinator was there."""
+        """Yield the participants that stayed in doubt too long while the coordinator was reachable."""
         for voted, until in doubts(run):
             free = run.undisturbed(voted.time, until, "coordinator", voted.node)
             if free > BOUND:
@@ -30,7 +30,6 @@ class BlocksOnlyWithoutCoordinator(Promise):
                 )
 
     def measure(self, run: Run) -> Mapping[str, float]:
-        """Tell how long the longest doubt was."""
         return {
             "longest doubt (s)": max((until - voted.time for voted, until in doubts(run)), default=0) / SECOND
         }

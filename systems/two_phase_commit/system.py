@@ -1,4 +1,4 @@
-"""What two-phase commit says about itself."""
+"""The `System` description of two-phase commit."""
 
 from .. import ABORT, NotePattern, Role, System, Transactions, Up
 from .bugs import BUGS
@@ -18,7 +18,7 @@ class TwoPhaseCommit(System):
     variations = {"vote_timeout": (0.05,), "retry": (0.02, 0.5)}
     promises = ("strict-serializable", "atomic-commitment", "./promises.py:BlocksOnlyWithoutCoordinator")
     tolerates = (*System.tolerates, "reorder", "clock-jump", "clock-skew")
-    clock_bound = 0.2  # of progress alone: decisions depend on no clock
+    clock_bound = 0.2  # for progress only: decisions depend on no clock
     recovery = 2.0
     progress = (NotePattern("decided", {"outcome": "commit"}),)
     milestones = {outcome: NotePattern("decided", {"outcome": outcome}) for outcome in ("commit", "abort")}
@@ -26,5 +26,5 @@ class TwoPhaseCommit(System):
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Serve only while everybody is there: any transaction may need any participant."""
+        """Require all members: any transaction may need any participant."""
         return up.coordinator.all and up.participant.all

@@ -1,8 +1,7 @@
-"""Seeded bugs: each is the node with exactly one rule removed.
+"""Seeded bugs of Raft: each is the node with exactly one rule removed.
 
-They show that the harness convicts real mistakes, each of which was made in a real system or is
-named in the literature. Each survives a run without faults. They override different methods, so
-any of them combine.
+They show that the harness detects real mistakes: each occurred in a real system or is described in the
+literature. Each passes a run without faults. They override different methods, so any can be combined.
 """
 
 from . import clients, elections, membership, replication, snapshots

@@ -1,4 +1,4 @@
-"""Mistakes towards clients: what a read may return, and what a retry does."""
+"""Seeded Raft bugs in reads and client retries."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class UnconfirmedRead(RaftNode):
-    """A read is answered at its commit index without asking whether one still leads."""
+    """A read is answered at its commit index without confirming leadership."""
 
     def is_confirmed(self, led: Leadership, read: PendingRead) -> bool:
         """Confirm at once (removes: the heartbeat round before a read, thesis 6.4)."""
@@ -20,10 +20,10 @@ class UnconfirmedRead(RaftNode):
 
 
 class LeaseWithoutMargin(RaftNode):
-    """A lease lasts as long, by the leader's clock, as voters have promised to wait by theirs."""
+    """A lease lasts the full election timeout, with no margin for clock drift."""
 
     def lease_duration(self) -> int:
-        """Trust all clocks to run alike (removes: the bound on their drift is taken off, thesis 6.4.1)."""
+        """Assume that clocks don't drift (removes: the margin for drift, thesis 6.4.1)."""
         return self.limits.election_minimum
 
 

@@ -1,4 +1,4 @@
-"""Mistakes in elections: who votes, for whom, and what of it is remembered."""
+"""Seeded Raft bugs in voting and its persistence."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ class ForgetVote(RaftNode):
 class SplitVoteWrite(RaftNode):
     """Term and vote are two writes, and only the first is waited for.
 
-    The vote is written when the term is durable, and that is also when the answer to the candidate
-    leaves. A crash between the two remembers that there was a term, but not who got the vote in it.
+    The vote is written when the term is durable, which is also when the answer to the candidate is sent.
+    After a crash between the two writes, the server has the term but has forgotten its vote.
     """
 
     def save_term_and_vote(self) -> None:
@@ -31,13 +31,13 @@ class SplitVoteWrite(RaftNode):
 
 
 class PrevoteRefreshesLeader(RaftNode):
-    """A granted pre-vote puts one's own election off, as word from a leader would.
+    """Granting a pre-vote resets the election timer, as a leader's message would.
 
-    A server that can send but not receive asks for ever, and nobody who could win stands.
+    A server that can send but not receive asks for ever, so no server that could win starts an election.
     """
 
     def grant_prevote(self, candidate: str, term: int) -> None:
-        """Grant it and wait anew (removes: a pre-vote changes nothing, thesis 9.6)."""
+        """Grant it and reset the timer (removes: a pre-vote changes nothing, thesis 9.6)."""
         super().grant_prevote(candidate, term)
         self.election_deadline = self.clock.steady + self.patience
 
@@ -69,7 +69,7 @@ BUGS = (
         verdicts=("ES", "LIN", "LC", "SMS", "LM"),
         changes={"server": SplitVoteWrite},
         plan="split-vote-write.json",
-        # Two servers have to stand in the first term, so nobody may be elected before the plan begins.
+        # Two servers must be candidates in the first term, so no election may finish before the plan starts.
         options={"time_limit": 10, "nodes": 3, "settings": {"election": [2.0, 2.2]}},
     ),
     Bug(
@@ -80,7 +80,7 @@ BUGS = (
         verdicts=("LC", "LIN", "SMS", "LM"),
         changes={"server": SkipLogCheck},
         plan="skip-log-check.json",
-        # The laggard has to reach the others, when they are back, before they stand themselves.
+        # The lagging server must reach the restarted ones before they start their own elections.
         options={"time_limit": 10, "nodes": 3, "settings": {"election": [0.9, 1.2]}},
     ),
     Bug(
@@ -91,7 +91,7 @@ BUGS = (
         verdicts=("LIVE",),
         changes={"server": PrevoteRefreshesLeader},
         plan="prevote-refreshes-leader.json",
-        # No answer for a while proves nothing on real processes.
+        # On real processes, a period without answers proves nothing.
         options={"time_limit": 16, "nodes": 5, "on": "sim"},
     ),
 )

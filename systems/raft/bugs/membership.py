@@ -1,4 +1,4 @@
-"""Mistakes in membership changes."""
+"""Seeded Raft bugs in membership changes."""
 
 from __future__ import annotations
 

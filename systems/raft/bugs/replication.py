@@ -1,4 +1,4 @@
-"""Mistakes in replication: what a follower takes, keeps and acknowledges, and what counts as committed."""
+"""Seeded Raft bugs in log replication and commitment."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class AckBeforeSync(RaftNode):
-    """A follower consents to entries before they are durable: a power cut takes them back."""
+    """A follower acknowledges entries before they are durable, so a power cut can lose them."""
 
     def acknowledgement_waits_for(self, match: int) -> int | None:
         """Wait for nothing (removes: figure 2's "updated on stable storage before responding")."""
@@ -36,21 +36,20 @@ class NoLeaderNoop(RaftNode):
 
 
 class AcceptStaleTerm(RaftNode):
-    """The request of an older term is taken like one of the current term.
+    """A request from an older term is accepted like one from the current term.
 
-    A deposed leader's entries, late on their way, overwrite those that the new leader has committed.
+    A deposed leader's delayed entries overwrite those that the new leader has committed.
     """
 
     def is_stale(self, term: int) -> bool:
-        """Take every request for a current one (removes: the refusal of older terms, 5.1)."""
+        """Treat every request as current (removes: the refusal of older terms, 5.1)."""
         return False
 
 
 class TruncateAlways(RaftNode):
-    """Entries replace whatever follows the one before them, even what is the same.
+    """A follower truncates its log at every append, even if nothing conflicts.
 
-    Where a message arrives again or late, with fewer entries than one that overtook it, the rest is
-    gone: entries that this follower acknowledged.
+    A duplicated or delayed message with fewer entries than a newer one deletes acknowledged entries.
     """
 
     def already_held(self, previous: int, entries: list[list[Json]]) -> int:
@@ -68,9 +67,9 @@ class KeepStaleTail(RaftNode):
 
 
 class CommitPastNew(RaftNode):
-    """A follower commits to the end of its own log, also what the message did not compare.
+    """A follower commits up to the end of its own log, including entries that the message did not match.
 
-    A heartbeat proves the log up to the entry that it names; behind that may stand a deposed leader's.
+    A heartbeat verifies the log only up to the entry that it names. Later entries may be a deposed leader's.
     """
 
     def follower_commit(self, leader_commit: int, last_new: int) -> int:

@@ -1,4 +1,4 @@
-"""Mistakes in snapshots: what may be forgotten for one, and what one has to hold."""
+"""Seeded Raft bugs in snapshots and log compaction."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ if TYPE_CHECKING:
 
 
 class CompactedIsConflict(RaftNode):
-    """What a snapshot stands for is taken for a conflict, and the log behind it is deleted.
+    """Compacted entries are treated as a conflict, and the log after the snapshot is deleted.
 
-    Entries that begin before the snapshot's end come in a late or repeated message; by then this
-    follower may have acknowledged more than that message brings.
+    A delayed or duplicated message can start before the snapshot's end. By then this follower may have
+    acknowledged more entries than that message contains.
     """
 
     def merge(self, previous: int, entries: list[list[Json]]) -> tuple[int | None, int]:
-        """Delete all that is left (removes: what is compacted can't conflict, 5.4 and 7)."""
+        """Delete the rest of the log (removes: compacted entries can't conflict, 5.4 and 7)."""
         base = self.log.base_index
         if not entries or previous >= base:
             return super().merge(previous, entries)
@@ -32,10 +32,10 @@ class CompactedIsConflict(RaftNode):
 
 
 class SnapshotDropsSuffix(RaftNode):
-    """A snapshot replaces the whole log, even one that holds all that it stands for, and more."""
+    """A snapshot replaces the whole log, even a log that extends past the snapshot."""
 
     def holds_snapshot(self, index: int, term: int) -> bool:
-        """Take every snapshot for news (removes: a log that goes on from it is retained, 7 and figure 13)."""
+        """Install every snapshot (removes: a log that extends it is retained, 7 and figure 13)."""
         return False
 
 
@@ -52,7 +52,7 @@ class SnapshotLogGap(RaftNode):
 
 
 class DedupeNotInSnapshot(RaftNode):
-    """A snapshot holds what the operations did, but not which ones it were."""
+    """A snapshot contains the effects of operations, but not the table that deduplicates them."""
 
     def snapshot_sessions(self) -> Mapping[str, tuple[int, Body]]:
         """Leave the sessions out (removes: they are part of the replicated state, thesis 6.3)."""
@@ -103,7 +103,7 @@ BUGS = (
             "nodes": 3,
             "workload": "kv",
             "rate": 50,
-            # A client gives up before real processes are back.
+            # Clients time out before real processes have restarted.
             "on": "sim",
             "settings": {"snapshot_after": 1, "election": [0.2, 0.4]},
         },
