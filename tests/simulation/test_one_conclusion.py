@@ -48,7 +48,7 @@ def test_a_seeded_bug_that_is_not_found_passes_nowhere(reasons):
         assert "The seeded bug ack-before-sync was not found in 3 runs" in reason
 
 
-@pytest.mark.slow
+@pytest.mark.nightly
 def test_a_long_search_that_misses_a_milestone_passes_nowhere(reasons):
     for reason in reasons(f"{HERE}/doubtful.py:DreamingSystem", 100):
         assert "No run saw an eclipse." in reason
