@@ -29,7 +29,7 @@ help:
 	@echo "make bench    the benchmarks; results are in docs/benchmarks.md"
 	@echo "make site     the documentation as a web site, in build/site"
 	@echo "make matrix   which seeded bugs are found, one try each; the tables go into docs/what-it-finds.md"
-	@echo "make rates    how often and how soon, twenty tries each: for a night; into the same page"
+	@echo "make rates    how often and how soon, twenty tries each: for a night"
 	@echo "make release REV=COMMIT  record a release in tests/releases, which later versions are held to"
 
 $(VENV)/bin/python:
@@ -80,7 +80,7 @@ matrix: $(VENV)/installed
 	$(BIN)/python benchmarks/matrix.py --publish
 
 rates: $(VENV)/installed
-	$(BIN)/python benchmarks/rates.py --publish
+	$(BIN)/python benchmarks/rates.py
 
 release: $(VENV)/bin/python
 	$(BIN)/python tests/releases/add.py $(REV)

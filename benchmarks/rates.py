@@ -1,11 +1,11 @@
 """How often random search finds each seeded bug, and how soon.
 
-    python benchmarks/rates.py [SYSTEM...] [--tries 20] [--seeds 1000] [--beside COMMAND] [--publish]
+    python benchmarks/rates.py [SYSTEM...] [--tries 20] [--seeds 1000] [--beside COMMAND]
 
 A try is a search of the kill matrix, with the same seeds. But it ends after --seeds and not after 60 s,
 so that any machine finds the same; it has one core, so that no seed behind the first failure is counted; and
 the controls are left to alarms.py. What is done is kept in --results, and the next call goes on if the
-code is the same. --publish puts the ten hardest bugs into docs/what-it-finds.md.
+code is the same.
 
 The last line is the median over the bugs of the seeds that a bug takes. With --beside, the `splitbrain`
 command of another installation makes the same tries. A median needs few seeds: --tries 3 --seeds 25.
@@ -24,7 +24,6 @@ from statistics import median
 from typing import TYPE_CHECKING, Any
 
 from machine import machine, peak_memory_mb
-from matrix import publish
 from one_core import search, side_by_side
 from splitbrain.errors import UsageError
 from splitbrain.matrix.matrix import Column, Results, searches
@@ -38,8 +37,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
 SIMULATED = [Column("sim")]
-PUBLISHED_LINES = 14
-"""The total, the head of the table, and the ten hardest bugs."""
 
 
 def carry_out(one: Search) -> BugSearchResult:
@@ -101,7 +98,6 @@ def main() -> int:
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--results", type=Path, default=Path("rates.jsonl"))
     parser.add_argument("--beside", type=Path, metavar="COMMAND", help="of another installation")
-    parser.add_argument("--publish", action="store_true", help="replace the table in docs/what-it-finds.md")
     asked = parser.parse_args()
     if asked.beside and not asked.beside.with_name("python").exists():
         parser.error(
@@ -129,8 +125,6 @@ def main() -> int:
     print(median_seeds(found, asked.seeds), flush=True)
     if asked.beside:
         print(beside(asked.beside, asked))
-    if asked.publish:
-        publish("rates", "".join(text.splitlines(keepends=True)[:PUBLISHED_LINES]))
     return 0
 
 

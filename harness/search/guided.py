@@ -1,7 +1,4 @@
-"""A Hypothesis strategy for cases, and the guided search by its former signature.
-
-Hypothesis is no dependency of splitbrain: this module is for property tests that have it anyway.
-"""
+"""A Hypothesis strategy for cases, and the guided search by its former signature."""
 
 from __future__ import annotations
 
