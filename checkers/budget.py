@@ -1,15 +1,15 @@
-"""Limits on time, memory and work, which every search looks at in its innermost loop.
+"""Limits on time, memory and work, which every search checks in its innermost loop.
 
-Searches that look at the clock only between steps don't stop when one step explodes (porcupine #44,
-knossos #6). So `spend` is cheap enough to be called for every configuration.
+Searches that check the clock only between steps don't stop when one step explodes (porcupine #44, knossos
+#6). So `spend` is cheap enough to be called for every configuration.
 
-A near-linear algorithm makes a dozen passes over a million calls, each a tight loop. Looking at the clock in
-every turn would cost more than the turn, and looking between passes comes seconds late. `Watch` looks every
-few thousand elements: a pass goes over *slices*, a generator checks the budget when it is asked for the next
-slice, and `itertools.chain` hands out the elements without any Python between them. Loops that aren't over a
-row count their turns. Sorting sorts slices first; merging them is a fraction of the work.
+A near-linear algorithm makes a dozen passes over a million calls, each a tight loop. Checking the clock in
+every iteration would cost more than the iteration, and checking between passes would be seconds late. `Watch`
+checks every few thousand elements: a pass iterates over *slices*, a generator checks the budget before each
+slice, and `itertools.chain` yields the elements with no Python code between them. Loops that aren't over a
+sequence count their iterations. Sorting sorts slices first; merging them is a fraction of the work.
 
-`Watch` counts no configurations, so an algorithm's result doesn't depend on how often it looked.
+`Watch` counts no configurations, so an algorithm's result doesn't depend on how often it checked.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 _CLOCK_EVERY = 256
 _MEMORY_EVERY = 0.01
-"""Seconds between two looks at the memory, each of which costs some microseconds."""
+"""Seconds between two memory checks, each of which costs some microseconds."""
 
 
 class BudgetExceeded(Exception):  # noqa: N818 - it ends a search, it isn't an error
@@ -37,19 +37,19 @@ class BudgetExceeded(Exception):  # noqa: N818 - it ends a search, it isn't an e
 
 
 class Progress:
-    """How far a check is, for whoever waits. It is looked at from another thread, so it holds plain data."""
+    """The progress of a check. Another thread reads it, so it holds plain data."""
 
     __slots__ = ("completed", "key", "keys", "ordered", "refuted", "watch")
 
     def __init__(self) -> None:
         self.key = self.keys = 0
-        """Which of how many keys is being decided."""
+        """The number of the key being decided, and the number of keys."""
         self.ordered = self.completed = 0
-        """Of so many completed operations so many are ordered."""
+        """How many of the completed operations are ordered."""
         self.refuted = False
-        """Whether what goes on is the search for few operations that show a contradiction."""
+        """Whether the check has failed and is now minimising the counterexample."""
         self.watch: Watch | None = None
-        """The near-linear algorithm that looked at the budget last."""
+        """The near-linear algorithm that last checked the budget."""
 
     def __str__(self) -> str:
         if self.refuted:
@@ -63,9 +63,9 @@ class Progress:
 
 
 class Budget:
-    """A deadline in seconds from now, a cap on this process's memory in megabytes, and one on work.
+    """A deadline in seconds from now, a limit on this process's memory in megabytes, and one on work.
 
-    Work is counted in configurations, so that where it ends doesn't depend on the machine. None is no limit.
+    Work is counted in configurations, so that this limit doesn't depend on the machine. None is no limit.
     """
 
     def __init__(
@@ -92,7 +92,7 @@ class Budget:
         """Count one configuration.
 
         Raises:
-            BudgetExceeded: a limit is reached (looked at every few hundred calls).
+            BudgetExceeded: a limit is reached. Time and memory are checked every few hundred calls.
         """
         self.spent += 1
         if self.spent >= self._most:
@@ -101,7 +101,7 @@ class Budget:
             self.check()
 
     def check(self) -> None:
-        """Look at the clock, and at the memory a hundred times a second.
+        """Check the clock, and at most a hundred times a second the memory.
 
         Raises:
             BudgetExceeded: a limit is reached.
@@ -115,11 +115,11 @@ class Budget:
         if limit is not None and now >= self._memory_due:
             self._memory_due = now + _MEMORY_EVERY
             if resident_megabytes() > limit:
-                self._memory_due = now  # whoever asks again is told again
+                self._memory_due = now  # so that the next call raises too
                 raise BudgetExceeded(f"the memory limit of {limit:g} MB")
 
     def charge(self, configurations: int) -> None:
-        """Count many configurations at once, and look at the clock and the memory.
+        """Count many configurations at once, and check the clock and the memory.
 
         Raises:
             BudgetExceeded: a limit is reached.
@@ -149,7 +149,7 @@ class Budget:
         return self._most - self.spent
 
     def part(self, configurations: int) -> Budget:
-        """Return a budget of that much work and no more than is left of this one, which ends with it."""
+        """Return a budget with this deadline and at most `configurations` of the remaining work."""
         left = None if self._configurations is None else self._configurations - self.spent
         share = Budget(None, self.max_memory_mb, self._clock)
         share.progress = self.progress
@@ -158,7 +158,7 @@ class Budget:
         return share
 
     def sooner(self, timeout: float | None) -> Budget:
-        """Return a budget that ends with this one, and after so many seconds at the latest."""
+        """Return a budget with this deadline, or one `timeout` seconds from now if that is earlier."""
         share = Budget(timeout, self.max_memory_mb, self._clock)
         share.progress = self.progress
         if self._deadline is not None and (share._deadline is None or self._deadline < share._deadline):
@@ -166,23 +166,23 @@ class Budget:
         return share
 
     def absorb(self, share: Budget) -> bool:
-        """Count what a part of this budget has spent; tell whether nothing is left now."""
+        """Count what a part of this budget has spent, and return whether a limit is now reached."""
         self.spent += share.spent
         self._memory_due = min(self._memory_due, share._memory_due)
         return self.ended
 
 
 SLICE = 4096
-"""Elements between two looks: some milliseconds."""
+"""Elements between two budget checks: some milliseconds of work."""
 SORTED = 1 << 15
-"""So many elements are sorted between two looks."""
+"""Elements that are sorted between two budget checks."""
 SAMPLES = 64
-"""A row of which so many elements, far from each other, are in order takes one pass to sort."""
+"""If this many evenly spaced elements of a list are in order, it is taken to be nearly sorted."""
 T = TypeVar("T")
 
 
 class Watch:
-    """Looks at the budget for one algorithm, and remembers how far the algorithm came."""
+    """Checks the budget for one algorithm, and tracks the algorithm's progress."""
 
     __slots__ = ("_all", "_budget", "_doing", "_done", "_turns")
 
@@ -192,21 +192,21 @@ class Watch:
         self._done = self._all = self._turns = 0
 
     def begin(self, doing: str, count: int = 0) -> None:
-        """Begin a pass of so many steps (none: it isn't counted). `doing` says it in the past tense."""
+        """Begin a pass of `count` steps (0: not counted). `doing` describes it in the past tense."""
         self._doing, self._done, self._all = doing, 0, count
         self._turns += 1
 
     def over(self, row: Sequence[T], doing: str) -> Iterable[T]:
-        """Begin a pass over a row, and yield its elements.
+        """Begin a pass over a sequence, and yield its elements.
 
         Raises:
-            BudgetExceeded: a limit is reached; so does every method that looks.
+            BudgetExceeded: a limit is reached. Every method that checks the budget may raise this.
         """
         count = len(row)
         if count > SLICE:
             self.begin(doing, count)
             return chain.from_iterable(self._slices(row))
-        # Of small keys there may be a million: no call is made that isn't needed.
+        # There may be a million small keys, so avoid every unneeded call.
         self._doing, self._done, self._all = doing, count, count
         self._turns += count + 1
         if self._turns >= SLICE:
@@ -214,7 +214,7 @@ class Watch:
         return row
 
     def part(self, row: Sequence[T]) -> Iterable[T]:
-        """Yield the elements of a row, which are steps of what was begun."""
+        """Yield the elements of a sequence, counting them as steps of the current pass."""
         if len(row) > SLICE:
             return chain.from_iterable(self._slices(row))
         self._done += len(row)
@@ -233,18 +233,18 @@ class Watch:
         self._budget.spend()
 
     def step(self) -> None:
-        """Count one step of what was begun, where it isn't over a row."""
+        """Count one step of a pass that is not over a sequence."""
         self._done += 1
         self.turn()
 
     def turn(self, count: int = 1) -> None:
-        """Count turns of a loop that aren't steps."""
+        """Count loop iterations that aren't steps of the pass."""
         self._turns += count
         if self._turns >= SLICE:
             self.look()
 
     def look(self) -> None:
-        """Look at the budget now."""
+        """Check the budget now."""
         self._turns = 0
         self._budget.progress.watch = self
         self._budget.check()
@@ -260,12 +260,12 @@ class Watch:
         self._turns += len(row)
 
     def progress(self) -> str:
-        """Say what the algorithm did last, and how far it came with it."""
+        """Describe the algorithm's current pass and how far it has got."""
         return f"{self._doing} ({self._done} of {self._all})" if self._all else self._doing
 
 
 def _is_nearly_sorted(row: Sequence[T], key: Callable[[T], Any] | None) -> bool:
-    """Tell whether elements far from each other are in order: such a row is sorted fast as it is."""
+    """Return whether evenly spaced elements are in order. Such a list sorts fast without slicing."""
     sample = row[:: len(row) // SAMPLES]
     keys: Sequence[Any] = sample if key is None else list(map(key, sample))
     return all(map(le, keys, keys[1:]))

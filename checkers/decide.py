@@ -1,7 +1,8 @@
-"""Decides a history as its data type needs it: one object after the other, or transactions as a whole.
+"""`check_history`, which selects the checker for a history's model and consistency level.
 
-Transactions whose dependencies can be inferred (`Model.dependencies`) are decided by those, at any isolation
-level. Everything else, and transactions of which an inference says nothing, is searched for a linearization.
+Transactions whose dependencies can be inferred (`Model.dependencies`) are decided from those, at any
+isolation level. Other histories, and transactions for which inference is inconclusive, are searched for a
+linearization.
 """
 
 from __future__ import annotations
@@ -59,12 +60,12 @@ def check_history(  # noqa: C901 - one branch for each way to decide
 ) -> CheckResult:
     """Decide whether a history has a consistency level, and prove it.
 
-    The level is linearizability unless the model is one of transactions, where that is called strict
-    serializability. `assume` is what holds of each register of transactions by itself
+    The default level is linearizability, which for transactional models is called strict serializability.
+    `assume` is a guarantee that each register of the transactions has by itself
     (`isolation/stated_order.py`). The other arguments are those of `check_linearizable`.
 
     Raises:
-        ModelMismatch: an operation has a shape that the model doesn't know, or it has no such level.
+        ModelMismatch: the model doesn't support an operation's shape, or the level.
         ModelError: the model contradicts itself.
     """
     model = to_decide(model)
@@ -164,7 +165,7 @@ def _check_workload(
 
 
 def _no_such_level(model: Model, level: str) -> str:
-    """Say which levels a data type has, where this is none of them."""
+    """Return the error message for a level that a data type does not support."""
     if level in OF_REGISTERS and not model.dependencies:
         return f"With --nil-reads or --method only {LINEARIZABLE} can be decided, not {level}."
     if model.dependencies:

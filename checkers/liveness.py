@@ -1,20 +1,21 @@
-"""Liveness: while enough of the cluster is healthy, whoever keeps asking is served within a bound.
+"""Checks bounded liveness: while enough of the cluster is healthy, waiting clients are served in time.
 
-"Eventually" can't be refuted by a finite history, so the promise has a number: in a span in which a large
-enough set of nodes was up, running, mutually connected and reachable by clients, some operation completes
-ok in every stretch as long as `bound` in whose second half somebody is always waiting. The first half is
-the time to notice a fault's end and to elect; the second is what a client that asks then must be given.
-It breaks in a *stall*, from a to b inside the span:
+A finite history can't refute "eventually", so the promise has a bound. Take a span in which enough nodes were
+up, running, mutually connected and reachable by clients. Some operation must complete ok in every interval of
+length `bound` during whose second half a client is always waiting. The first half is the time to notice that
+a fault has ended and to elect a leader; the second is the time to serve a client that asks then.
 
-- a is the span's start, or an operation completed ok at a; none did after a and before b, at least
-  `bound` later. An operation from before the span that is ok within half the bound says nothing either way:
-  its answer may have been under way already. Later, or if it was invoked in the span, it was served.
-- From bound / 2 before b to b there is always an operation open, but for pauses of at most bound / 20,
-  such as a client makes between two operations. So a load that ended is not taken for a system that did.
-  Operations that were refused, or whose client gave up, have waited until then.
+A violation is a *stall*, from a to b inside the span:
 
-Times are nanoseconds on the clock of the history. That the nodes were healthy can't be seen in a history: it
-is the caller's knowledge, certain only in simulation, and what the certificate takes for granted.
+- a is the span's start, or an operation completed ok at a. None did between a and b, which is at least
+  `bound` later. An operation invoked before the span that completes ok within half the bound is ignored,
+  since its answer may already have been in flight. Any other ok operation counts as served.
+- During the last bound / 2 before b, some operation is always open, except for pauses of at most bound / 20,
+  such as a client makes between two operations. So the end of the load is not mistaken for a stall.
+  Operations that were refused or timed out count as waiting until then.
+
+Times are nanoseconds on the history's clock. A history doesn't show which nodes were healthy. The caller
+supplies that, which is certain only in simulation, and the certificate assumes it.
 """
 
 from __future__ import annotations
@@ -37,14 +38,14 @@ CHECKER = "liveness"
 METHOD = "healthy spans"
 KIND = "LIVE"
 PAUSE = 20
-"""A pause of a bound's twentieth between two operations is no end of the load."""
+"""A pause of at most the bound divided by this, between two operations, does not end the load."""
 LISTED = 16
-"""Waiting operations that the evidence describes; their positions it has all."""
+"""The number of waiting operations that the evidence describes. It lists the positions of all."""
 
 
 @dataclass(frozen=True, slots=True)
 class HealthySpan:
-    """From `start` to `end` (nanoseconds) these nodes had no excuse not to serve."""
+    """From `start` to `end` (nanoseconds) these nodes were healthy and required to serve."""
 
     start: int
     end: int
@@ -72,10 +73,10 @@ class _Stall(NamedTuple):
 def check_liveness(
     healthy: Iterable[HealthySpan], history: History, bound: int, waits: Sequence[str] = ()
 ) -> CheckResult:
-    """Decide whether operations were served within `bound` nanoseconds wherever the nodes were healthy.
+    """Decide whether operations were served within `bound` nanoseconds whenever the nodes were healthy.
 
-    `waits` are sentences that tell who waits for whom; they are repeated in the evidence. Unknown where
-    nothing was served and nobody waited for long enough: then nothing was tested.
+    `waits` are sentences on which node waits for which; they are copied into the evidence. The result is
+    unknown if nothing was served and no client waited long enough, since nothing was tested.
 
     Raises:
         ValueError: the bound is not positive.
@@ -150,7 +151,7 @@ def _served(span: HealthySpan, asked: Sequence[_Asked], bound: int) -> list[_Ask
 def _stalls(
     span: HealthySpan, answers: Sequence[_Asked], asked: Sequence[_Asked], bound: int
 ) -> Iterator[_Stall]:
-    """Yield each stretch between two answers in which somebody waited for too long."""
+    """Yield each interval between two answers in which clients waited too long."""
     marks = [span.start, *(each.end for each in answers if each.end is not None), span.end]
     for start, end in pairwise(marks):
         if end - start < bound:
@@ -171,7 +172,7 @@ def _stalls(
 def _loads(
     waiting: Sequence[_Asked], start: int, end: int, pause: int
 ) -> Iterator[tuple[int, int, tuple[int, ...]]]:
-    """Yield the unbroken loads in a stretch: when each began and ended, and its operations."""
+    """Yield the periods of continuous load in an interval: start, end and operations."""
     first, last = start, start
     members: list[int] = []
     for each in waiting:
@@ -243,7 +244,6 @@ def _described(history: History, index: int) -> dict[str, Any]:
 
 
 def _untested(spans: Sequence[HealthySpan], bound: int) -> str:
-    """Say why nothing was tested."""
     if not spans:
         return "Enough nodes were never healthy at one time, so nothing is known about liveness."
     longest = max(span.end - span.start for span in spans)

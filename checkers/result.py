@@ -1,7 +1,7 @@
-"""What a checker says: plain data, without rendering.
+"""The result types of checkers: plain data, without rendering.
 
-A verdict is `True` (with evidence), `False` (with proof) or `"unknown"` (with the budget that
-ended the search). Invalid outranks unknown outranks valid.
+A verdict is `True` (with evidence), `False` (with proof) or `"unknown"` (with the budget that ended the
+search). Invalid outranks unknown, which outranks valid.
 """
 
 from __future__ import annotations
@@ -17,14 +17,14 @@ Certificate: TypeAlias = Mapping[str, Any]
 
 @dataclass(frozen=True)
 class Violation:
-    """One broken promise. `kind` is a word of the field: LIN, ES, LM, LC, SMS, CRASH, ..."""
+    """One broken promise. `kind` is a short code: LIN, ES, LM, LC, SMS, CRASH, ..."""
 
     kind: str
     summary: str
     evidence: Mapping[str, Any] = field(default_factory=dict)
 
     def to_json(self) -> dict[str, Any]:
-        """Return the violation as it stands in `verdict.json`."""
+        """Return the violation in the format of `verdict.json`."""
         return {"kind": self.kind, "summary": self.summary, "evidence": dict(self.evidence)}
 
 

@@ -69,14 +69,14 @@ def freeze(value: Any) -> Hashable:  # noqa: PLR0911 - one line a JSON type
 
 
 def same(left: Any, right: Any) -> bool:
-    """Tell whether two JSON values are the same value of the same JSON type."""
+    """Return whether two JSON values are the same value of the same JSON type."""
     if left.__class__ in _ALONE and left.__class__ is right.__class__:
         return bool(left == right)
     return freeze(left) == freeze(right)
 
 
 def show(value: Any) -> str:
-    """Return a value for a sentence: its JSON, cut short, without what would steer a terminal."""
+    """Return a value for a sentence: its JSON, shortened, without terminal control characters."""
     if type(value) is int and value.bit_length() < LONGEST:
         return str(value)
     from splitbrain.histories.errors import printable  # noqa: PLC0415  histories import orjson: rendering needn't

@@ -1,7 +1,7 @@
-"""Sequential models: what a correct object does when operations come one at a time.
+"""Sequential models: the behaviour of a correct object when operations come one at a time.
 
-Each class of this folder's modules can be imported from here by its name. They are found by looking, so that
-a new model is listed nowhere.
+Every model class of this package can be imported from here by name. Models are discovered automatically, so a
+new one needs no registration.
 """
 
 from __future__ import annotations

@@ -1,13 +1,13 @@
-"""A bank: accounts, transfers between them, and reads of all balances at once.
+"""The bank model: accounts, transfers between them, and reads of all balances at once.
 
-An account is named by a string or a number, and its name in a balance is text, as in JSON: 6 and "6" are one
-account. Balances may also be a list, whose positions are the accounts. An account that is not named holds 0.
-A balance of null is never legal, as in Jepsen's checker. Amounts may be decimals (`amounts.py`).
+An account's name is a string or a number, compared as text like a JSON key: 6 and "6" are one account.
+Balances may also be a list, whose positions are the accounts. An unnamed account holds 0. A balance of null
+is never legal, as in Jepsen's checker. Amounts may be decimals (`amounts.py`).
 
-*The opening balances.* Where they aren't stated (null), any will do that keep all accounts as they must be.
-Then the state before the first read in a linearization says how far each account has moved since the
-opening, and how low it was (the least of those sums): a read fits if what it found, less the movement, is an
-opening that was enough. A read fixes the balances then, so it is no observer. With stated balances it is.
+*Unknown opening balances.* If the initial state is null, any opening balances are allowed that keep all
+accounts legal. Until the first read of a linearization, the state records each account's net movement and the
+minimum of that movement. A read is legal if its balances minus the movement give opening balances that cover
+that minimum. This read fixes the balances, so it is not an observer. With stated opening balances it is.
 """
 
 from __future__ import annotations
@@ -40,11 +40,10 @@ class Bank(Model):
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Recognise reads, and nothing else, that returned objects."""
+        """Recognise a history of only reads that returned objects."""
         return reads_return(dict, calls)
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for accounts and amounts."""
         problem = super().complaint(call) or unapplied_complaint(call)
         if problem:
             return problem
@@ -55,11 +54,10 @@ class Bank(Model):
         return None
 
     def is_observer(self, call: Call) -> bool:
-        """Name reads, and transfers that move nothing."""
         return call.f == "read" or not _moves(call)
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for balances, or for null where they aren't known."""
+        """Accept balances, or null if they are unknown."""
         if initial is None:
             return (_UnopenedOverdraftBank if self.overdraft else _Unopened)(overdraft=self.overdraft), None
         if not are_balances(initial) or any(
@@ -99,11 +97,10 @@ class _Unopened(Bank):
         self._bank: Bank = OverdraftBank() if overdraft else Bank()
 
     def is_observer(self, call: Call) -> bool:
-        """Name a read without a result; any other says something of the opening."""
+        """Only a read without a result is an observer: any other call constrains the opening."""
         return call.f == "read" and not call.known
 
     def loosen(self, call: Call) -> Call:
-        """Loosen as the bank does."""
         return self._bank.loosen(call)
 
     def step(self, state: Any, call: Call) -> Any:

@@ -1,7 +1,7 @@
-"""A bank of which only the total counts: transfers move money, and none appears or vanishes.
+"""A bank model that checks only the total: transfers neither create nor destroy money.
 
-Databases that promise less than linearizability still promise this much. Where the total isn't stated at
-first, any will do that all reads agree on.
+Databases that promise less than linearizability still promise this. If the initial total isn't stated, any
+total is allowed that all reads agree on.
 """
 
 from __future__ import annotations
@@ -25,7 +25,6 @@ class BankTotal(Model):
     initial: Any = None
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for balances."""
         problem = super().complaint(call) or unapplied_complaint(call)
         if problem is None and call.f == "read" and call.known and call.result is not ANYTHING:
             return (
@@ -36,7 +35,7 @@ class BankTotal(Model):
         return problem
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for a total, for balances, or for null where it isn't known."""
+        """Accept a total, balances, or null if the total is unknown."""
         state = None if initial is None else plus(initial, 0) if is_amount(initial) else total(initial)
         if state is None and initial is not None:
             raise ModelMismatch(
@@ -45,7 +44,7 @@ class BankTotal(Model):
         return self, state
 
     def is_observer(self, call: Call) -> bool:
-        """Name transfers; a read may be the first to tell the total."""
+        """A completed read is not an observer, since it may be the first to fix the total."""
         return call.f == "transfer" or not call.known
 
     def step(self, state: Any, call: Call) -> Any:

@@ -1,6 +1,6 @@
-"""What a model is: the sequential behaviour that a history is compared with.
+"""The `Model` base class: the sequential specification that a history is checked against.
 
-A model of one's own is a subclass with a name, an initial state and `step`:
+A user's model is a subclass with a name, an initial state and `step`:
 
     class Counter(Model):
         name = "counter"
@@ -14,11 +14,11 @@ A model of one's own is a subclass with a name, an initial state and `step`:
                 return state + call.value
             return state if call.result == state else ILLEGAL
 
-States are any hashable or JSON values and are never changed in place. Everything else here has a
-default and exists to make checking faster or its messages better; none of it can change a verdict if
-it tells the truth, and the configuration graph stops with `ModelError` when `observers` doesn't.
+States are any hashable or JSON values and are never changed in place. All other members have defaults, and
+only make checking faster or its messages better. They can't change a verdict as long as they are accurate.
+The configuration graph raises `ModelError` if `observers` is not.
 
-At the end of the module are the shapes of operations that several models ask for.
+The module ends with validation helpers that several models share.
 """
 
 from __future__ import annotations
@@ -44,18 +44,18 @@ class _Mark:
 
 
 ILLEGAL: Final = _Mark("ILLEGAL")
-"""What `step` returns when the call could not have gone that way in that state."""
+"""Returned by `step` if the call's result is impossible in that state."""
 
 NOTHING: Final = _Mark("NOTHING")
-"""In an `Access`: the call doesn't do this."""
+"""Marks an unused field of an `Access`."""
 
 
 OURS: Final = f"{__name__.rpartition('.')[0]}."
-"""What the modules of the project's own models begin with."""
+"""The module prefix of the built-in models."""
 
 
 class ModelMismatch(Exception):  # noqa: N818 - a mismatch is the caller's mistake, named as the contract names it
-    """The model doesn't fit the history: one sentence with the operation's position and what would fit."""
+    """The model doesn't fit the history. The message has the operation's position and what would fit."""
 
 
 class ModelError(Exception):
@@ -65,10 +65,10 @@ class ModelError(Exception):
 class Call(NamedTuple):
     """One operation as a model sees it.
 
-    `known` is False for an operation that never returned, whose `result` means nothing then.
-    `applied` is False for one that returned a negative result, such as a cas that compared unequal.
-    `process` is who called, and None unless the model looks at it (`by_process`). `key` is the identity of
-    the operation's key, and None where each key is an object of its own.
+    `known` is False for an operation that never returned; its `result` is then meaningless. `applied` is
+    False for one that returned a negative result, such as a cas that compared unequal. `process` is the
+    caller, or None unless the model sets `by_process`. `key` is the identity of the operation's key, or None
+    if each key is a separate object.
     """
 
     f: str
@@ -81,10 +81,10 @@ class Call(NamedTuple):
 
 
 class Access(NamedTuple):
-    """A call seen as an access to one register: its three fields say everything about it.
+    """A call that is fully described as an access to one register.
 
-    The call is legal exactly in the states that are `reads` (if given) and are not `differs` (if
-    given), and leaves `writes` (if given) or else the state it found.
+    The call is legal exactly in the states that equal `reads` (if given) and differ from `differs` (if
+    given). It leaves `writes` (if given), or else the state unchanged.
     """
 
     reads: Any = NOTHING
@@ -93,10 +93,10 @@ class Access(NamedTuple):
 
 
 class Lens(Protocol):
-    """What the calls of one key can't tell apart: a way to make many states one."""
+    """An abstraction that merges the states which the calls of one key can't distinguish."""
 
     def state(self, state: Any) -> Any:
-        """Return the one state that stands for all those which no call of the key tells from this one."""
+        """Return the representative of all states that no call of the key distinguishes from this one."""
         ...
 
     def call(self, call: Call) -> Hashable:
@@ -104,11 +104,11 @@ class Lens(Protocol):
         ...
 
     def hides(self, calls: Sequence[Call], origins: Iterable[Any]) -> Sequence[bool]:
-        """Tell of each call that isn't one of the key's whether a history may lose it.
+        """Return, for each call that isn't one of the key's, whether it can be dropped from a history.
 
-        That is so if the call leads from each state to one in which no call of the key that reads or
-        compares is legal, which only an overwrite ends, and all the others are legal without it as well.
-        `origins` are the values with which the history begins, or which any call overwrites with.
+        That holds if the call always leads to a state in which no reading or comparing call of the key is
+        legal until an overwrite, and all other calls are also legal without it. `origins` are the initial
+        values and the values that any call overwrites with.
         """
         ...
 
@@ -125,46 +125,46 @@ class Model:
     name: ClassVar[str] = ""
     summary: ClassVar[str] = ""
     functions: ClassVar[tuple[str, ...]] = ()
-    """The names of the operations it knows; empty means any."""
+    """The names of the supported operations; empty means any."""
     initial: Any = None
     observers: frozenset[str] = frozenset()
     """Names of operations that never change the state, whatever they return."""
     by_key: ClassVar[bool] = True
-    """Whether an operation's key names an object of its own, so that keys can be checked one by one."""
+    """Whether each key is a separate object, so that keys can be checked one by one."""
     keys_within: ClassVar[bool] = False
-    """Whether keys are places in the one object, where they aren't objects of their own (`keyed=False`)."""
+    """Whether keys are parts of the one object when they aren't separate objects (`keyed=False`)."""
     by_process: ClassVar[bool] = False
-    """Whether it matters which process calls, as to a lock."""
+    """Whether the calling process matters, as it does for a lock."""
     symmetric: ClassVar[bool] = False
-    """Whether all values are treated alike (`linearizability/patterns.py`). Subclasses must say it again."""
+    """Whether all values are treated alike (`linearizability/patterns.py`). Subclasses must set it again."""
     fast: ClassVar[str] = ""
     """A near-linear algorithm for this data type, as "module:function"; see `linearizability/dispatch.py`."""
     explained_by: ClassVar[str] = ""
-    """What makes its contradictions small and puts them into words, as "module:Class".
+    """The class that minimises and explains this model's violations, as "module:Class".
 
-    The class is a subclass of `linearizability.explain.data_type.DataType`.
+    It is a subclass of `linearizability.explain.data_type.DataType`.
     """
     dependencies: ClassVar[str] = ""
-    """What infers which transaction depends on which, as "module:function"; see `isolation/inference.py`."""
+    """Infers dependencies between transactions, as "module:function"; see `isolation/inference.py`."""
     preference: ClassVar[int] = 0
     """Of several models that fit a history, the greatest preference is guessed; never one below 0."""
     alike: ClassVar[tuple[str, ...]] = ()
-    """Names of models that a history may be about as well if this one was only guessed.
+    """Names of other models that the history may be meant for, if this one was only guessed.
 
-    Their functions are these, or stand for them in the order in which both are listed.
+    Their functions are the same as this model's, or correspond to them in the order listed.
     """
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Tell whether calls that fit other models as well show by their values that this one is meant."""
+        """Return whether the calls' values indicate this model, when other models fit them too."""
         del calls
         return False
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Return the model of histories that begin with `initial`, and that state in the model's own form.
+        """Return the model for histories that begin with `initial`, and that state in the model's form.
 
-        The model is itself, unless the beginning changes which calls are observers, or calls can go several
-        ways.
+        The model is `self`, unless the initial state changes which calls are observers, or the model is
+        nondeterministic.
 
         Raises:
             ModelMismatch: the object can't be in that state.
@@ -174,48 +174,48 @@ class Model:
         return Possibilities(self).starting(initial)
 
     def partition(self, call: Call) -> Hashable | None:
-        """Name the part of the object that the call is about, or return None if that is the whole of it.
+        """Return the part of the object that the call touches, or None for the whole object.
 
-        Parts are checked one by one, as keys are. So either no call is about the whole or all are, and no
-        call sees or changes another part than its own.
+        Parts are checked one by one, like keys. So either all calls touch the whole object or none does, and
+        no call reads or changes a part other than its own.
         """
         del call
         return None
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return the state after `call`, or `ILLEGAL`. Of a crashed call (not `known`) any result will do."""
+        """Return the state after `call`, or `ILLEGAL`. A crashed call (not `known`) may have any result."""
         raise NotImplementedError
 
     def next_states(self, state: Any, call: Call) -> Iterable[Any]:
-        """Return all states in which `call` may leave the object, or none if it can't have gone that way.
+        """Return all states in which `call` may leave the object, or none if the call is illegal.
 
-        This takes the place of `step` where a call has a choice; see `Possibilities`.
+        Nondeterministic models override this instead of `step`; see `Possibilities`.
         """
         after = self.step(state, call)
         return () if after is ILLEGAL else (after,)
 
     def describe(self, call: Call) -> str | None:
-        """Say what a call did, such as "add 5", for evidence; None: its name, value and result will do."""
+        """Describe a call for evidence, such as "add 5". None shows its name, value and result."""
         del call
         return None
 
     def describe_state(self, state: Any) -> str | None:
-        """Name a state in evidence, such as "5 in stock"; None: its JSON will do."""
+        """Describe a state for evidence, such as "5 in stock". None shows its JSON."""
         del state
         return None
 
     def complaint(self, call: Call) -> str | None:
-        """Say what is wrong with the shape of a call ("has no ..."), or None if it fits."""
+        """Describe what is wrong with a call's shape ("has no ..."), or return None if it is valid."""
         if self.functions and call.f not in self.functions:
             return f"is not one of {', '.join(self.functions)}"
         return None
 
     def is_observer(self, call: Call) -> bool:
-        """Tell whether the call, with its recorded result, changes no state in which it is legal."""
+        """Return whether the call, with its recorded result, changes no state in which it is legal."""
         return call.f in self.observers
 
     def may_leave(self, call: Call, state: Any) -> bool:
-        """Tell whether a call that is no `access` may leave the object in this state; if in doubt, it may."""
+        """Return whether a call without an `access` may leave this state. True is always safe."""
         del call, state
         return True
 
@@ -229,32 +229,32 @@ class Model:
         return None
 
     def lens(self, calls: Iterable[Call]) -> Lens | None:
-        """Return what the given calls, the distinct ones of a key, can't tell apart, or None."""
+        """Return a `Lens` for the distinct calls of a key, or None."""
         del calls
         return None
 
     def places(self, call: Call) -> Collection[Any]:
-        """Name the keys of the object that a call touches, if each of them is a register of its own.
+        """Return the keys that a call touches, if each is a separate register.
 
-        A model that names some must know `seen_by`.
+        A model that returns any must implement `seen_by`.
         """
         del call
         return ()
 
     def seen_by(self, call: Call, key: Any) -> Call:
-        """Return what a call does with one of its `places`; what it does elsewhere must not matter there."""
+        """Return a call restricted to one of its `places`. Its other actions must not matter there."""
         raise NotImplementedError
 
     def elements(self, call: Call) -> Collection[Any]:
-        """Name the elements that a call adds to what only grows at its end, or finds there.
+        """Return the elements that a call appends to, or reads from, an append-only structure.
 
-        A model that names some must know `keeping`.
+        A model that returns any must implement `keeping`.
         """
         del call
         return ()
 
     def keeping(self, call: Call, chosen: Container[Hashable]) -> Call:
-        """Return the call without all elements but the chosen ones (frozen)."""
+        """Return the call with only the chosen elements, which are given in frozen form."""
         raise NotImplementedError
 
     def loosen(self, call: Call) -> Call:
@@ -265,7 +265,7 @@ class Model:
 
 
 class States(tuple[Any, ...]):
-    """The states that are possible, each once, in an order of their own."""
+    """A set of possible states, in a canonical order."""
 
     __slots__ = ()
 
@@ -281,14 +281,13 @@ def _text(state: Any) -> str:
 
 
 class Possibilities(Model):
-    """A model that follows all `next_states` of another one. Its state is the set of possible states.
+    """Makes a nondeterministic model deterministic. Its state is the set of possible states.
 
-    Let a call lead to any of several states. Some choice explains an order of calls exactly if, going
-    through the order with the set of all states that any choices lead to, this set is never empty (the
-    subset construction of finite automata). So a set of states is a state like any other, and every
-    algorithm can decide such a model.
+    Some sequence of choices explains an order of calls exactly if the set of states reachable by any choices
+    never becomes empty along that order (the subset construction of finite automata). A set of states is a
+    state like any other, so every algorithm can decide such a model.
 
-    Of the states 1 and 2, a read of 1 leaves one. So no call with a result is an observer here.
+    A read of 1 reduces the set {1, 2} to {1}, so no call with a result is an observer here.
     """
 
     def __init__(self, model: Model) -> None:
@@ -306,46 +305,39 @@ class Possibilities(Model):
             setattr(self, name, getattr(model, name))
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Begin with one state, unless several are named already."""
         return self, initial if isinstance(initial, States) else States.of([initial])
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return all states that are possible after the call."""
         after = States.of(following for each in state for following in self.model.next_states(each, call))
         return after or ILLEGAL
 
     def is_observer(self, call: Call) -> bool:
-        """Name calls without a result, if the model names them."""
         return not call.known and self.model.is_observer(call)
 
     def complaint(self, call: Call) -> str | None:
-        """Complain as the model does."""
         return self.model.complaint(call)
 
     def partition(self, call: Call) -> Hashable | None:
-        """Name the parts that the model names."""
         return self.model.partition(call)
 
     def loosen(self, call: Call) -> Call:
-        """Loosen as the model does."""
         return self.model.loosen(call)
 
     def describe(self, call: Call) -> str | None:
-        """Describe a call as the model does."""
         return self.model.describe(call)
 
     def describe_state(self, state: Any) -> str | None:
-        """Describe all states that are possible, or none if the model has no words for them."""
+        """Describe all possible states, or return None if the model can't describe one of them."""
         described = [self.model.describe_state(each) for each in state]
         known = [each for each in described if each is not None]
         return " or ".join(known) if len(known) == len(described) else None
 
 
 def changed_complaint(call: Call, mutators: tuple[str, ...]) -> str | None:
-    """Say that a mutator completed with another value than it was invoked with, or None.
+    """Return a complaint if a mutator completed with a different value than it was invoked with.
 
-    A log that contradicts itself about what was written can be neither valid nor invalid. Many logs
-    leave the value of such a completion out.
+    A log that contradicts itself about what was written can be neither valid nor invalid. Many logs omit the
+    value of such a completion, which is accepted.
     """
     if call.f in mutators and call.known and call.result is not None and not same(call.result, call.value):
         return f"was invoked with {show(call.value)} and completed with {show(call.result)}"
@@ -353,33 +345,29 @@ def changed_complaint(call: Call, mutators: tuple[str, ...]) -> str | None:
 
 
 def unapplied_complaint(call: Call) -> str | None:
-    """Say that a call is marked as not applied, where its type has other negative results, or None."""
+    """Return a complaint if a call other than a cas is marked as not applied."""
     return None if call.applied or call.f == "cas" else "is marked as not applied, which only a cas can be"
 
 
 def list_complaint(call: Call) -> str | None:
-    """Say that a completed call didn't return a list, or None."""
+    """Return a complaint if a completed call didn't return a list."""
     if call.known and call.result is not ANYTHING and not isinstance(call.result, (list, tuple)):
         return f"needs a list as its result, not {show(call.result)}"
     return None
 
 
 def reads_return(kind: type, calls: Sequence[Call]) -> bool:
-    """Tell whether all calls are reads, of which some returned a value of that type."""
+    """Return whether all calls are reads, and some returned a value of that type."""
     return all(call.f == "read" for call in calls) and any(isinstance(call.result, kind) for call in calls)
 
 
 def is_integer(value: Any) -> bool:
-    """Tell whether a value is a whole number of JSON; true and false are none."""
+    """Return whether a value is a JSON integer. Booleans are not."""
     return type(value) is int
 
 
 def items_of(model: str, initial: Any) -> tuple[Any, ...]:
-    """Return what a container holds at first; null is an empty one.
-
-    Raises:
-        ModelMismatch: it is no list.
-    """
+    """Return a container's initial items (none for null). Raise ModelMismatch if they are not a list."""
     if initial is not None and not isinstance(initial, (list, tuple)):
         raise ModelMismatch(
             f"The model {model} can't begin with {show(initial)}: name what it holds in a list."

@@ -1,4 +1,4 @@
-"""Consensus: the first proposal decides, and everybody learns what was decided."""
+"""The consensus model: the first proposal decides, and every call returns that decision."""
 
 from __future__ import annotations
 
@@ -16,7 +16,6 @@ class Consensus(Model):
     functions: ClassVar[tuple[str, ...]] = ("propose",)
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for a value."""
         return super().complaint(call) or ("proposes null, which is no value" if call.value is None else None)
 
     def step(self, state: Any, call: Call) -> Any:

@@ -29,7 +29,6 @@ class Counter(Model):
     explained_by: ClassVar[str] = "splitbrain.checkers.linearizability.explain.counters:Counters"
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for whole numbers."""
         problem = super().complaint(call) or unapplied_complaint(call) or changed_complaint(call, ("add",))
         if problem:
             return problem
@@ -40,17 +39,14 @@ class Counter(Model):
         return None
 
     def is_observer(self, call: Call) -> bool:
-        """Name reads and the addition of nothing."""
         return call.f == "read" or call.value == 0
 
     def access(self, call: Call) -> Access | None:
-        """Describe a read."""
         if call.f == "add":
             return None
         return Access(reads=call.result) if call.known and call.result is not ANYTHING else Access()
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for a whole number; null is 0."""
         if initial is not None and not is_integer(initial):
             raise ModelMismatch(
                 f"The model {self.name} can't begin with {show(initial)}: it needs a whole number."
@@ -58,7 +54,6 @@ class Counter(Model):
         return self, initial or 0
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return the number afterwards."""
         if call.f == "add":
             return state + call.value
         return state if not call.known or call.result == state else ILLEGAL

@@ -1,15 +1,14 @@
-"""etcd: keys under one revision counter, and transactions with comparisons.
+"""The etcd model: keys under one revision counter, and transactions with comparisons.
 
-Whatever changes something takes the next revision, and every answer names the revision at which it was given.
-A key remembers at which revision it was created and last modified, and how often since its creation (its
-version). What an answer leaves out isn't compared: a client may record only the revision, or keys without
-their values.
+Every change takes the next revision, and every answer carries the current revision. A key records the
+revisions of its creation and last modification, and its number of writes since creation (its version). Fields
+that an answer omits are not compared: a client may record only the revision, or keys without their values.
 
-Reads of an older revision (`"revision"` in a range) are checked for the revision of their answer alone: what
-the store held then is no part of its state. Nested transactions aren't known.
+For reads at an older revision (`"revision"` in a range), only the answer's revision is checked, because the
+model keeps no history. Nested transactions are not supported.
 
-A key may be put under a *lease*; to revoke that deletes all keys which are under it then. That a lease was
-granted isn't asked for, and leases that expire by themselves aren't known.
+A key may be put under a *lease*. Revoking the lease deletes all keys attached to it at that time. The model
+does not check that a lease was granted, and does not support lease expiry.
 """
 
 from __future__ import annotations
@@ -29,7 +28,7 @@ if TYPE_CHECKING:
     Answer: TypeAlias = dict[str, Any]
 
 TARGETS: Final = ("value", "create_revision", "mod_revision", "version", "lease")
-"""What a comparison may look at, in the order in which a `Cell` has them."""
+"""The fields that a comparison can test, in the order of `Cell`."""
 RELATIONS: Final[Mapping[str, Callable[[Any, Any], bool]]] = {
     "=": same,
     "!=": lambda held, asked: not same(held, asked),
@@ -42,11 +41,11 @@ _TRANSACTION: Final = ("compare", "success", "failure")
 _EVERYTHING: Final = "\0"
 """As `range_end`: there is no end."""
 ASSUMED: Final = "assumed"
-"""The third part of a state in which nobody said that the store began."""
+"""The third element of a state that is the assumed, not a stated, initial state."""
 
 
 class Cell(NamedTuple):
-    """What the store holds of a key."""
+    """The value and metadata of one key."""
 
     value: Any = None
     create_revision: int = 0
@@ -56,7 +55,7 @@ class Cell(NamedTuple):
 
 
 class Store:
-    """A store that requests change in place; `replaced` is what the last one changed, as it was before."""
+    """A mutable store. `replaced` has the previous cells of the keys that the last request changed."""
 
     __slots__ = ("cells", "replaced", "revision")
 
@@ -70,7 +69,7 @@ class Store:
         return self.revision, tuple((key, *self.cells[key]) for key in sorted(self.cells))
 
     def serve(self, f: str, asked: Request) -> Answer | None:
-        """Do what is asked and return the whole answer, or None if the store can't be asked that now."""
+        """Apply a request and return the full answer, or None if it reads a future revision."""
         self.replaced = {}
         if f == "txn":
             succeeded = all(map(self._holds, asked.get("compare", ())))
@@ -87,7 +86,7 @@ class Store:
         return answer
 
     def undo(self, replaced: Mapping[str, Cell | None]) -> None:
-        """Take back a change, the last one that wasn't taken back yet."""
+        """Undo the most recent change that is not yet undone."""
         for key, cell in replaced.items():
             if cell is None:
                 self.cells.pop(key, None)
@@ -99,7 +98,7 @@ class Store:
         cell = self.cells.get(comparison["key"], Cell())
         (target,) = (name for name in TARGETS if name in comparison)
         if target == "value" and not cell.version:
-            return False  # a missing key has no value to compare with, not even another one
+            return False  # every value comparison on a missing key fails, even !=
         return RELATIONS[comparison.get("result", "=")](getattr(cell, target), comparison[target])
 
     def _do(self, f: str, asked: Request) -> Answer:
@@ -158,7 +157,6 @@ class Etcd(Model):
         return all(isinstance(call.value, Mapping) for call in calls)
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for etcd's fields."""
         return (
             super().complaint(call)
             or unapplied_complaint(call)
@@ -167,7 +165,7 @@ class Etcd(Model):
         )
 
     def starting(self, initial: Any) -> tuple[AnyModel, Any]:
-        """Ask for the revision and the keys that are there, as a range over all keys answers."""
+        """Accept the revision and the keys, in the format of the answer to a range over all keys."""
         if initial is None:
             return self, (1, (), ASSUMED)
         state = _from_answer(initial) if isinstance(initial, Mapping) else _own_form(initial)
@@ -179,15 +177,13 @@ class Etcd(Model):
         return self, state
 
     def is_observer(self, call: Call) -> bool:
-        """Name calls that take no revision."""
         return takes_revision(call) is False
 
     def loosen(self, call: Call) -> Call:
-        """Return the call: an answer that says nothing is compared with nothing anyway."""
+        """Return the call unchanged: a null answer already matches every state."""
         return call
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return the store afterwards."""
         store = Store(state)
         answer = store.serve(call.f, call.value)
         if call.known and (answer is None or not agrees(call.result, answer)):
@@ -196,7 +192,7 @@ class Etcd(Model):
 
 
 def agrees(told: Any, true: Any) -> bool:
-    """Tell whether a recorded answer says nothing false of what the whole answer says."""
+    """Return whether a recorded, possibly partial answer is consistent with the full answer."""
     if told is None or told is ANYTHING:
         return True
     if isinstance(true, Mapping):
@@ -207,7 +203,7 @@ def agrees(told: Any, true: Any) -> bool:
 
 
 def takes_revision(call: Call) -> bool | None:
-    """Tell whether a call changes something wherever it is legal, or None if it depends on the store."""
+    """Return whether a call changes the store when it is legal, or None if that depends on the state."""
     told = call.result if call.known and isinstance(call.result, Mapping) else {}
     if call.f == "revoke":
         return None  # there may be no key under the lease

@@ -1,14 +1,14 @@
-"""Which of the project's own models fit a history, by the names and the shapes of its operations.
+"""Guesses a history's built-in model from the names and shapes of its operations.
 
-The models are the classes in the modules of this folder; nothing lists them. Where several fit a history, the
-one is taken whose `is_meant` recognises the values, else the one of the greatest `preference`, else the first
-in the order of modules and of classes within a module. So
+The models are the classes in this package's modules. If several fit a history, the choice is the one whose
+`is_meant` recognises the values, else the one with the greatest `preference`, else the first in the order of
+modules and of classes within a module. So
 
-- reads alone are a `cas-register`'s, unless they return lists (a `grow-set`) or objects (a `bank`);
-- an acquire that returned a whole number makes a `fenced-lock`; else the weakest lock, `mutex`, is taken:
-  what violates it violates every other one. Stronger locks must be asked for;
-- the unordered `queue` must be asked for as well;
-- a workload that promises less than linearizability (`workloads.py`) is taken if the test's own files name
+- reads alone give a `cas-register`, unless they return lists (a `grow-set`) or objects (a `bank`);
+- an acquire that returned an integer gives a `fenced-lock`; otherwise the weakest lock, `mutex`, is chosen,
+  since a history that violates it violates all others. Stronger locks must be requested;
+- the unordered `queue` must be requested as well;
+- a workload that promises less than linearizability (`workloads.py`) is chosen if the test's own files name
   it, if reads are marked as final, or if no other model has its operations.
 """
 
@@ -36,7 +36,7 @@ _Placed: TypeAlias = "tuple[int, Call]"
 """An operation and its position."""
 _FAIL = 1
 HEAD = 100
-"""So many operations mostly leave a single model."""
+"""The number of leading operations that usually narrows the choice to one model."""
 
 
 def _built_in() -> tuple[type[Model], ...]:
@@ -57,17 +57,17 @@ def _built_in() -> tuple[type[Model], ...]:
 
 BUILT_IN = _built_in()
 GUESSED = tuple(model for model in BUILT_IN if model.preference >= 0)
-"""Those that needn't be asked for."""
+"""The models that can be guessed."""
 
 
 def choose(history: History, budget: Budget | None = None, *, sequential: bool = False) -> str:
-    """Name the model that a history is most likely about.
+    """Return the name of the most likely model for a history.
 
-    With `sequential`, because a level or an initial state was asked for, a sequential model is preferred.
+    With `sequential`, set when a level or an initial state was requested, a sequential model is preferred.
 
     Raises:
-        BudgetExceeded: the time or the memory is spent.
-        ModelMismatch: none fits all of its operations; the sentence names the first that is too much.
+        BudgetExceeded: the time or memory limit is reached.
+        ModelMismatch: no model fits all operations. The message names the first operation that doesn't fit.
     """
     if history.actions is not None:
         return "list-append" if history.actions.lists else "rw-register"
@@ -86,7 +86,7 @@ def choose(history: History, budget: Budget | None = None, *, sequential: bool =
         return candidates[0].name
     head = list(islice(_calls(history, watch), HEAD))
     candidates = [model for model in candidates if _fits(model(), head, watch)]
-    if len(candidates) == 1:  # it says itself what is wrong with the others, which take long to look at twice
+    if len(candidates) == 1:  # it validates the remaining operations itself, and doing so twice is slow
         return candidates[0].name
     placed = list(_calls(history, watch))
     candidates = [model for model in candidates if _fits(model(), placed, watch)]
@@ -110,15 +110,15 @@ def _happened(history: History) -> set[int]:
 def _workload(
     history: History, functions: set[str], watch: Watch, *, has_other: bool, sequential: bool
 ) -> str | None:
-    """Name the model that the test's own files state, or a workload that the history shows itself to be of.
+    """Return the model that the test's own files name, or a workload that the history indicates.
 
-    `functions` are those that may have happened, and `has_other` tells whether a sequential model has them.
+    `functions` are those that may have happened, and `has_other` is whether a sequential model has them.
     """
     stated = None if history.tested is None or sequential else history.tested.model
     for model in (*WORKLOADS, *BUILT_IN):
         if model.name == stated and _fits(model(), list(_calls(history, watch)), watch):
             return stated
-    named = set(history.functions)  # where all broadcasts failed, they still tell the workload
+    named = set(history.functions)  # even failed broadcasts identify the workload
     workloads = [model for model in WORKLOADS if (named if has_other else functions) <= set(model.functions)]
     is_marked = bool(history.final) and named <= {"add", "read"} and not sequential
     is_other = any(named <= set(model.functions) for model in GUESSED)
@@ -130,10 +130,10 @@ def _workload(
 
 
 def fitting(history: History, budget: Budget | None = None) -> list[str]:
-    """Name all models that know the shape of every operation which could be evidence.
+    """Return the names of all models that accept the shape of every operation that didn't fail.
 
     Raises:
-        BudgetExceeded: the time or the memory is spent.
+        BudgetExceeded: the time or memory limit is reached.
     """
     watch = Watch(budget or Budget())
     calls = list(_calls(history, watch))
@@ -155,7 +155,7 @@ def _fits(model: Model, calls: Sequence[_Placed], watch: Watch) -> bool:
 
 
 def _none_fits(calls: Sequence[_Placed], watch: Watch) -> str:
-    """Say at which operation the last models that fitted so far stopped to fit, and what it would fit."""
+    """Describe the operation that ruled out the last models, and what it would fit."""
     models: list[Model] = [model() for model in GUESSED]
     for position, call in watch.over(calls, "looked for the operation that fits no model"):
         left = [model for model in models if model.complaint(call) is None]

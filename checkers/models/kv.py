@@ -34,7 +34,6 @@ class Kv(Model):
     keys_within: ClassVar[bool] = True
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for a pair in a cas and for a string in an append."""
         mutators = ("put", "write", "append")
         problem = super().complaint(call) or unapplied_complaint(call) or cas_complaint(call)
         problem = problem or changed_complaint(call, mutators)
@@ -43,11 +42,10 @@ class Kv(Model):
         return problem
 
     def partition(self, call: Call) -> Hashable | None:
-        """Name the key, if the calls of several are in one history of one store."""
+        """Return the key, for histories that hold all keys of one store."""
         return call.key
 
     def is_observer(self, call: Call) -> bool:
-        """Name reads, an unequal cas, a cas from a value to itself."""
         return call.f in self.observers or (call.f == "cas" and cas_changes_nothing(call))
 
     def access(self, call: Call) -> Access | None:
@@ -64,11 +62,10 @@ class Kv(Model):
         return Access(writes=None) if f == "delete" else None
 
     def may_leave(self, call: Call, state: Any) -> bool:
-        """Tell whether a string ends with what was appended."""
+        """Return whether the state is a string that ends with the appended one."""
         return isinstance(state, str) and state.endswith(call.value)
 
     def step(self, state: Any, call: Call) -> Any:
-        """Apply the call to the value of the key."""
         access = self.access(call)
         if access is not None:
             return apply(access, state)
@@ -77,7 +74,7 @@ class Kv(Model):
         return state + call.value if isinstance(state, str) else ILLEGAL
 
     def lens(self, calls: Iterable[Call]) -> PrefixLens | None:
-        """Look at strings through what the calls read, compare with or exclude."""
+        """Return a lens over the strings that the calls read, compare with or exclude."""
         accesses = [access for access in map(self.access, calls) if access is not None]
         return PrefixLens(
             value for access in accesses for value in (access.reads, access.differs) if isinstance(value, str)
@@ -85,12 +82,12 @@ class Kv(Model):
 
 
 class PrefixLens:
-    """Strings that aren't the beginning of anything observed are all one.
+    """Merges all strings that are not a prefix of any observed string.
 
-    Take a string that is no prefix of any string that a call reads, compares with or excludes. No call
-    names it, an append makes it another such string, and a put or delete does what it does
-    anywhere. So no call tells two such strings apart. An append of a piece that occurs in no named
-    string leads to one of them from every string and from a missing key, so all such appends are one.
+    Take a string that is no prefix of any string that a call reads, compares with or excludes. No call names
+    it, an append turns it into another such string, and a put or delete acts as it does anywhere. So no call
+    distinguishes two such strings. Appending a piece that occurs in no named string leads to such a string
+    from every state, so all such appends are equivalent.
     """
 
     def __init__(self, named: Iterable[str]) -> None:
@@ -121,10 +118,10 @@ class PrefixLens:
         )
 
     def hides(self, calls: Sequence[Call], origins: Iterable[Any]) -> Sequence[bool]:
-        """Tell of each call whether all that it leads to, more appended or not, is a string nobody names.
+        """Return for each call whether it leads only to unnamed strings, even after more appends.
 
-        What is there was some origin first and then grew. So a piece can be part of a named string only
-        behind an origin with which that begins. Beside other values than strings nothing is hidden.
+        Every state is an origin followed by appends. So a piece can be part of a named string only after an
+        origin that is a prefix of that string. If any origin is not a string or null, nothing is hidden.
         """
         known = list(origins)
         if not all(value is None or isinstance(value, str) for value in known):

@@ -1,14 +1,14 @@
-"""Locks: who may acquire one, who may release it, and what a token proves.
+"""Lock models: a mutex, an owned mutex, a reentrant lock and a fenced lock.
 
-A lock goes by the process that calls. A crashed operation ends its process in our own histories: whoever
-goes on has another number, and so a crashed acquire that took effect leaves a lock that nobody but a
-crashed release of the same process frees. Foreign histories go on under the old number, and then the same
-process may hold the lock through an acquire that it never heard of, and release it.
+A lock's holder is the calling process. In our own histories a crashed operation ends its process, and the
+client continues under a new number. So a crashed acquire that took effect leaves a lock that only a crashed
+release of the same process can free. Other tools' histories may keep the old number; the same process may
+then hold the lock through an unanswered acquire, and release it.
 
-`mutex` is what the field checks by that name (Knossos): free or held, and whoever releases it frees it.
-Where every process alternates acquire and release, beginning with acquire, `owned-mutex` accepts exactly
-the same histories: in both, two processes can't be sure at one time that they hold the lock, and if none
-ever are, each can hold it from the return of its acquire to the invocation of its release.
+`mutex` is the usual model of that name (Knossos): free or held, and any process may release it. If every
+process alternates acquire and release, beginning with acquire, `owned-mutex` accepts exactly the same
+histories. In both, two processes can't certainly hold the lock at the same time, and if none ever do, each
+can hold it from the return of its acquire to the invocation of its release.
 """
 
 from __future__ import annotations
@@ -41,11 +41,10 @@ class Mutex(Model):
     alike: ClassVar[tuple[str, ...]] = ("reentrant-lock",)
 
     def complaint(self, call: Call) -> str | None:
-        """Refuse what says that it wasn't applied: an acquire that didn't get the lock is a fail."""
+        """Reject calls marked as not applied: an acquire that didn't get the lock is a fail."""
         return super().complaint(call) or unapplied_complaint(call)
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for a known state."""
         if initial is not None and initial not in self.beginnings:
             known = " or ".join(self.beginnings)
             raise ModelMismatch(
@@ -64,7 +63,6 @@ class Mutex(Model):
         return HELD
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return the lock afterwards."""
         access = self.access(call)
         assert access is not None
         return apply(access, state)
@@ -95,7 +93,6 @@ class ReentrantLock(OwnedMutex):
         return None
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return the lock afterwards."""
         held: dict[str, Any] = {"holder": call.process, "count": 0} if state == FREE else state
         if held["holder"] != call.process:
             return _refused(state, call)
@@ -123,7 +120,6 @@ class FencedLock(OwnedMutex):
         return bool(tokens) and all(map(is_integer, tokens))
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for tokens that are whole numbers or null."""
         problem = super().complaint(call)
         if problem is None and call.f == "acquire" and not (call.result is None or is_integer(call.result)):
             return f"needs a whole number or null as its token, not {show(call.result)}"
@@ -135,7 +131,6 @@ class FencedLock(OwnedMutex):
         return None
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return the lock afterwards."""
         lock: dict[str, Any] = {"holder": None, "token": None} if state == FREE else state
         holder, last = lock["holder"], lock["token"]
         if call.f == "release":
@@ -150,5 +145,5 @@ class FencedLock(OwnedMutex):
 
 
 def _refused(state: Any, call: Call) -> Any:
-    """Return what follows from a call that couldn't have its effect: it didn't complete."""
+    """Return the state after a call that can't take effect, which is legal only if it never returned."""
     return ILLEGAL if call.known else state

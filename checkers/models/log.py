@@ -1,10 +1,10 @@
-"""A log with offsets, such as a partition of Kafka: sends append, and polls return a stretch of it.
+"""The model of a log with offsets, such as a Kafka partition: sends append, and polls return a range.
 
-Offsets rise, with gaps where the log keeps something of its own. A poll may begin anywhere and lag behind:
-what it returns was in the log, and nothing between it is left out. A send whose offset nobody told was
-appended at some offset; which one it was, polls may tell. So a call can go several ways (`next_states`).
+Offsets increase, with gaps for the log's internal entries. A poll may begin anywhere and lag behind, but it
+returns consecutive entries of the log. A send without a reported offset was appended at some offset, which
+polls may reveal. So the model is nondeterministic (`next_states`).
 
-An entry is a pair of its offset, or null where that isn't known yet, and its value.
+An entry is a pair of its offset (null if not yet known) and its value.
 """
 
 from __future__ import annotations
@@ -29,7 +29,6 @@ class Log(Model):
     initial: Any = None
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for offsets."""
         problem = super().complaint(call) or unapplied_complaint(call)
         if problem or not call.known or call.result is None or call.result is ANYTHING:
             return problem
@@ -40,7 +39,6 @@ class Log(Model):
         return None if are_entries(call.result) else f"needs [[offset, value], ...], not {show(call.result)}"
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for the entries that are there."""
         if initial is not None and not are_entries(initial):
             raise ModelMismatch(
                 f"The model {self.name} can't begin with {show(initial)}: name [[offset, value], ...]."
@@ -48,11 +46,10 @@ class Log(Model):
         return super().starting(tuple(map(tuple, initial or ())))
 
     def is_observer(self, call: Call) -> bool:
-        """Name polls."""
         return call.f == "poll"
 
     def next_states(self, state: Any, call: Call) -> Iterable[Any]:
-        """Return the log with one more entry, or with the offsets that a poll tells."""
+        """Return the log with one more entry, or with the offsets that a poll reveals."""
         told = call.result if call.known and call.result is not ANYTHING else None
         if call.f == "send":
             longer = (*state, (told, call.value))
@@ -65,7 +62,7 @@ class Log(Model):
 
 
 def _with_offsets(state: Any, start: int, told: Sequence[Any]) -> Any:
-    """Return the log with the told offsets from a place on, or None if it holds something else there."""
+    """Return the log with the polled offsets filled in from `start`, or None if the entries differ."""
     stretch = state[start : start + len(told)]
     for (offset, value), (other, read) in zip(stretch, told, strict=True):
         if offset not in (None, other) or not same(value, read):
@@ -74,7 +71,7 @@ def _with_offsets(state: Any, start: int, told: Sequence[Any]) -> Any:
 
 
 def _has_room(state: Any) -> bool:
-    """Tell whether offsets rise, with room for those that aren't known."""
+    """Return whether offsets increase, with room for the unknown ones."""
     least = 0
     for offset, _ in state:
         if offset is not None and offset < least:
@@ -84,7 +81,6 @@ def _has_room(state: Any) -> bool:
 
 
 def is_offset(value: Any) -> bool:
-    """Tell whether a value can be an offset."""
     return is_integer(value) and value >= 0
 
 

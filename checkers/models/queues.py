@@ -1,19 +1,17 @@
-"""Queues and stacks, which differ in what can be taken out next.
+"""Models of queues, stacks and priority queues.
 
-Taking out or peeking returns null exactly if nothing is in, so null itself can't be put in. A take that
-never returned took what one would have taken then, or found nothing; it has no choice, except from
-the unordered queue.
+Taking or peeking returns null exactly if the container is empty, so null itself can't be inserted. A take
+that never returned removed the next element, or found nothing. It has a choice only in the unordered queue.
 
 *A crashed dequeue of the unordered queue* may have taken any element, but the model lets it take the first in
-an order of its own. Just as many histories are linearizable so. Take a linearization in which crashed
-dequeues choose freely, and one of them, which took v. Other operations want elements to be there, save a
-dequeue or peek that found nothing. If none such comes later, leave the crashed dequeue out: v stays to the
-end, which bothers nobody. Otherwise move it directly in front of the next of them: v stays until then. After
-this, crashed dequeues stand in runs that leave the queue empty, and how they share out what is there
-makes no difference.
+a canonical order. The same histories are linearizable either way. Take a linearization in which crashed
+dequeues choose freely, and one of them, which took v. An extra element can only invalidate a dequeue or peek
+that found nothing. If no such call comes later, leave the crashed dequeue out, and v harmlessly stays to the
+end. Otherwise move it directly before the next such call, and v stays until then. After this, crashed
+dequeues form runs that empty the queue, so it doesn't matter which of them takes which element.
 
-*The priority queue* gives the largest number first. 1 and 1.0 are two JSON values; of these the latter
-counts as larger, and 0.0 as larger than -0.0, so that there is one order.
+*The priority queue* returns the largest number first. To make the order total, 1.0 counts as larger than 1
+(they are different JSON values), and 0.0 as larger than -0.0.
 """
 
 from __future__ import annotations
@@ -37,29 +35,26 @@ class Buffer(Model):
     observers: frozenset[str] = frozenset({"peek"})
 
     def complaint(self, call: Call) -> str | None:
-        """Refuse to hold null."""
         problem = super().complaint(call) or unapplied_complaint(call) or changed_complaint(call, (self.put,))
         if problem is None and call.f == self.put and call.value is None:
             return f"can't put null, which {self.take} returns for empty"
         return problem
 
     def is_observer(self, call: Call) -> bool:
-        """Name a peek, and a take that found nothing."""
         return call.f == self.look or (call.f == self.take and call.known and call.result is None)
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for a list of what is in, the oldest first."""
+        """Accept a list of the initial elements, the oldest first."""
         items: tuple[Any, ...] = ()
         for item in items_of(self.name, initial):
             items = self.with_item(items, item)
         return self, items
 
     def loosen(self, call: Call) -> Call:
-        """Return the call: null says that it is empty."""
+        """Return the call unchanged: null means empty."""
         return call
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return what is in afterwards."""
         if call.f == self.put:
             return self.with_item(state, call.value)
         if not state:
@@ -110,7 +105,7 @@ class Queue(FifoQueue):
     fast: ClassVar[str] = "splitbrain.checkers.linearizability.fast.unordered_queues:decide"
 
     def with_item(self, items: tuple[Any, ...], value: Any) -> tuple[Any, ...]:
-        """Return the items with one more, in the order of their own."""
+        """Return the items with one more, in canonical order."""
         return in_order((*items, value))
 
     def place(self, items: tuple[Any, ...], value: Any) -> int | None:
@@ -147,14 +142,12 @@ class PriorityQueue(Buffer):
     take: ClassVar[str] = "poll"
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for numbers."""
         problem = super().complaint(call)
         if problem is None and call.f == self.put and not _is_number(call.value):
             return f"needs a number, not {show(call.value)}"
         return problem
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for a list of numbers."""
         strange = [item for item in items_of(self.name, initial) if not _is_number(item)]
         if strange:
             raise ModelMismatch(
@@ -172,7 +165,7 @@ class PriorityQueue(Buffer):
 
 
 def priority(value: float) -> tuple[float, bool, bool]:
-    """Return what numbers in a priority queue are ordered by; no two have the same."""
+    """Return a priority queue's sort key for a number. Distinct JSON numbers have distinct keys."""
     return value, isinstance(value, float), not (value == 0 and copysign(1, value) < 0)
 
 

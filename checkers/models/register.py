@@ -31,7 +31,6 @@ class Register(Model):
         return super().complaint(call) or unapplied_complaint(call) or changed_complaint(call, ("write",))
 
     def access(self, call: Call) -> Access | None:
-        """Describe a read or a write."""
         if call.f == "read":
             if not call.known or call.result is ANYTHING:
                 return Access()
@@ -39,7 +38,6 @@ class Register(Model):
         return Access(writes=call.value)
 
     def step(self, state: Any, call: Call) -> Any:
-        """Apply the call's access to the cell."""
         access = self.access(call)
         assert access is not None
         return apply(access, state)
@@ -55,27 +53,24 @@ class CasRegister(Register):
     preference: ClassVar[int] = 1
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for a pair where the call is a cas."""
         return super().complaint(call) or cas_complaint(call)
 
     def is_observer(self, call: Call) -> bool:
-        """Name reads, an unequal cas and a cas from a value to itself."""
         return call.f == "read" or (call.f == "cas" and cas_changes_nothing(call))
 
     def access(self, call: Call) -> Access | None:
-        """Describe a read, a write or a cas."""
         return cas_access(call) if call.f == "cas" else super().access(call)
 
 
 def cas_complaint(call: Call) -> str | None:
-    """Say that a cas has no pair, or completed with another one, or None."""
+    """Return a complaint if a cas has no pair, or completed with a different one."""
     if call.f == "cas" and not (isinstance(call.value, (list, tuple)) and len(call.value) == _PAIR):
         return f"needs [old, new], not {show(call.value)}"
     return changed_complaint(call, ("cas",))
 
 
 def cas_changes_nothing(call: Call) -> bool:
-    """Tell whether a cas observes only: it compared unequal, or goes from a value to itself."""
+    """Return whether a cas only observes: it compared unequal, or its old and new values are the same."""
     return not call.applied or same(call.value[0], call.value[1])
 
 
@@ -115,12 +110,10 @@ class MultiRegister(Model):
         return True
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for a list of reads and writes."""
         problem = super().complaint(call) or unapplied_complaint(call)
         return problem or actions_complaint(call, self._READS, self._WRITES)
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for the values of cells by their names."""
         if initial is not None and not isinstance(initial, dict):
             raise ModelMismatch(
                 f"The model {self.name} can't begin with {show(initial)}: name a value for each cell, such as"
@@ -129,15 +122,12 @@ class MultiRegister(Model):
         return self, initial or {}
 
     def is_observer(self, call: Call) -> bool:
-        """Name the transactions that write nothing."""
         return not any(action[0] in self._WRITES for action in call.value)
 
     def places(self, call: Call) -> Collection[Any]:
-        """Name the keys."""
         return [action[1] for action in call.value]
 
     def seen_by(self, call: Call, key: Any) -> Call:
-        """Return the actions on one key."""
         return actions_on(call, key)
 
     def loosen(self, call: Call) -> Call:
@@ -151,7 +141,6 @@ class MultiRegister(Model):
         return call._replace(result=actions)
 
     def step(self, state: Mapping[Any, Any], call: Call) -> Any:
-        """Run the actions one after the other."""
         cells = dict(state)
         for f, cell, value in call.result if call.known else call.value:
             if f in self._WRITES:
@@ -171,7 +160,7 @@ def actions_on(call: Call, key: Any) -> Call:
 
 
 def actions_complaint(call: Call, reads: tuple[str, ...], writes: tuple[str, ...]) -> str | None:
-    """Say that a transaction is no list of reads and writes, or completed as another one, or None."""
+    """Return a complaint if a transaction is malformed, or completed with different actions."""
     form = f'needs a list of ["{reads[0]}", cell, value] and ["{writes[0]}", cell, value]'
     for actions in (call.value, call.result) if call.known else (call.value,):
         if not isinstance(actions, (list, tuple)):

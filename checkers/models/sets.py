@@ -1,4 +1,4 @@
-"""Sets: one that tells what each operation changed, and one that only grows and is read as a whole.
+"""Set models: one whose operations report what they changed, and a grow-only set that is read whole.
 
 An element is a JSON value of any type.
 """
@@ -41,7 +41,6 @@ class Set(Model):
     explained_by: ClassVar[str] = "splitbrain.checkers.linearizability.explain.sets:Sets"
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for the element, and for whether it was there or changed, in every result."""
         problem = super().complaint(call) or unapplied_complaint(call)
         if problem or not call.known:
             return problem
@@ -52,15 +51,12 @@ class Set(Model):
         return None
 
     def is_observer(self, call: Call) -> bool:
-        """Name `contains`, an add of what was there, a remove of what was not."""
         return call.f == "contains" or (call.known and call.result[1] is False)
 
     def partition(self, call: Call) -> Hashable:
-        """Name the element."""
         return freeze(call.value)
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for a list."""
         return self, in_order(items_of(self.name, initial))
 
     def loosen(self, call: Call) -> Call:
@@ -68,7 +64,6 @@ class Set(Model):
         return call
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return the set afterwards, or ILLEGAL where the result says otherwise."""
         element = freeze(call.value)
         present = element in map(freeze, state)
         told = call.result[1] if call.known else None
@@ -97,11 +92,10 @@ class GrowSet(Model):
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Recognise reads, and nothing else, that returned lists."""
+        """Recognise a history of only reads that returned lists."""
         return reads_return(list, calls)
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for a list as the result of a read."""
         return (
             super().complaint(call)
             or unapplied_complaint(call)
@@ -110,12 +104,11 @@ class GrowSet(Model):
         )
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for a list."""
         named = {freeze(item): item for item in items_of(self.name, initial)}
         return self, in_order(tuple(named.values()))
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return the set afterwards; a read that names an element twice is no set's."""
+        """Return the set afterwards. A read that lists an element twice is illegal."""
         if call.f == "add":
             return state if freeze(call.value) in map(freeze, state) else in_order((*state, call.value))
         if not call.known or call.result is ANYTHING:
@@ -125,12 +118,12 @@ class GrowSet(Model):
 
 
 class SetFull(GrowSet):
-    """A `grow-set` by the name of the workload that Jepsen reads its whole with."""
+    """A `grow-set` under the name of Jepsen's workload."""
 
     name: ClassVar[str] = "set-full"
     summary: ClassVar[str] = "a grow-set by its other name: add v, read -> list"
 
 
 def in_order(items: tuple[Any, ...]) -> tuple[Any, ...]:
-    """Return the elements in an order that depends on nothing but what they are."""
+    """Return the elements in a canonical order."""
     return tuple(sorted(items, key=lambda item: repr(freeze(item))))

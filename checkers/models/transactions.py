@@ -51,7 +51,6 @@ class ListAppend(Model):
         return any(f == "append" for f, _, _ in asked) or any(isinstance(value, list) for _, _, value in told)
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for a list of reads and appends, with lists for the reads."""
         problem = super().complaint(call) or unapplied_complaint(call)
         problem = problem or actions_complaint(call, reads=(_READ,), writes=(_APPEND,))
         if problem or not call.known:
@@ -62,11 +61,9 @@ class ListAppend(Model):
         return None
 
     def is_observer(self, call: Call) -> bool:
-        """Name the transactions that append nothing."""
         return all(action[0] == _READ for action in call.value)
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for the lists by their keys."""
         if initial is not None and not (
             isinstance(initial, dict) and all(isinstance(each, list) for each in initial.values())
         ):
@@ -77,21 +74,17 @@ class ListAppend(Model):
         return self, initial or {}
 
     def places(self, call: Call) -> Collection[Any]:
-        """Name the keys."""
         return [action[1] for action in call.value]
 
     def seen_by(self, call: Call, key: Any) -> Call:
-        """Return the actions on one key."""
         return actions_on(call, key)
 
     def elements(self, call: Call) -> Collection[Any]:
-        """Name what is appended, and what lists held."""
+        """Return the elements that were appended or read."""
         told = [action[2] for action in (call.result if call.known else call.value)]
         return [each for value in told for each in (value if isinstance(value, (list, tuple)) else (value,))]
 
     def keeping(self, call: Call, chosen: Container[Hashable]) -> Call:
-        """Return the appends of these elements, and reads without all others."""
-
         def kept(actions: Any) -> Any:
             return [
                 [f, key, _few(value, chosen) if f == _READ else value]
@@ -106,7 +99,6 @@ class ListAppend(Model):
         return call
 
     def step(self, state: Mapping[Any, Any], call: Call) -> Any:
-        """Run the actions one after the other."""
         lists = dict(state)
         for f, key, value in call.result if call.known else call.value:
             held = lists.get(key, ())
@@ -118,5 +110,5 @@ class ListAppend(Model):
 
 
 def _few(held: Any, chosen: Container[Hashable]) -> Any:
-    """Return what a read found without all elements but some."""
+    """Return a read's list with only the chosen elements."""
     return [each for each in held if freeze(each) in chosen] if isinstance(held, (list, tuple)) else held

@@ -1,8 +1,8 @@
-"""Subclasses of built-in models that change their rules.
+"""Support for subclasses of built-in models that change their rules.
 
-A built-in model knows short cuts: a near-linear algorithm, calls as accesses to a register, parts that don't
-touch each other. They are true of its own rules and never call `step`, so a subclass that inherited them
-would get its parent's verdict. Whoever decides a history therefore takes its model from `to_decide`.
+A built-in model has shortcuts: a near-linear algorithm, calls as register accesses, independent parts. They
+are valid only for its own rules and never call `step`, so a subclass that inherited them would get its
+parent's verdict. Every checker therefore gets its model from `to_decide`.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from .base import Call
 
 _RULES = ("step", "next_states", "access")
-"""The members of `Model` that say what is legal. All that a built-in model adds to `Model` does so too."""
+"""The members of `Model` that define what is legal. Members that a built-in model adds count too."""
 _KEPT = (
     *("name", "summary", "functions", "initial", "observers", "by_key", "keys_within", "by_process"),
     *("step", "complaint", "loosen", "describe", "describe_state"),
@@ -58,7 +58,7 @@ class Variant(Model):
             setattr(self, name, getattr(model, name))
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Begin as the model does, unless it would hand the history to a built-in one."""
+        """Start as the model does, unless that would hand the history to a built-in model."""
         begun, state = self.model.starting(initial)
         if begun is not self.model and not isinstance(begun, Possibilities):
             if type(begun).__module__.startswith(OURS):
@@ -72,5 +72,4 @@ class Variant(Model):
         return Possibilities(self).starting(state)
 
     def next_states(self, state: Any, call: Call) -> Iterable[Any]:
-        """Return the states that the model allows."""
         return self.model.next_states(state, call)

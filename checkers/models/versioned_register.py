@@ -36,7 +36,6 @@ class VersionedRegister(Model):
         return unversioned and any(_is_pair(call.result) and is_integer(call.result[0]) for call in asked)
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for pairs of version and value."""
         if problem := super().complaint(call) or unapplied_complaint(call):
             return problem
         is_update = call.f != "read"
@@ -51,7 +50,7 @@ class VersionedRegister(Model):
         return None
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Ask for a version and a value; null is version 0 without a value."""
+        """Accept a version and a value; null is version 0 without a value."""
         state = self.initial if initial is None else initial
         if not _is_pair(state) or not is_integer(state[0]):
             raise ModelMismatch(
@@ -60,12 +59,11 @@ class VersionedRegister(Model):
         return self, tuple(state)
 
     def loosen(self, call: Call) -> Call:
-        """Take a read of neither version nor value for one that says nothing."""
+        """Make a read with neither version nor value legal in any state."""
         is_empty = call.f == "read" and call.known and call.result in (None, [None, None])
         return call._replace(result=ANYTHING) if is_empty else call
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return version and value afterwards."""
         version, value = state
         if call.f == "read":
             if not call.known or call.result is ANYTHING:
@@ -80,7 +78,6 @@ class VersionedRegister(Model):
         return (version + 1, new) if not call.known or call.result[0] in (None, version + 1) else ILLEGAL
 
     def describe_state(self, state: Any) -> str:
-        """Name value and version."""
         return f"{show(state[1])} at version {state[0]}"
 
 

@@ -42,7 +42,6 @@ class WorkloadModel(Model):
         )
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for one of the model's functions."""
         return super().complaint(call) or unapplied_complaint(call)
 
 
@@ -73,7 +72,7 @@ class GSet(WorkloadModel):
     checked_by: ClassVar[str] = f"{_CHECKERS}.sets:check_set"
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for a list as the result of a read. Go writes an empty one as null."""
+        """Require a list as the result of a read. Go writes an empty one as null."""
         is_list = call.f in READS and call.result is not None
         return super().complaint(call) or (list_complaint(call) if is_list else None)
 
@@ -96,7 +95,6 @@ class PnCounter(WorkloadModel):
     only_grows: ClassVar[bool] = False
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for whole numbers."""
         if call.f == "add" and not is_integer(call.value):
             return f"needs a whole number, not {show(call.value)}"
         if call.f == "add" and self.only_grows and call.value < 0:
@@ -161,7 +159,6 @@ class Kafka(WorkloadModel):
     checked_by: ClassVar[str] = f"{_CHECKERS}.kafka:check_kafka"
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for lists of sends and polls, and for lists of logs."""
         if call.f in ("assign", "rewind") and not isinstance(call.value, list):
             return f"needs a list of logs, not {show(call.value)}"
         if call.f in ("send", "poll", "txn"):
@@ -205,7 +202,6 @@ class Watches(WorkloadModel):
     spans_keys: ClassVar[bool] = True
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for revisions, and for events or a compaction as the result of a poll."""
         if call.f == "watch" and not (call.value is None or is_integer(call.value)):
             return f"needs a revision or null, not {show(call.value)}"
         if call.f == "put" and call.value is None:
@@ -242,7 +238,6 @@ class Leases(WorkloadModel):
     spans_keys: ClassVar[bool] = True
 
     def complaint(self, call: Call) -> str | None:
-        """Ask for a time to live, and for the right kinds of results."""
         if call.f == "grant" and not (type(call.value) in (int, float) and 0 < call.value < LONGEST_TTL):
             return f"needs a time to live in seconds, not {show(call.value)}"
         if call.f == "renew" and call.known and not isinstance(call.result, bool):

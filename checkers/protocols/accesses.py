@@ -1,6 +1,6 @@
-"""Reads, writes and deletes of values by key: what promises of replicated stores are judged from.
+"""Extracts the reads, writes and deletes of a history, for the promises of replicated stores.
 
-A promise says nothing of a key on which clients did anything else, such as a cas.
+Keys with any other operation, such as a cas, are left out.
 """
 
 from __future__ import annotations
@@ -34,5 +34,5 @@ def accesses(operations: Sequence[ClientOperation]) -> list[ClientOperation]:
 
 
 def written(operation: ClientOperation) -> Json:
-    """Return what a write leaves: a deleted key holds null."""
+    """Return the value that a write stores. A delete stores null."""
     return None if operation.f == "delete" else operation.value

@@ -1,6 +1,6 @@
-"""Atomic commitment: all take part in a transaction, or nobody does.
+"""Checks atomic commitment: all members commit a transaction, or none does.
 
-These are its rules (Bernstein, Hadzilacos & Goodman 1987, section 7.2):
+The rules (Bernstein, Hadzilacos & Goodman 1987, section 7.2):
 
     AC1  all processes that reach a decision reach the same one
     AC2  a process can't reverse its decision
@@ -8,14 +8,14 @@ These are its rules (Bernstein, Hadzilacos & Goodman 1987, section 7.2):
     AC4  if all voted yes and nothing failed, the decision is commit
     AC5  if failures end and stay away long enough, all reach a decision
 
-Nodes note `voted {txn, yes}`, and `decided {txn, outcome}`; who decides for all adds `yes`, those whose yes
-it had, and `of`, those that were asked. AC4 is checked by the decider's own word: an abort though
-everybody's yes had come. AC5 is a promise of progress and belongs to each protocol, since they differ in
-when they block.
+Nodes note `voted {txn, yes}` and `decided {txn, outcome}`. The coordinator adds `yes`, the members whose yes
+votes it had, and `of`, the members that it asked. AC4 is checked from that note alone: it is violated by an
+abort although all yes votes had arrived. AC5 is a liveness property and is left to each protocol, since they
+differ in when they block.
 
-A node that votes no may be asked again after a crash that made it forget, and vote yes then. So a no
-contradicts a commit only where that node never voted yes. Decisions noted again at a restart count for
-AC1 and AC2: what a node recovers is what it will act on.
+A node may vote no, forget that in a crash, and vote yes when asked again. So a no contradicts a commit only
+if that node never voted yes. Decisions repeated on restart count for AC1 and AC2, because a node acts on the
+state that it recovers.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ class AtomicCommitment(Promise):
                 yield broken
 
     def check_so_far(self, run: Run) -> Iterator[Broken]:
-        """Leave out the votes: the note of a later yes may be on its way."""
+        """Ignore the votes: the note of a later yes may not have arrived yet."""
         decided = {
             node: [each for each in notes if each.kind == "decided"] for node, notes in run.notes.items()
         }

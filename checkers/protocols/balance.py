@@ -1,17 +1,16 @@
-"""Balance: each server gets its share of the requests, by Pearson's chi-squared test.
+"""Checks that each server gets its share of the requests, by Pearson's chi-squared test.
 
-Whoever spreads requests notes `weights {weights}`, what each server's share is by, and for each request
-`routed {to, among}`: whom it chose, and among whom it could. So a server's share of a request is its weight
-over the weights of all that could have been chosen, and the sum of its shares is what it should have got.
-That holds for servers that come and go, and for a choice among the least loaded: the more the shares differ
-from request to request, the less can the counts stray from their sums.
+The balancer notes `weights {weights}`, and for each request `routed {to, among}`: the chosen server and the
+candidates. A server's share of a request is its weight over the candidates' total weight, and the sum of its
+shares is its expected count. This also works for servers that come and go, and for a choice among the least
+loaded: shares that vary between requests only reduce the variance of the counts.
 
     chi-squared = sum over the servers of (got - share)^2 / share
 
-*False alarms.* A run is convicted if an honest balancer has such counts once in 10^12 runs, by the
-distribution of chi-squared. For few requests that is only near the truth, so a server counts from a share of
-25 requests on. Then the true figure is below one in 10^8 (the tests work it out exactly), which is one false
-alarm in 10,000 campaigns of 10,000 runs each. A choice in turn strays less than a random one.
+*False alarms.* A run is invalid if, by the chi-squared distribution, a correct balancer produces such counts
+once in 10^12 runs. That is only an approximation for few requests, so a server is included only if its
+expected count is at least 25. The true rate is then below one in 10^8 (the tests compute it exactly), or one
+false alarm in 10,000 campaigns of 10,000 runs each. Round robin varies less than a random choice.
 """
 
 from __future__ import annotations
@@ -31,10 +30,10 @@ if TYPE_CHECKING:
     from splitbrain.systems.promise import NodeNote, Reads, Run
 
 LEAST_SHARE = 25
-"""Servers that should have got fewer requests than this are left out: chance alone tells little of them."""
+"""Servers with a lower expected count are left out, because the approximation is poor for them."""
 
 BY_CHANCE = 1e-12
-"""How probable the counts of an honest balancer are at least."""
+"""The p-value below which the counts are a violation."""
 
 
 class Balance(Promise):
@@ -45,7 +44,7 @@ class Balance(Promise):
     reads: ClassVar[Reads] = {"routed": {"to": str, "among": list}, "weights": {"weights": dict}}
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Judge whoever spreads requests, one after the other."""
+        """Test each node that routes requests."""
         for name, notes in run.notes.items():
             shares, got, strange = count(notes)
             if strange is not None:
@@ -80,7 +79,7 @@ class Balance(Promise):
 
 
 def _took(run: Run, balancer: str, note: NodeNote) -> int | None:
-    """Return how long a server had been gone, or back, when its balancer saw to it; None if it was not."""
+    """Return how long a server had been down or back at this note, or None if it was not."""
     server, gone = note.fields["server"], note.kind == "ejected"
     since: int | None = None
     before = False
@@ -94,7 +93,7 @@ def _took(run: Run, balancer: str, note: NodeNote) -> int | None:
 
 
 def count(notes: Iterable[NodeNote]) -> tuple[dict[str, float], Counter[str], NodeNote | None]:
-    """Return what each server should have got and what it got, and a choice that could not be made."""
+    """Return each server's expected and actual count, and the note of an impossible choice, if any."""
     weights: Mapping[str, float] = {}
     choices: Counter[tuple[tuple[str, float], ...]] = Counter()
     got: Counter[str] = Counter()
@@ -126,10 +125,10 @@ def chi_squared(shares: Mapping[str, float], got: Mapping[str, int]) -> tuple[fl
 
 
 def probability(statistic: float, degrees: int) -> float:
-    """Return how often chi-squared is larger than this (Abramowitz & Stegun 26.4.4 and 26.4.5).
+    """Return the probability that chi-squared exceeds `statistic` (Abramowitz & Stegun 26.4.4 and 26.4.5).
 
-    `degrees` is the number of servers. If all are counted, one degree of freedom fewer would do; so this
-    errs in favour of the balancer.
+    `degrees` is the number of servers. If all are counted, one degree of freedom fewer would do, so this errs
+    in favour of the balancer.
     """
     if not degrees:
         return 1.0

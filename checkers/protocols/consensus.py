@@ -1,25 +1,25 @@
-"""Consensus: whoever learns a decision learns the same one, and somebody had proposed it.
+"""Checks consensus: all nodes learn the same decision, and it is a proposed value.
 
-These are its rules (Cachin, Guerraoui & Rodrigues 2011, section 5.1), but for termination, which is
-a promise of progress:
+The rules (Cachin, Guerraoui & Rodrigues 2011, section 5.1), without termination, which is a liveness
+property:
 
     agreement   no two nodes decide differently
     integrity   no node decides twice
     validity    a value that was decided had been proposed
 
-Nodes note `proposed {value}` before they tell anybody of a value, and `chosen {value}` when they learn a
-decision. A system that decides many things says which one it is by `key` or `slot`, or both. One that notes
-no proposals promises nothing about them.
+Nodes note `proposed {value}` before they send a value, and `chosen {value}` when they learn a decision. A
+system with many decisions identifies each by `key`, `slot` or both. Validity is not checked for a system that
+notes no proposals.
 
-Where ballots count, as in Paxos, agreement rests on a rule that a run breaks far more often than agreement
-itself, so it is judged too:
+In protocols with ballots, such as Paxos, agreement rests on a rule that runs violate far more often than
+agreement itself, so it is checked too:
 
     ballot      different proposals have different ballots (Lamport 2001, section 2.2)
 
-Whoever asks others to accept a proposal notes `issued {ballot, value}`.
+A node notes `issued {ballot, value}` when it asks others to accept a proposal.
 
-A node that learns a decision again, since a crash made it forget, decides nothing new: only another value
-breaks integrity. So what a restart notes again counts as well.
+A node may learn a decision again after a crash; only a different value violates integrity. So notes repeated
+on restart count as well.
 """
 
 from __future__ import annotations
@@ -68,18 +68,17 @@ class Consensus(Promise):
         yield from _reused_ballots(run)
 
     def check_so_far(self, run: Run) -> Iterator[Broken]:
-        """Leave out validity: the note of a proposal may be on its way."""
+        """Skip validity: the note of a proposal may not have arrived yet."""
         return (each for each in self.check(run) if each.kind != "VALIDITY")
 
     def unjudged(self, run: Run) -> str:
-        """Own up to validity."""
         if next(run.known("proposed"), None) is not None:
             return ""
         return "No node noted 'proposed', so whether the chosen values had been proposed was not judged."
 
 
 def _reused_ballots(run: Run) -> Iterator[Broken]:
-    """Yield the first ballot of each decision that stood for two values."""
+    """Yield the first ballot of each decision that was used for two values."""
     first: dict[Hashable, NodeNote] = {}
     broken = set()
     for note in sorted(run.known("issued"), key=lambda note: note.time):
@@ -101,11 +100,11 @@ def _disagreement(one: NodeNote, other: NodeNote) -> Broken:
 
 
 def _decision(note: NodeNote) -> Hashable:
-    """Return what a note is about."""
+    """Return the identity of a note's decision."""
     return freeze(note.fields.get("key")), freeze(note.fields.get("slot"))
 
 
 def _of(note: NodeNote) -> str:
-    """Return what a note is about in words."""
+    """Describe a note's key and slot."""
     named = [f"{name} {show(note.fields[name])}" for name in ("key", "slot") if name in note.fields]
     return f" for {' and '.join(named)}" if named else ""

@@ -1,13 +1,13 @@
-"""Convergence: when all is quiet, replicas hold the same values, and these are the newest.
+"""Checks convergence: once the system is quiet, all replicas hold the newest values.
 
-What replicas hold is known from their last reads, which begin `PATIENCE` after the last fault and the last
-write were over. A workload ends with such reads on every thread, since each thread asks another replica first
-(`harness/workloads/sessions.py`). Of those of one key
+The replicas' state is known from the final reads, which begin at least `PATIENCE` after the last fault and
+the last write have ended. The workload ends with such reads on every thread, since each thread prefers a
+different replica (`harness/workloads/sessions.py`). The final reads of one key must
 
-- all return the same;
-- none returns a value after which an acknowledged write or delete began. So deleted keys stay deleted.
+- all return the same value;
+- not return a value after which an acknowledged write or delete began. So deleted keys stay deleted.
 
-A write of unknown outcome may replace any other one, and a read of null may stem from any delete.
+A write of unknown outcome may replace any other one, and a read of null may come from any delete.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class Convergence(Promise):
     method: ClassVar[str] = "operations"
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield each key on which they don't."""
+        """Yield a violation for each key that has not converged."""
         writes: dict[Any, list[ClientOperation]] = defaultdict(list)
         for each in accesses(run.operations):
             if each.f in WRITES:
@@ -51,7 +51,7 @@ class Convergence(Promise):
                 yield broken
 
     def untested(self, run: Run) -> str:
-        """Without last reads nobody knows what replicas hold."""
+        """Require final reads, without which the replicas' state is unknown."""
         return "" if last_reads(run) else f"No key was read {PATIENCE // SECOND} s after all was quiet"
 
 
@@ -81,7 +81,7 @@ def _apart(reads: Sequence[ClientOperation]) -> Broken | None:
 
 
 def _replaced(read: ClientOperation, writes: Sequence[ClientOperation]) -> Broken | None:
-    """Find the write that is missing, if each one that a read may stem from was replaced."""
+    """Report a lost write if every write that the read could come from was overwritten."""
     sources = [each for each in writes if freeze(written(each)) == freeze(read.result)]
     last = max((each for each in writes if each.status == "ok"), key=lambda each: each.invoke, default=None)
     if last is None or any(each.complete is None or each.status == "info" for each in sources):
@@ -89,7 +89,7 @@ def _replaced(read: ClientOperation, writes: Sequence[ClientOperation]) -> Broke
     if any(each.complete > last.invoke for each in sources if each.complete is not None):
         return None
     if not sources and read.result is not None:
-        return None  # nobody wrote it: not a matter of old and new
+        return None  # never written, so not a question of staleness
     what = "was deleted" if written(last) is None else f"was set to {show(written(last))}"
     sentence = (
         f"{name_of_key(last.key)} {what} by process {last.process}, and nothing newer was written, but in "

@@ -1,15 +1,15 @@
-"""Exactly-once requests: each has its effect once, however often it is sent and whoever crashes.
+"""Checks that each request takes effect exactly once, despite retries and crashes.
 
-A request is an operation `request` with a key of its own. A node that carries it out notes `executed {key}`,
-and notes it again when it recovers that effect. A request is broken if
+A request is an operation `request` with a unique key. A node that executes it notes `executed {key}`, and
+repeats the note when it recovers that effect. The violations:
 
-    DUP    it was carried out twice, by one node or by two
-    LOST   its client got an answer and nobody carried it out; or its client never got one, since it was sent
-           to a server that was known to be gone
+    DUP    it was executed twice, by one node or by two
+    LOST   its client got an answer but no node executed it; or its client got no answer because it was sent
+           to a server that was known to be down
 
-For the second half of LOST whoever spreads the requests notes `routed {key, to}`, and `ejected {server}` and
-`readmitted {server}` as it loses and finds its servers. A request whose client gave up is not lost for that
-alone: nobody knows beforehand that a server is about to crash.
+For the second case of LOST the balancer notes `routed {key, to}`, `ejected {server}` and `readmitted
+{server}`. A client's timeout alone is not a loss, because a balancer can't know that a server is about to
+crash.
 """
 
 from __future__ import annotations
@@ -53,16 +53,16 @@ class ExactlyOnce(Promise):
                     yield _lost(request, *in_vain[key])
 
     def check_so_far(self, run: Run) -> Iterator[Broken]:
-        """Leave out what is lost: an answer or a note may be on its way."""
+        """Skip LOST: an answer or a note may not have arrived yet."""
         return (each for each in self.check(run) if each.kind == "DUP")
 
 
 def _effects(run: Run) -> dict[str, list[NodeNote]]:
-    """Return who carried out each request, and when: a note for each time."""
+    """Return a note for each execution of each request."""
     effects: dict[str, list[NodeNote]] = {}
     for note in sorted(run.known("executed"), key=lambda note: note.time):
         done = effects.setdefault(str(note.fields["key"]), [])
-        # A crash may have lost the first note, so one that recovery made stands for it.
+        # A crash may have lost the original note, so a repeated one counts in its place.
         if not note.again or all(each.node != note.node for each in done):
             done.append(note)
     return effects

@@ -1,14 +1,13 @@
-"""Jobs: the output is that of a program that runs alone over the whole input.
+"""Checks the output of batch jobs against a sequential computation over the whole input.
 
-A job is an operation whose value is its input, lines of text, and whose result is its output. What must come
-out is worked out here one line after the other, without tasks, partitions or workers:
+A job is an operation whose value is its input, lines of text, and whose result is its output. The expected
+output is computed here without tasks, partitions or workers:
 
     word-count   [word, count] for each word of the input, once, in any order
     sort         the lines in order
     join         [key, left, right] for each row `left KEY VALUE` and each row `right KEY VALUE` of its key
 
-Other operations are none of this promise's business. What is missing was lost (LOST), and what is there too
-often was done more than once (DUP). Any other output is wrong (OUTPUT).
+Other operations are ignored. Missing records are LOST, surplus ones DUP, and any other wrong output OUTPUT.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class Jobs(Promise):
-    """The output of each job, against what its input leads to."""
+    """The output of each job matches its input."""
 
     name: ClassVar[str] = "jobs"
     summary: ClassVar[str] = "the output of a job has everything that its input leads to, exactly once"
@@ -44,7 +43,6 @@ class Jobs(Promise):
     check_so_far = check
 
     def untested(self, run: Run) -> str:
-        """Ask for a job that has an output."""
         done = any(map(_is_done_job, run.operations))
         return "" if done else f"No job ({', '.join(ELEMENTS)}) returned an output"
 
@@ -78,7 +76,7 @@ def _difference(f: str, lines: Sequence[str], output: Any) -> tuple[str, str] | 
 
 
 def _wrong_counts(output: Sequence[Any]) -> tuple[str, str] | None:
-    """Return what is wrong with counts of words, whatever the words were."""
+    """Return a violation if word counts are malformed or list a word twice."""
     words: set[str] = set()
     for record in output:
         match record:
@@ -92,7 +90,7 @@ def _wrong_counts(output: Sequence[Any]) -> tuple[str, str] | None:
 
 
 def _times(wrong: Counter[str], found: Counter[str], expected: Counter[str]) -> str:
-    """Tell the first element that is there too often or not often enough, and how many more there are."""
+    """Describe the first element with a wrong count, and how many others there are."""
     element = next(iter(wrong))
     others = f" (and {len(wrong) - 1} more like it)" if len(wrong) > 1 else ""
     return f"{element} {_count(found[element])} instead of {_count(expected[element])}{others}"
@@ -129,4 +127,4 @@ ELEMENTS: Mapping[str, Callable[[Sequence[str]], Sequence[Any]]] = {
     "sort": list,
     "join": _joined,
 }
-"""What each kind of job is about, all that its output has to account for: words, lines, pairs of rows."""
+"""For each kind of job, the elements that its output must account for: words, lines, pairs of rows."""

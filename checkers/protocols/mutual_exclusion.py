@@ -1,19 +1,19 @@
-"""Mutual exclusion: whoever acts as the holder of a lock is its only holder.
+"""Checks mutual exclusion for leased locks with fencing tokens.
 
-A lock that is leased can be lost without its holder noticing, so each holding has a *token* that is greater
-than all before: the sequencer of Chubby (Burrows 2006, section 2.4). Nodes note
+A leased lock can be lost without its holder noticing, so each acquisition has a *token* that is greater than
+all earlier ones: the sequencer of Chubby (Burrows 2006, section 2.4). Nodes note
 
     holds      {lock, token}   each time that they act as the holder
-    guarded    {lock, token}   each time that they change what the lock guards, on behalf of its holder
+    guarded    {lock, token}   each time that they change the guarded resource for the holder
 
-and these rules follow:
+The rules:
 
     M1  a token belongs to one node
-    M2  once somebody has acted with a token, nobody acts with a lesser one
-    M3  what a lock guards isn't changed with a lesser token than before
+    M2  once a node has acted with a token, no node acts with a lower one
+    M3  the guarded resource is never changed with a lower token than before
 
-M3 is what fencing is for: it has to hold even where M2 doesn't, since a message may be late. M2 compares
-the clocks of different nodes, and only what is certain counts.
+M3 is the purpose of fencing: it must hold even where M2 doesn't, since a message may be late. M2 compares the
+clocks of different nodes, so only orders that are certain count.
 """
 
 from __future__ import annotations

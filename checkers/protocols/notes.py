@@ -1,9 +1,8 @@
-"""Read the notes of a run, what its nodes believed, line by line; and cite them as evidence.
+"""Reads the notes of a run's nodes, and cites them as evidence.
 
-Each node of a run directory has `nodes/N/notes.jsonl`, one JSON object `{"time", "kind", "fields"}` a
-line over all of its lives. A killed node may leave a last line without its newline, which says nothing
-and is dropped. Any other line that is no note is kept as one of kind `unreadable`, so that no checker
-can mistake the gap for silence.
+Each node of a run directory has `nodes/N/notes.jsonl`, with one JSON object `{"time", "kind", "fields"}` per
+line, across all restarts. A killed node may leave a last line without its newline, which is dropped. Any
+other invalid line is kept as a note of kind `unreadable`, so that no checker can overlook the gap.
 """
 
 from __future__ import annotations
@@ -29,9 +28,9 @@ UNREADABLE = "unreadable"
 def load_notes(
     run_directory: Path, origin: int = 0, origins: Mapping[str, int] | None = None
 ) -> dict[str, list[NodeNote]]:
-    """Return the notes of each node, in order; a node that noted nothing has an empty list.
+    """Return the notes of each node, in order. A node without notes has an empty list.
 
-    `origin` is what the nodes' steady clocks said when the run began, in nanoseconds; `origins` has those of
+    `origin` is the nodes' steady time at the start of the run, in nanoseconds. `origins` overrides it for
     nodes on other hosts.
 
     Raises:
@@ -97,7 +96,7 @@ LONGEST = 6
 def violation(
     kind: str, summary: str, cited: Sequence[tuple[NodeNote, str]], explanation: Sequence[str] = ()
 ) -> Violation:
-    """Build a violation. `cited` gives each note that it rests on, and what that note says."""
+    """Build a violation. `cited` pairs each supporting note with a remark on it."""
     return Violation(
         kind,
         summary,
@@ -114,7 +113,7 @@ def violation(
 
 
 def cited_notes(cited: Iterable[tuple[NodeNote, str]]) -> list[dict[str, Any]]:
-    """Return notes as evidence has them, each with what it says."""
+    """Return notes and their remarks in the format of evidence."""
     return [
         {
             "node": note.node,
@@ -128,7 +127,7 @@ def cited_notes(cited: Iterable[tuple[NodeNote, str]]) -> list[dict[str, Any]]:
 
 
 def shortened(value: Any) -> Any:
-    """Return a copy that is JSON-native, with long lists cut; a simulated node's fields are its own."""
+    """Return a JSON-native copy with long lists cut. A simulated node's fields may be its live objects."""
     if isinstance(value, (list, tuple)):
         shown = [shortened(item) for item in value[:LONGEST]]
         return [*shown, f"and {len(value) - LONGEST} more"] if len(value) > LONGEST else shown

@@ -32,7 +32,7 @@ class Section(NamedTuple):
 
 
 class OneHolder(Promise):
-    """Nobody else writes the guarded value between a holder's read and its write."""
+    """No other client writes the guarded value between a holder's read and its write."""
 
     name: ClassVar[str] = "one-holder"
     summary: ClassVar[str] = "no other client writes what a lock guards between its holder's read and write"
@@ -56,7 +56,7 @@ class OneHolder(Promise):
     check_so_far = check
 
     def untested(self, run: Run) -> str:
-        """Ask for a lock that changed hands."""
+        """Require a lock that changed hands."""
         holders = ({each.write.process for each in sections} for sections in _sections(run).values())
         return "" if any(len(each) > 1 for each in holders) else "No two clients wrote under the same lock"
 

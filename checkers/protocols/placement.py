@@ -1,11 +1,11 @@
-"""Placement: groups have equally many shards, and no more of them move than that takes.
+"""Checks shard placement for balance and minimal movement.
 
     balance             no group has two shards more than another one
-    minimal movement    no other placement that is as even would have moved fewer (Karger et al. 1997 ask for
+    minimal movement    no equally even placement would have moved fewer shards (Karger et al. 1997 require
                         this of consistent hashing: "monotonicity")
 
-Whoever places shards notes each new placement as `placed {groups, owners, before}`: the groups that take
-part, and the owner of each shard now and before. A note says all that is needed to judge it.
+The node that places shards notes each new placement as `placed {groups, owners, before}`: the participating
+groups, and the new and the previous owner of each shard. Each note can be checked by itself.
 """
 
 from __future__ import annotations
@@ -55,10 +55,10 @@ class Placement(Promise):
 
 
 def necessary_moves(before: Sequence[str], groups: Sequence[str]) -> int:
-    """Return how many shards have to move until these groups have equally many, give or take one.
+    """Return the fewest moves after which these groups have equally many shards, give or take one.
 
-    Each group keeps what it has up to an equal share. Where that leaves shards over, as many groups as there
-    are of these keep one more.
+    Each group keeps its shards up to an equal share. If the division leaves a remainder, that many groups may
+    keep one more.
     """
     share, larger = divmod(len(before), len(groups))
     loads = [list(before).count(group) for group in groups]

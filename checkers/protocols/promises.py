@@ -1,7 +1,7 @@
-"""From what a promise says to a checker's result: violations with their evidence, and a certificate.
+"""Turns a promise's findings into a `CheckResult`, with violations, evidence and a certificate.
 
-The certificate of a broken promise is the lines that it cites. `splitbrain verify` checks built-in promises
-again by rules of its own, and one of a user's by its citations, and says which it did.
+The certificate of a broken promise is the lines that it cites. `splitbrain verify` re-checks built-in
+promises with its own rules and a user's promise by its citations, and reports which it did.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 @runtime_checkable
 class DecidesAlone(Protocol):
-    """A promise of ours that has certificates of its own kind."""
+    """A built-in promise with its own kind of certificate."""
 
     def decide(self, notes: Mapping[str, Sequence[NodeNote]]) -> CheckResult:
         """Decide from the notes of all nodes."""
@@ -57,7 +57,7 @@ def decide(promise: Promise, run: Run) -> CheckResult:
 
 
 def _no_input(promise: Promise, run: Run) -> str:
-    """Say what is missing if the run has nothing of what the promise is decided from."""
+    """Describe what is missing if the run has no input for the promise, or return ""."""
     if promise.method == "operations":
         return "" if len(run.operations) else "The clients performed no operation"
     return "" if any(run.notes.values()) else "The nodes noted nothing"

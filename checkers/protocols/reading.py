@@ -1,10 +1,11 @@
-"""Which notes a promise can read: it says what it reads (`Promise.reads`), and sees no others of these kinds.
+"""Validates a run's notes against the kinds and fields that a promise declares (`Promise.reads`).
 
-A note with a misspelt field can't be skipped. It may be the very one that breaks the promise, and the run
-would pass; or the one that excuses another, and the run would be convicted. So nothing is decided.
+A note with a misspelt field can't be skipped. It may be the one that breaks the promise, so that the run
+would wrongly pass, or one that excuses another, so that the run would wrongly fail. The promise is then
+undecided.
 
-Protocols that are stacked may use one word, though: Raft notes `voted`, and so does a commit protocol on top
-of it. A note is taken for another protocol's if it has none of several fields, and others of its kind have.
+Layered protocols may share a kind, though: Raft notes `voted`, and so does a commit protocol on top of it. A
+note is attributed to another protocol if it has none of several declared fields, while others of its kind do.
 """
 
 from __future__ import annotations
@@ -23,17 +24,17 @@ ALIKE: Mapping[type, type] = {list: tuple, dict: Mapping, float: int}
 
 
 class UnreadableError(Exception):
-    """A note is not what a promise takes notes of its kind to be."""
+    """A note does not have the format that a promise declares for its kind."""
 
     def __init__(self, note: NodeNote, flaw: str) -> None:
         super().__init__(f"{note.node} noted {note.kind!r} {flaw}")
 
 
 def readable(promise: Promise, run: Run) -> Run:
-    """Return the run without the notes of other protocols that a promise would take for its own.
+    """Return the run without other protocols' notes of the kinds that a promise reads.
 
     Raises:
-        UnreadableError: one of its own lacks a field, or has something else in it.
+        UnreadableError: one of the promise's own notes has a missing or invalid field.
     """
     reads, seen = promise.reads, set()
     foreign: dict[tuple[str, int], NodeNote] = {}
@@ -73,7 +74,7 @@ def _check(note: NodeNote, fields: Mapping[str, Field]) -> None:
 
 
 def _fits(value: Any, wanted: Field) -> bool:
-    """Tell whether a value would be as wanted once it has been JSON, as simulated notes have not."""
+    """Return whether a value would match after a JSON round trip, which simulated notes have not had."""
     if wanted is object or type(value) is wanted:
         return True
     if isinstance(wanted, tuple):

@@ -1,20 +1,21 @@
-"""Session guarantees: whoever reads sees no step back, though replicas lag behind (Terry et al. 1994).
+"""Checks the four session guarantees of weakly consistent stores (Terry et al. 1994).
 
     read your writes      a read sees what its session wrote before, or something newer
     monotonic reads       ... and what its session read before
-    monotonic writes      who sees a write sees all that its session wrote before it
-    writes follow reads   ... and all that its session had read before it
+    monotonic writes      a session that sees a write sees all earlier writes of that write's session
+    writes follow reads   ... and all that the write's session had read before it
 
-Together they say: a read never returns what is older than a write in its *past*. The past of an operation is
-all that its session did before, the writes that were read there, and their pasts. A session is a process,
-up to its first operation of unknown outcome.
+Together they mean that a read never returns a value older than a write in its *past*. The past of an
+operation is all that its session did before, the writes that were read there, and their pasts. A session is a
+process, up to its first operation of unknown outcome.
 
-Clients can't see in which order replicas put two writes to a key, so that is inferred. The one is *newer*
-than the other if it has that one in its past, or if it was read by a session that had; and so on. There may
-be an order that replicas agree on exactly if no read returns a write to which one in its past is newer.
+Clients can't see how replicas order two writes to a key, so the order is inferred. Write A is *newer* than B
+if B is in the past of A, or in the past of a read that returned A; and transitively. An order that all
+replicas agree on is possible exactly if no read returns a write that is older than one in its past.
 
-A null may stem from any delete, or from the beginning. It is wrong if each of these was written over in the
-past of the read. So is a value that several writes wrote. A value that nobody had written is always wrong.
+A null may come from any delete or from the initial state. It is wrong if each of these was overwritten in the
+past of the read. The same holds for a value that several writes wrote. A value that was never written is
+always wrong.
 
 The past is kept as a vector: for each session, how many of its writes are in it.
 """
@@ -38,7 +39,7 @@ if TYPE_CHECKING:
 KIND = "SESSION"
 
 Session: TypeAlias = tuple[int, int]
-"""A process, and how often it had begun anew."""
+"""A process, and how many of its earlier operations had an unknown outcome."""
 
 Past: TypeAlias = "Mapping[Session, int]"
 
@@ -52,7 +53,6 @@ class Write(NamedTuple):
     past: Past
 
     def within(self, past: Past) -> bool:
-        """Tell whether this write is in a past."""
         return past.get(self.session, 0) >= self.number
 
 
@@ -66,7 +66,7 @@ class Read(NamedTuple):
 
 
 class WriteDependency(NamedTuple):
-    """A write, a newer one, and what shows it: who made or read the newer one knew of the other."""
+    """A write, a newer one, and the evidence: an operation that wrote or read `newer` and knew `older`."""
 
     older: Write
     newer: Write
@@ -83,7 +83,7 @@ class Key:
         """For each write those that are newer, by their lines, and the operation that shows it."""
 
     def add(self, write: Write) -> None:
-        """Take a write, which is newer than those in its past."""
+        """Add a write, which is newer than those in its past."""
         for older in self.latest(write.past):
             self.newer[older.operation.invoke][write.operation.invoke] = write, write.operation
         self.by_value[freeze(written(write.operation))].append(write)
@@ -114,7 +114,7 @@ class Key:
         return []
 
     def returned(self, read: Read, source: Write) -> None:
-        """Learn from a read: what it returned is newer than what was in its past."""
+        """Record that the write which a read returned is newer than those in the read's past."""
         for older in self.latest(read.past):
             if older is not source:
                 self.newer[older.operation.invoke].setdefault(
@@ -130,7 +130,7 @@ class SessionGuarantees(Promise):
     method: ClassVar[str] = "operations"
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield the first step back on each key."""
+        """Yield the first violation on each key."""
         keys: dict[Any, Key] = defaultdict(Key)
         broken = set()
         pasts: dict[Session, dict[Session, int]] = defaultdict(dict)
@@ -159,7 +159,6 @@ class SessionGuarantees(Promise):
     check_so_far = check
 
     def untested(self, run: Run) -> str:
-        """Sessions that read nothing can't see a step back."""
         return "" if any(each.f in READS for each in accesses(run.operations)) else "No read was answered"
 
 
@@ -196,7 +195,7 @@ def _unwritten(read: Read, sources: Sequence[Write]) -> Broken | None:
 
 
 def _step_back(key: Key, read: Read, sources: Sequence[Write], earlier: Sequence[Read]) -> Broken | None:
-    """Return how a read went back behind its past, if it did."""
+    """Return a violation if a read returned a value older than a write in its past."""
     if read.source is not None:
         way = key.replaced(read.source, read.past)
         return _told(read, way[-1].newer, earlier, way) if way else None
@@ -211,7 +210,7 @@ def _step_back(key: Key, read: Read, sources: Sequence[Write], earlier: Sequence
 
 
 def _told(read: Read, newer: Write, earlier: Sequence[Read], way: Sequence[WriteDependency] = ()) -> Broken:
-    """Say which guarantee a read breaks, by how the newer write came into its past."""
+    """Name the guarantee that a read violates, from how the newer write entered its past."""
     operation, by = read.operation, newer.operation
     place, process = _place(operation.key), operation.process
     what = f"deleted {place}" if written(by) is None else f"wrote {show(written(by))} to {place}"

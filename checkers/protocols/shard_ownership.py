@@ -1,13 +1,13 @@
-"""Ownership of shards: each is served by one group at a time, and so each operation takes effect in one.
+"""Checks shard ownership: one group serves a shard at a time, and each operation takes effect in one group.
 
-Each time a shard changes hands its *turn* goes up. Nodes note
+A shard's *turn* increases each time it moves. Nodes note
 
     owns          {group, shards}          the shards that their group serves, each with its turn
-    took-effect   {group, client, msg_id}  an operation that their group carried out
+    took-effect   {group, client, msg_id}  an operation that their group executed
 
-A turn of a shard belongs to one group for good, and so does an operation: whoever gets it again has to
-recognise it. Two groups that claim the same one contradict each other, whenever they said so. So no clocks
-are compared, and a note that is missing proves nothing.
+A turn of a shard belongs to one group for ever. So does an operation: another group must recognise a retry.
+Two groups that claim the same one contradict each other at any time, so no clocks are compared. A missing
+note proves nothing.
 """
 
 from __future__ import annotations

@@ -1,12 +1,12 @@
-"""State-machine safety: all replicas carry out the same commands in the same order.
+"""Checks state-machine safety: all replicas apply the same commands in the same order.
 
-Replicas note `applied {slot, value}` for each command, by its place in their common log. Two things can be
-wrong (Schneider 1990, section 2; Ongaro & Ousterhout 2014, figure 3):
+Replicas note `applied {slot, value}` for each command, with its slot in their common log. There are two kinds
+of violation (Schneider 1990, section 2; Ongaro & Ousterhout 2014, figure 3):
 
-    agreement   two of them applied different commands in one slot
-    order       one of them left out a slot, or took the slots out of order
+    agreement   two replicas applied different commands in one slot
+    order       a replica skipped a slot, or applied slots out of order
 
-After a crash a replica begins where its disk says, which may be any slot that it had got to.
+After a crash a replica resumes from its disk, which may be at any slot that it had reached.
 """
 
 from __future__ import annotations

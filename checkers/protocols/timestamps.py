@@ -1,15 +1,15 @@
-"""Timestamps that can be trusted, judged by what clients were given.
+"""Checks the timestamps and ids that clients received from a clock service.
 
 An operation that returns `{"node", "time", "error"}` got a timestamp: `time` is a pair of true time in
-nanoseconds and a counter, `error` how far the first may be off, and `node` whose clock it was. Its own
-value, if it has one, is the timestamp that the client brought. An operation `id` returns an id.
+nanoseconds and a counter, `error` bounds the error of the first, and `node` is the issuer. The operation's
+own value, if any, is the timestamp that the client sent. An operation `id` returns an id.
 
-    MONO    a clock goes on: what it gives after an answer is greater than what it gave in that answer
-    CAUSAL  a timestamp is greater than the one that the client brought (Lamport 1978: the clock condition)
+    MONO    a clock's timestamp is greater than every one that it returned before the request began
+    CAUSAL  a timestamp is greater than the one that the client sent (Lamport 1978: the clock condition)
     BOUND   true time is within `error` of it, at some instant of the operation
     DUP     no two operations get the same id
 
-True time is known in simulation alone (`Run.epoch`), so only there can a bound be wrong.
+True time is known only in simulation (`Run.epoch`), so BOUND is checked only there.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class _Given(NamedTuple):
 
 
 class Timestamps(Promise):
-    """The rules above, over the answers that clients got."""
+    """Timestamps are monotonic, causal and within their error bounds, and ids are unique."""
 
     name: ClassVar[str] = "timestamps"
     summary: ClassVar[str] = (
@@ -47,7 +47,6 @@ class Timestamps(Promise):
     method: ClassVar[str] = "operations"
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield what breaks each rule."""
         given = sorted(filter(None, map(_given, run.operations)), key=lambda each: each.began)
         yield from _back(given)
         yield from _before_their_causes(given)
@@ -56,12 +55,10 @@ class Timestamps(Promise):
         yield from _given_twice(run)
 
     def untested(self, run: Run) -> str:
-        """Ask for a timestamp or an id."""
         got = any(_given(each) or _got_id(each) for each in run.operations)
         return "" if got else "No operation returned a timestamp or an id"
 
     def unjudged(self, run: Run) -> str:
-        """Own up to BOUND."""
         if run.epoch is not None or not any(map(_given, run.operations)):
             return ""
         return "The error that timestamps claim was not judged: only a simulation knows true time."
@@ -83,14 +80,14 @@ def _given(operation: ClientOperation) -> _Given | None:
 
 
 def _pair(value: Any) -> tuple[int, int] | None:
-    """Return a timestamp that JSON made a list of."""
+    """Return a JSON list as a timestamp, or None if it is not one."""
     if isinstance(value, (list, tuple)) and [type(each) for each in value] == [int, int]:
         return value[0], value[1]
     return None
 
 
 def _back(given: list[_Given]) -> Iterator[Broken]:
-    """MONO: hold each timestamp against the greatest that its clock had given before it was asked."""
+    """MONO: compare each timestamp with the greatest that its clock had returned before the request."""
     by_end = sorted(given, key=lambda each: each.ended)
     greatest: dict[str, _Given] = {}
     ended = 0

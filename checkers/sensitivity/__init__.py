@@ -1,1 +1,1 @@
-"""How many simulated bugs a check of a valid history would have caught."""
+"""Measures how many simulated bugs the check of a valid history would have caught."""

@@ -1,19 +1,19 @@
-"""Simulated bugs: what the clients of a valid history would have seen, had the system had one.
+"""Simulates bugs in a valid history by computing the answers that clients would then have seen.
 
-A valid history comes with an order of its calls (a linearization). Replaying that order through the model
-says what the object was between any two calls. A bug is put into the replay at one call, and the answers of
-the calls behind it are worked out anew, until the object is again as it really was:
+A valid history comes with a linearization. Replaying it through the model gives the state between any two
+calls. A bug is injected into the replay at one call, and the answers of later calls are recomputed until the
+state matches the original again:
 
-- *stale*: a call answers from an earlier state, whatever it changes;
+- *stale*: a call answers from an earlier state, even if it is a mutator;
 - *lost*: an acknowledged call has no effect (a dequeue whose effect is lost hands its element out twice);
-- *repeated*: a call's effect comes again, a little later (a retried request is applied twice);
-- *other-key*: an observer answers with what the same operation found on another key;
-- *swapped*: two neighbouring answers to the same question come in the wrong order.
+- *repeated*: a call takes effect again a little later (a retried request is applied twice);
+- *other-key*: an observer returns what the same operation found on another key;
+- *swapped*: the answers of two nearby calls with the same arguments are exchanged.
 
-Calls that keep to their answers in the faulty state keep them; the others get one that the model allows
-there. What it could be is guessed (the state itself, the opposite, an answer given nearby) and then tried, so
-this works for any model. If nothing fits, there is no such mutation. Where it stops mattering before the
-end is known, `until` says from where on in the order nothing was worked out any more.
+A call keeps its answer if that is legal in the faulty state; otherwise it gets one that the model allows
+there. Candidates are guessed (the state itself, the opposite answer, a nearby answer) and then tried, so this
+works for any model. If none is legal, the mutation is dropped. If recomputation stops early, `until` is the
+place in the order where it stopped.
 """
 
 from __future__ import annotations
@@ -35,21 +35,21 @@ if TYPE_CHECKING:
 
 WAYS = ("stale", "lost", "repeated", "other-key", "swapped")
 REACH = 300
-"""So many calls behind a bug are answered anew at most."""
+"""The most calls after a bug whose answers are recomputed."""
 LONGEST = 2_000
-"""Of a key whose states are more than one value, so many calls at the beginning of its order are used."""
+"""The number of leading calls that are used of a key whose state is not a single value."""
 NEARBY = 8
-"""How many neighbours' answers are tried; and how many calls later an effect comes again at most."""
+"""How many neighbours' answers are tried, and the longest delay of a repeated effect, in calls."""
 FURTHEST_BACK = 16
-"""How many changes back a stale answer comes from at most."""
+"""The greatest age of a stale answer, in state changes."""
 _PAIR, _TRIPLE = 2, 3
 
 
 class Mutation(NamedTuple):
     """One bug in one key: the calls (indices within the key) whose answers differ, and their new answers.
 
-    `call` is where the bug is; `effect` says what it did, in words that follow its name. Nothing was worked
-    out from the place `until` of the order on (None: it is complete).
+    `call` is the location of the bug. `effect` describes it, as a phrase that follows the call's name.
+    Answers from the place `until` of the order on were not recomputed (None: all were).
     """
 
     way: str
@@ -74,7 +74,7 @@ class Replay:
         """The calls in order, or as many as are used."""
         self.places = {call: place for place, call in enumerate(self.order)}
         self.states = self._flat_states(initial) if flat else self._states(initial)
-        """The state in front of each call of the order, and behind the last."""
+        """The state before each call of the order, and after the last."""
         self.changes = [
             place for place in range(len(self.order)) if not same(self.states[place], self.states[place + 1])
         ]
@@ -91,7 +91,7 @@ class Replay:
             for number in completed
             if kinds.observer[calls.kinds[number]] or self.call(number).f in telling
         ]
-        """The calls whose answers say something of the object, also if they change it."""
+        """The calls whose answers reveal something about the state, including mutators."""
         changing = set(self.changes)
         self.mutators = [call for call in completed if self.places[call] in changing]
         self._alike: dict[tuple[str, str], list[int]] = {}
@@ -141,7 +141,7 @@ class Replay:
         answer = self._answer(call, state)
         if answer is None or answer == self.call(call):
             return None
-        # What only looked must not have changed anything now.
+        # An observer must not become a mutator.
         if self.model.is_observer(self.call(call)) and not self.model.is_observer(answer):
             return None
         return Mutation("stale", call, {call: answer}, f"had {_said(answer)}, from an earlier state")
@@ -155,7 +155,7 @@ class Replay:
         call = random.choice(self.mutators)
         place = min(self.places[call] + 1 + random.randrange(NEARBY), len(self.order))
         state = self.states[place]
-        # The request comes again; what it is answered, nobody hears.
+        # The request is applied again, and its second answer is not observed.
         after = self.model.step(state, self.call(call)._replace(result=None, known=False, applied=True))
         if after is ILLEGAL or same(after, state):
             return None
@@ -195,7 +195,7 @@ class Replay:
         return Mutation("other-key", call, {call: answer}, effect)
 
     def _from(self, place: int, state: Any, way: str, call: int, effect: str) -> Mutation | None:
-        """Answer the calls from a place on anew, beginning with another state than there was."""
+        """Recompute the answers from a place on, starting from a different state."""
         changed: dict[int, Call] = {}
         end = min(place + REACH, len(self.order))
         for at in range(place, end):
@@ -218,7 +218,7 @@ class Replay:
         return bisect_left(calls, self.places[call], key=self.places.__getitem__)
 
     def _answer(self, number: int, state: Any) -> Call | None:
-        """Return the call as it would have been answered in a state; as it was, if that is possible."""
+        """Return the call with an answer that is legal in a state, preferring its original answer."""
         for answer in self._answers(number, state):
             if self.model.complaint(answer) is None and self.model.step(state, answer) is not ILLEGAL:
                 return answer

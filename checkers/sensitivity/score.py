@@ -52,21 +52,21 @@ if TYPE_CHECKING:
     from .mutations import Mutation
 
 MUTATIONS = 200
-"""How many mutations are tried."""
+"""The number of mutations to try."""
 WORK = 100_000
-"""Calls and configurations that may be looked at, over all mutations: about a second of plain Python."""
+"""The limit on calls and configurations visited over all mutations: about a second of plain Python."""
 SECONDS = 3.0
-"""A slow machine is stopped after so long, although its score then depends on it."""
+"""The time limit. On a machine slow enough to reach it, the score depends on the machine."""
 EXAMPLES = 5
-"""So many of the bugs that would have been missed are described."""
+"""The number of missed bugs that are described."""
 LONGEST = 50_000
-"""Operations of a history that are used: a longer one is cut off behind them."""
+"""The number of leading operations of a history that are used."""
 DRAWS = 6
-"""A draw may lead to no mutation; so many are made for each."""
+"""The number of draws per mutation, since a draw may yield none."""
 FRUITLESS = 20
-"""A way that has led to none in so many turns is given up."""
+"""A kind of bug that has yielded no mutation in this many turns is abandoned."""
 ONE = 20_000
-"""Configurations that one corrupted key may take; beyond, it is undecided."""
+"""The limit on configurations for one mutated key, beyond which it is undecided."""
 
 
 @dataclass
@@ -115,7 +115,7 @@ class Sensitivity:
         return sum(tally.caught for tally in self.by_kind.values())
 
     def to_json(self) -> dict[str, Any]:
-        """Return the score as it stands in a verdict's `coverage`."""
+        """Return the score in the format of a verdict's `coverage`."""
         return {
             "bugs": self.bugs,
             "caught": self.caught,
@@ -144,8 +144,8 @@ def measure_sensitivity(
 ) -> Sensitivity:
     """Simulate bugs in a valid history and count how many a check would have caught.
 
-    `proof` is the certificate of its verdict (`linearizations`). `timeout` is in seconds, `work` in calls and
-    configurations: whichever ends first ends it, or a `budget` that has begun already.
+    `proof` is the certificate of its verdict (`linearizations`). The measurement stops at the first of three
+    limits: `timeout` in seconds, `work` in calls and configurations, and an already running `budget`.
     """
     if proof["kind"] == "workload-valid":  # bugs are simulated in a linearization, and there is none
         return Sensitivity({way: Tally() for way in WAYS}, (), len(history), complete=False)
@@ -192,7 +192,7 @@ def measure_sensitivity(
 
 
 def _beginning(history: History) -> History:
-    """Return a history's first operations; what had not completed by then never does."""
+    """Return a history's first operations. Those still open at the cut get an unknown outcome."""
     if len(history) <= LONGEST:
         return history
     end = history.invoke[LONGEST]
@@ -261,7 +261,7 @@ class _Trial:
         self._missed: dict[str, list[str]] = {way: [] for way in WAYS}
 
     def run(self, mutations: int, work: int, budget: Budget) -> Sensitivity:
-        """Try the ways in turn until there are enough mutations, or the work or the time is spent."""
+        """Try the kinds of bugs in turn until there are enough mutations, or a limit is reached."""
         able = {way: self._able(way) for way in WAYS}
         complete = True
         try:
@@ -281,7 +281,7 @@ class _Trial:
         return Sensitivity(self._tallies, missed[:EXAMPLES], len(self._history), complete)
 
     def _able(self, way: str) -> list[int]:
-        """Return the keys that such a mutation may be drawn for, each as often as it has such calls."""
+        """Return the keys that allow this kind of bug, each once per eligible call."""
         keys = []
         for number, replay in enumerate(self._replays):
             calls = replay.mutators if way in ("lost", "repeated") else replay.observers
@@ -295,7 +295,7 @@ class _Trial:
         return keys
 
     def _one(self, way: str, able: Sequence[int], budget: Budget) -> None:
-        """Draw a new mutation of that way and check it; nothing, if several draws lead to none."""
+        """Draw a new mutation of this kind and check it. Give up after `DRAWS` draws."""
         for _ in range(DRAWS):
             number = self._random.choice(able)
             mutation = self._replays[number].corrupt(way, self._random, self._replays)
@@ -308,7 +308,7 @@ class _Trial:
             self._tallies[way].no_effect += 1
 
     def _is_new(self, number: int, mutation: Mutation) -> bool:
-        """Tell whether this key was not corrupted so before: a short history is soon exhausted."""
+        """Return whether this mutation is new for the key. A short history soon runs out of them."""
         changed = tuple((call, *answer) for call, answer in mutation.changed.items())
         identity = freeze((number, mutation.way, mutation.call, changed))
         known = identity in self._seen

@@ -1,8 +1,8 @@
 """Checks only the neighbourhood of a change in a long key, so that deciding it stays cheap.
 
-The window begins some calls in front of the changes, behind a completed call that fixes the state, and ends
-some calls behind them: the relaxations *forget the past* and *forget the future* of
-`linearizability/explain/window.py`. If what is seen has no linearization, neither has the whole key.
+The window begins some calls before the changes, after a completed call that fixes the state, and ends some
+calls after them. These are the relaxations *forget the past* and *forget the future* of
+`linearizability/explain/window.py`. If the window has no linearization, neither has the whole key.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
     from .mutations import Replay
 
 NARROW = 600
-"""A key of so many calls is checked whole."""
+"""A key with at most this many calls is checked whole."""
 MARGIN = 100
-"""Calls in front of and behind a change that a window shows."""
+"""The number of calls that a window includes before and after a change."""
 
 
 class View:
-    """Finds a window on one key, and looks through it."""
+    """Finds a window on one key, and extracts its calls."""
 
     def __init__(self, replay: Replay) -> None:
         self._calls = replay.calls
@@ -41,7 +41,7 @@ class View:
         """For each place of the order, the earliest return from there on."""
 
     def window(self, changed: Mapping[int, int], kinds: Kinds, until: int | None) -> Window:
-        """Return a window around the changed calls; the whole, if the key is short and worked out."""
+        """Return a window around the changed calls, or all recomputed calls if the key is short."""
         invokes, returns = self._calls.invokes, self._calls.returns
         end = FOREVER if until is None else self._first_return[until] - 1
         whole = Window(kinds.initial, frozenset(), end=end)

@@ -84,7 +84,7 @@ def _reports(
 
 
 def _untested(reports: Sequence[tuple[Any, Report]], *, keyed: bool) -> str:
-    """Say why the absence of anomalies proves nothing, if that is so for some key."""
+    """Return why the absence of anomalies proves nothing for some key, or ""."""
     if not reports:
         return "The history has no operations, so nothing was tested."
     for key, report in reports:

@@ -35,11 +35,11 @@ class _Entry(NamedTuple):
 
 @dataclass
 class _Log:
-    """What the history tells about one log."""
+    """The operations on one log."""
 
     name: str
     attempts: dict[Hashable, list[Operation]] = field(default_factory=lambda: defaultdict(list))
-    """The operations that tried to send each value, whatever became of them."""
+    """The operations that tried to send each value, whatever their outcome."""
     acknowledged: list[Operation] = field(default_factory=list)
     """The sends that succeeded, each with its value, and its offset or None as the result."""
     polled: list[_Entry] = field(default_factory=list)
@@ -215,7 +215,7 @@ def _unpolled(log: _Log) -> list[Operation]:
 
 
 def _lost_writes(log: _Log) -> Iterator[Anomaly]:
-    """Find sends that nobody polled, although polls got further or the log was read to its end."""
+    """Find sends that were never polled, although polls got further or the log was read to its end."""
     furthest = max(log.polled, key=lambda entry: entry.offset, default=None)
     for send in _unpolled(log):
         at = "" if send.result is None else f" at offset {send.result}"
@@ -229,7 +229,7 @@ def _lost_writes(log: _Log) -> Iterator[Anomaly]:
 
 
 def _sends_out_of_order(log: _Log) -> Iterator[Anomaly]:
-    """Find sends that got a lower offset than one that was over, or that came first in their transaction."""
+    """Find sends with a lower offset than a completed send, or an earlier one in their transaction."""
     sent = log.sent
     waiting = sorted(sent, key=lambda entry: end_of(entry.shown), reverse=True)
     highest: _Entry | None = None

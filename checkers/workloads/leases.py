@@ -31,12 +31,12 @@ if TYPE_CHECKING:
 
 SECOND = 10**9
 CERTAIN_SHARE_OF_TTL = 0.9
-"""The rest of a `ttl` is left to the difference between the rates of the server's clock and the client's."""
+"""The rest of a `ttl` is a margin for drift between the server's clock and the client's."""
 
 
 @dataclass
 class Lease:
-    """What is known of an acknowledged lease.
+    """The operations on one acknowledged lease.
 
     `renewals` are the grant and the renewals that succeeded. `gone` are the reads without the key and the
     refused renewals that began after the grant had ended.
@@ -49,11 +49,11 @@ class Lease:
     last_seen: Operation | None = None
 
     def revoked_before(self, operation: Operation) -> bool:
-        """Tell whether a revocation may have taken effect before an operation ended."""
+        """Return whether a revocation may have taken effect before an operation ended."""
         return any(each.invoke < end_of(operation) for each in self.revokes)
 
     def shown(self, operation: Operation) -> Operation:
-        """Return an operation, a read without the keys of other leases."""
+        """Return an operation for evidence. A read is reduced to this lease's key."""
         if operation.f != "leased-keys":
             return operation
         return replace(operation, result=[key for key in operation.result if key == self.grant.key])

@@ -65,9 +65,9 @@ def check_total_queue(subject: Subject, excused: int = 0, since: int = -1) -> Re
 
 
 def check_drained_queue(subject: Subject) -> Report:
-    """As `check_total_queue`, but each dequeue without an answer may have taken one element.
+    """Like `check_total_queue`, but each dequeue without an answer may have taken one element.
 
-    An empty answer that an element follows was no end: a broker may hold elements back for a while.
+    An empty answer that is followed by an element does not count as drained: a broker may delay elements.
     """
     dequeues = [each for each in subject.operations if each.f != "enqueue"]
     taken = [each.invoke for each in dequeues if each.status == "ok" and each.result is not None]

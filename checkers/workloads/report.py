@@ -1,4 +1,4 @@
-"""What a workload's checker is given for one key, and what it reports."""
+"""The input and output types of workload checkers, and their shared helpers."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class Anomaly(NamedTuple):
 
 
 class Report(NamedTuple):
-    """Without anomalies the key is valid, unless `untested` says why that would mean nothing."""
+    """The result for one key. Without anomalies it is valid, unless `untested` says why it was not tested."""
 
     anomalies: Sequence[Anomaly] = ()
     summary: str = ""

@@ -4,7 +4,8 @@ An element is *known* from the moment its add was acknowledged or some read retu
 later and lacks it is *stale*. That is allowed, except for a final read: there the element is *lost*.
 
 This is stricter than Jepsen's set-full in two ways. That checker looks only at the last of the final reads,
-so it passes a cluster in which other nodes never get an element. It also ignores elements that nobody added.
+so it passes a cluster in which other nodes never get an element. It also ignores elements that were never
+added.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ class _Known(NamedTuple):
 
 
 def check_set(subject: Subject) -> Report:
-    """Final reads have every known element, and no read has an element that nobody added."""
+    """Final reads have every known element, and no read has an element that was never added."""
     adds = [each for each in subject.operations if not each.f.endswith("read")]
     reads = [each for each in subject.operations if each.f.endswith("read") and each.status == "ok"]
     finals = final_reads(subject, reads)

@@ -1,1 +1,1 @@
-"""The invariants of Raft over what its nodes noted."""
+"""Checks Raft's invariants against its nodes' notes."""

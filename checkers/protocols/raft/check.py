@@ -1,55 +1,51 @@
-"""Raft's safety properties, decided from what its nodes noted (Ongaro & Ousterhout 2014, figure 3).
+"""Raft's safety properties, decided from its nodes' notes (Ongaro & Ousterhout 2014, figure 3).
 
-No client history can show them; the nodes' own notes (`vocabulary`) can. A violation must be certain,
-though the notes are incomplete: those at the end of a life may be lost with the node, and there is no
-clock that orders the notes of two nodes. So nothing is concluded from a note that is missing, and
-events are compared by term, never by time. What remains are statements that no correct execution can
-make both of:
+These properties are not visible in a client history, only in the notes (`vocabulary`). A violation must be
+certain although the notes are incomplete: a crash may lose a node's last notes, and no clock orders the notes
+of two nodes. So nothing is concluded from a missing note, and events are compared by term, never by time.
+Each violation is a set of notes that no correct execution can produce together:
 
-*ES, election safety (5.2)*: at most one leader is elected in a term. Two nodes that each note that they
-lead one term contradict it; so does one node that leads the same term in two of its lives, because a
-candidate persists its new term before it asks for votes, so that a later life can only be elected in a
-later term. What followers believe about who leads is not used: it is hearsay. Election safety rests on one
-vote a server and term (5.2), across crashes: a node that notes votes for two candidates of one term has
-broken it, whether or not both were elected this time. A vote is noted when it is durable, so no crash
-excuses the second.
+*ES, election safety (5.2)*: at most one leader is elected in a term. It is violated if two nodes note that
+they lead one term, or if one node leads the same term before and after a restart: a candidate persists its
+new term before it asks for votes, so a later incarnation can only be elected in a later term. A follower's
+belief about the leader is second-hand and is not used. Election safety rests on one vote per server and term
+(5.2), across crashes. A node that notes votes for two candidates in one term violates it, whether or not both
+were elected. A vote is noted when it is durable, so a crash does not excuse the second.
 
-*LM, log matching (5.3)*: an index and a term name one entry and its whole prefix, in all logs and at
-all times: the leader of the term makes that entry once, after a prefix that it never changes, and a
-follower takes it only after the same prefix. Two logs, of any nodes and lives, that held entry (i, t)
-with different digests contradict it. An entry that was noted and then lost in a power cut is no
-exception, since its term is never led again. A snapshot names its last entry, which some log held.
+*LM, log matching (5.3)*: an index and a term identify one entry and its whole prefix, in all logs and at all
+times. The leader of the term creates that entry once, after a prefix that it never changes, and a follower
+accepts it only after the same prefix. It is violated by two logs, of any nodes and incarnations, that held
+entry (i, t) with different digests. An entry that was noted and then lost in a power cut is no exception,
+since its term is never led again. A snapshot names its last entry, which some log held.
 
-*LC, leader completeness (5.4)*: an entry committed in a term is in the log of the leader of every later
-term. A commit index that some node noted in term u was reached in u or earlier, so it must be covered
-by every election of a term above u, whatever the clocks said. What the elected leader's log held is
-taken from its own notes alone: `elected` states its end (i, d). An end below the committed index lacks
-the entry. An end at it must have its digest. An end beyond it has the committed prefix only if the
-digest chain leads there: each note of an entry states the digest below it, so the leader's own notes
-give, step by step down from (i, d), the only digests that its log can have held. Where the chain breaks
-off (a note is lost, or two notes disagree about what is below a digest, a collision) nothing is
-concluded. A log that begins in a snapshot needs no rule of its own: its first entry is noted after the
-snapshot's digest, so the chain reaches the snapshot's index, where it is compared, and goes on below only
-where the node once noted those entries themselves. Leader completeness rests on what servers keep
-(`retention`): a committed entry that a server has stored stays stored, and a server that lost one has broken
-it, whether or not the others made up for it this time.
+*LC, leader completeness (5.4)*: an entry committed in a term is in the log of the leader of every later term.
+A commit index noted in term u was reached in u or earlier, so every leader elected in a term above u must
+have it, regardless of clocks. The leader's log is reconstructed from its own notes alone. `elected` states
+its end (i, d). If the end is below the committed index, the entry is missing. If it is at that index, the
+digests must match. If it is beyond, the digest chain must lead to the committed prefix: each note of an entry
+states the digest below it, so the leader's notes determine its log's digests step by step down from (i, d).
+Where the chain breaks (a lost note, or a collision: two notes that disagree about what is below a digest),
+nothing is concluded. A log that begins with a snapshot needs no special rule. Its first entry is noted with
+the snapshot's digest, so the chain reaches the snapshot's index and is compared there; it continues below
+only if the node once noted those entries. Leader completeness rests on `retention`: a server keeps every
+committed entry that it has stored. A server that loses one violates LC, even if the others made up for it.
 
-*SMS, state-machine safety (5.4.3)*: no two servers apply different entries at one index. An applied
-digest covers all that was applied before, so two different ones at an index contradict it, of two nodes
-or of one in two lives (what a life has applied was committed, and that never changes). A snapshot holds
-nothing but what was committed and applied: the digest at its index is such a claim too, whether it is
-taken, installed from another node or found at the start of a life.
+*SMS, state-machine safety (5.4.3)*: no two servers apply different entries at one index. An applied digest
+covers everything applied before it, so two different digests at one index are a violation. They may come from
+two nodes or from two incarnations of one, since applied entries are committed and never change. A snapshot
+holds only committed and applied entries, so its digest counts too, whether the snapshot was taken, installed
+from another node or recovered at a restart.
 
-What is not concluded, for want of certainty: a snapshot is no claim of commitment for LC, since its notes
-don't state the current term, and the other notes of the node, which may have waited for a disk, don't
-bound it. `configured` notes prove nothing: changes of membership by one server at a time leave ES as it
-is, and that two configurations follow each other can't be known where those between may be lost, removed
-with their entries or inside a snapshot.
+Some conclusions would be uncertain and are not drawn. A snapshot is not a claim of commitment for LC: its
+notes don't state the current term, and the node's other notes, which may have waited for the disk, don't
+bound it. `configured` notes prove nothing: single-server membership changes leave ES unchanged, and two
+configurations can't be known to be consecutive, since others between them may be lost, truncated or inside a
+snapshot.
 
-All this is about the servers of one cluster. Where a system has several, as its shards may be, each is
-judged by itself.
+All of this applies to one cluster. If a system has several, such as one per shard, each is checked
+separately.
 
-Valid means: there were notes, all of them could be read, and none contradict each other.
+Valid means that there were notes, all could be read, and none contradict each other.
 """
 
 from __future__ import annotations
@@ -83,7 +79,6 @@ class RaftSafety(Promise):
     summary = "Raft's safety properties, by the nodes' notes"
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield what the notes contradict."""
         for each in self.decide(run.notes).violations:
             yield Broken(each.kind, each.summary, ())
 
@@ -207,7 +202,7 @@ def _two_leaders(facts: Facts) -> Iterator[tuple[int, Violation]]:
 
 
 def _two_votes(facts: Facts, told: set[int]) -> Iterator[Violation]:
-    """Yield a violation for each server that voted for two candidates in a term not yet told of."""
+    """Yield a violation for each server that voted for two candidates in a term not in `told`."""
     cast: dict[tuple[int, str], Vote] = {}
     for vote in facts.votes:
         first = cast.setdefault((vote.term, vote.note.node), vote)
@@ -229,7 +224,7 @@ def _votes(facts: Facts, term: int) -> dict[str, list[str]]:
 
 
 def log_matching(facts: Facts) -> Iterator[Violation]:
-    """Yield the lowest entry that two logs hold after, or with, different content."""
+    """Yield a violation for the lowest entry that two logs hold with different digests."""
     conflicts = facts.entries.conflicts
     if not conflicts:
         return
@@ -274,7 +269,7 @@ def state_machine_safety(facts: Facts) -> Iterator[Violation]:
 
 
 def _differing(index: int, one: NodeNote, two: NodeNote) -> str:
-    """Say of two notes that they state different prefixes up to an index."""
+    """Describe two notes that state different prefixes up to an index."""
     if one.kind == two.kind == "applied":
         if one.node == two.node:
             return f"{one.node} applied two different entries at index {index}."
@@ -292,7 +287,7 @@ def _differing(index: int, one: NodeNote, two: NodeNote) -> str:
 
 
 def _reached(note: NodeNote) -> str:
-    """Say how a state machine came to the prefix that a note states."""
+    """Describe how a state machine reached the prefix that a note states."""
     return _WAYS.get(note.kind, note.kind)
 
 

@@ -1,9 +1,9 @@
-"""What the notes of all nodes state, in the form in which the invariants ask for it.
+"""The facts that Raft nodes state in their notes, indexed for the invariant checks.
 
-Log matching and state-machine safety each say that something can be only one way: the prefix that ends
-in the entry of an index and a term, the prefix that state machines have at an index. `Prefixes` keeps
-the first claim about each and the later ones that differ, so that a run without a conflict costs one
-dictionary lookup a claim and makes no objects.
+Log matching and state-machine safety each require something to be unique: the prefix that ends in the entry
+of an index and a term, and the prefix that state machines have at an index. `Prefixes` keeps the first claim
+about each and the later ones that differ, so a run without conflicts costs one dictionary lookup per claim
+and creates no objects.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ Subject = TypeVar("Subject", int, tuple[int, int])
 
 
 class Leadership(NamedTuple):
-    """A node says that it leads `term`, in the life that began with the note `born`."""
+    """A node claims to lead `term`, in the incarnation that began with the note `born`."""
 
     term: int
     born: NodeNote | None
@@ -41,10 +41,10 @@ class Election(NamedTuple):
 
 
 class Span(NamedTuple):
-    """A log held `entries` (pairs of a term and a digest) from `first` on, and nothing behind them.
+    """A log held `entries` (pairs of a term and a digest) from `first` on, and nothing after them.
 
-    `before` is the digest below the first one, where the note states it. `then` is the node's next note,
-    where it takes both to say so.
+    `before` is the digest below the first one, if the note states it. `then` is the node's next note, if the
+    fact depends on both.
     """
 
     first: int
@@ -73,14 +73,13 @@ class Vote(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Prefixes(Generic[Subject]):
-    """Digests of which there can be only one a subject: the first claimed, and the claims that differ."""
+    """Digests that must be unique per subject: the first claim, and the claims that differ."""
 
     first: dict[Subject, Claim] = field(default_factory=dict)
     conflicts: list[tuple[Subject, Claim, Claim]] = field(default_factory=list)
     """A subject, the first claim about it and one that differs, in the order of reading."""
 
     def add(self, subject: Subject, digest: Digest, note: NodeNote) -> None:
-        """Take a claim in."""
         known = self.first.get(subject)
         if known is None:
             self.first[subject] = (digest, note)
@@ -90,7 +89,7 @@ class Prefixes(Generic[Subject]):
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """All that the notes of all nodes state, each with the note that states it."""
+    """The facts from the notes of all nodes, each with its note."""
 
     leaderships: list[Leadership] = field(default_factory=list)
     elections: list[Election] = field(default_factory=list)
@@ -117,5 +116,5 @@ class Facts:
 
     @property
     def empty(self) -> bool:
-        """Whether the notes state nothing that an invariant speaks of."""
+        """Whether the notes state nothing that an invariant checks."""
         return not (self.leaderships or self.entries.first or self.commits or self.states.first)

@@ -1,4 +1,4 @@
-"""Leader completeness: each elected leader holds what earlier terms committed (theory: `raft`)."""
+"""Checks leader completeness: each leader holds what earlier terms committed (theory: `check.py`)."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def leader_completeness(facts: Facts) -> Iterator[Violation]:
 
 
 def _chain(spans: Sequence[Span]) -> dict[tuple[int, Digest], Link | None]:
-    """Return what a node's notes say lies below each digest; None where they disagree."""
+    """Return the digest below each digest, by a node's notes; None where they disagree."""
     below: dict[tuple[int, Digest], Link | None] = {}
     for first, entries, previous, note, _ in spans:
         before = previous
@@ -69,7 +69,7 @@ def _missing(
 
 
 def _dropped(commit: Commit, elected: NodeNote, facts: Facts) -> list[str]:
-    """Tell, if it is so, that the leader had the entry until it installed a snapshot."""
+    """Return an explanation if the leader had the entry until it installed a snapshot."""
     node = elected.node
     for snapshot in reversed(facts.snapshots):
         if snapshot.node != node or snapshot.line > elected.line or snapshot.kind != "snapshot-installed":
@@ -89,7 +89,7 @@ def _different(
     commits: Mapping[int, Mapping[Digest, Commit]],
     below: Mapping[tuple[int, Digest], Link | None],
 ) -> Violation | None:
-    """The digest chain of the leader's log passes by a digest that an earlier term had committed."""
+    """The leader's digest chain differs from a digest that an earlier term had committed."""
     end = f"leader of term {election.term}, its log ends at {election.last} with digest {election.digest}"
     cited: list[tuple[NodeNote, str]] = [(election.note, end)]
     index, digest = election.last, election.digest

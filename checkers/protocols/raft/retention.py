@@ -1,29 +1,28 @@
-"""What servers keep: a committed entry that was stored stays stored (Ongaro & Ousterhout 2014, 5.4.3).
+"""Checks that a server keeps every committed entry that it stored (Ongaro & Ousterhout 2014, 5.4.3).
 
-The proof of leader completeness follows one voter, and its fifth step is about that voter alone: it still
-has the committed entry when it grants its vote, since each leader in between had it too, leaders never
-remove entries, and followers only remove what conflicts with the leader. A server for which this step
-fails has one of the copies on its conscience that commitment counted on. The next election may show the
-harm, or the others may make up for it; the step failed either way.
+The proof of leader completeness follows one voter. Its fifth step is that the voter still has the committed
+entry when it grants its vote: each leader in between had it too, leaders never remove entries, and followers
+remove only entries that conflict with the leader. A server for which this step fails has lost a copy that the
+commit relied on. That is a violation whether or not a later election exposes it.
 
-*The rule.* Some node noted that entry i, with the log up to it of digest d, was committed in term u or
-before. A server noted a log that holds (i, d) and ends in an entry of a term of at least u. Then no later
-log of that server, in this life or another, may lack (i, d), unless a snapshot stands for it.
+*The rule.* Some node noted that entry i, with digest d, was committed in term u or earlier. A server noted a
+log that holds (i, d) and ends in an entry of term u or later. Then no later log of that server, in any
+incarnation, may lack (i, d), unless a snapshot covers it.
 
-*Why it holds.* A server's term is at least that of each entry in its log, so it was at least u when the log
-was held. Whatever leader the server follows from then on leads a term of at least u. That of u itself has
-(i, d) in its log, since it committed it or was elected with it; those of later terms have it by leader
-completeness. So none of them conflicts with it there, and a snapshot that ends before it is one of a log
-that goes on to it, which is kept. A log is noted when it is durable, so a crash takes none of it back.
+*Why it holds.* A server's term is at least that of each entry in its log, so it was at least u at that time.
+Every leader that the server follows afterwards has a term of at least u. The leader of u has (i, d), since it
+committed it or was elected with it; later leaders have it by leader completeness. So no leader conflicts with
+the server there. A snapshot that ends before i is a prefix of the server's log, which is therefore kept. A
+log is noted when it is durable, so a crash loses none of it.
 
-The end of the log matters: a leader of a term below u may not have known that the entry would be committed,
-and may have had a follower replace it, rightly, before it came back.
+The condition on the end of the log is needed: a leader of a term below u may lack the entry, and may
+correctly make a follower replace it before it comes back.
 
-*When a log lacks it.* `appended` and `recovered` say what the log holds from an index on, and that nothing
-follows; after `snapshot-installed` it ends at `last`. `truncated` says it only if the node's next note is
-another one than `appended`, in the same life: otherwise the entries may have been put back at once.
-Where notes were lost nothing is concluded from their absence: entries that were never noted as held are
-not missed.
+*When a log lacks it.* `appended` and `recovered` state the log from an index to its end. After
+`snapshot-installed` it ends at `last`. `truncated` counts only if the node's next note is in the same
+incarnation and is not `appended`; otherwise the entries may have been put back at once.
+
+Nothing is concluded from lost notes: an entry that was never noted as held is not reported as lost.
 """
 
 from __future__ import annotations

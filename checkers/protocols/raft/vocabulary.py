@@ -1,39 +1,38 @@
-"""The notes of a Raft node, read as facts.
+"""Parses the notes of Raft nodes into facts.
 
-The vocabulary is the contract between `systems/raft`, which notes, and the invariants, which conclude:
+These notes are the contract between `systems/raft` and the invariant checks:
 
     role       {"role": "follower"|"candidate"|"leader", "term": t,
                 "leader": name or null}
     voted      {"term": t, "for": name}                 the vote is durable, or is claimed to be
-    elected    {"term": t, "last": i, "digest": d}      it becomes leader, its log ending so
+    elected    {"term": t, "last": i, "digest": d}      it becomes leader; its log ends at i with d
     appended   {"first": i, "entries": [[term, digest], ...], "previous": d}
                its log now holds these at i, i+1, ... after the digest d at i-1, and nothing beyond
-    truncated  {"from": i}                              entries from index i on are removed; where others
-               take their place in the same step, `appended` is the node's very next note
+    truncated  {"from": i}                              entries from index i on are removed; if others
+               replace them in the same step, `appended` is the node's very next note
     committed  {"index": i, "term": t, "digest": d, "in_term": u}
                its commit index is now i, an entry of term t; its current term is u
     applied    {"first": i, "digests": [d, ...], "term": t}
-               the entries at i, i+1, ... went into the state machine
+               the entries at i, i+1, ... were applied to the state machine
     snapshot-taken      {"index": i, "term": t, "digest": d}
-               its state machine with all entries up to i, one of term t, stands for them now
+               a snapshot now replaces its entries up to i, which is of term t
     snapshot-installed  {"index": i, "term": t, "digest": d, "last": j}
-               another node's snapshot became its own; its log now ends at j
-    started    {"pid", "records", "torn"}               the runtime's own: a new life of the node begins
+               it installed another node's snapshot; its log now ends at j
+    started    {"pid", "records", "torn"}               from the runtime: a new incarnation begins
     recovered  {"first": i, "entries": [[term, digest], ...], "term": t, "vote": name or null}
-               the log that it came back with; where that begins in a snapshot, so that i > 1, also
+               its log after a restart; if that follows a snapshot, so that i > 1, also
                "snapshot": {"index": i-1, "term": t} and "previous", the digest there;
-               "cluster": [name, ...] if there are several, or other nodes: the servers of its own
+               "cluster": [name, ...], its own cluster, if the system has other clusters or nodes
     configured {"index": i, "term": t, "members": [name, ...]}
-               the members that it counts now; nothing is concluded from it (theory: `raft`)
+               its current members; nothing is concluded from this (see `check.py`)
 
-Indices begin at 1; index 0 is the empty log. A digest is chained, digest(i) = H(digest(i-1), term,
-command), over the whole log, whether its beginning is still there or in a snapshot: different digests at
-one index mean different prefixes for certain, equal ones the same prefix unless H collides. Hence a
-collision can hide a violation but not invent one.
+Indices begin at 1; index 0 is the empty log. Digests are chained over the whole log, including the part in a
+snapshot: digest(i) = H(digest(i-1), term, command). Different digests at one index always mean different
+prefixes, and equal ones mean the same prefix unless H collides. So a collision can hide a violation but not
+invent one.
 
-Kinds that are not listed are somebody else's and are skipped. A listed one whose fields are missing or of
-the wrong type states no fact and is counted as malformed. Fields may be a node's own, with tuples where
-a file has lists.
+Other kinds of notes are skipped. A listed note with missing or mistyped fields states no fact and is counted
+as malformed. Fields may be a simulated node's own objects, with tuples where a file has lists.
 """
 
 from __future__ import annotations
@@ -57,9 +56,9 @@ class MalformedNoteError(Exception):
 
 
 def clusters(notes: Mapping[str, Sequence[NodeNote]]) -> list[dict[str, Sequence[NodeNote]]]:
-    """Return the notes of each cluster by itself: its terms and indices mean nothing to another one.
+    """Split the notes by cluster, since each has its own terms and indices.
 
-    Where nobody names a cluster, all nodes are one. Otherwise a node that is in none is no Raft server.
+    If no note names a cluster, all nodes form one. Otherwise a node in no cluster is not a Raft server.
     """
     cluster_of: dict[str, int] = {}
     found: list[dict[str, Sequence[NodeNote]]] = []
@@ -182,11 +181,11 @@ _READERS: dict[str, Callable[[NodeNote, Mapping[str, Any], NodeNote | None, Fact
     "voted": _voted,
     UNREADABLE: _unreadable,
 }
-"""Each adds the facts of one note, given its fields and the `started` note of its life, or raises."""
+"""Each adds the facts of one note, given its fields and its incarnation's `started` note, or raises."""
 
 
 def _cut(note: NodeNote, then: NodeNote, facts: Facts) -> None:
-    """Entries were removed for good, unless others came in their place or the node's life ended meanwhile."""
+    """Record a truncation, unless the next note shows replacement entries or a restart."""
     first = note.fields.get("from")
     if then.kind not in ("appended", "started") and type(first) is int and first > 0:
         facts.logs.setdefault(note.node, []).append(Span(first, (), None, note, then))
