@@ -12,7 +12,7 @@ from typing import Any
 
 
 def is_amount(value: Any) -> bool:
-    """Tell whether a value is a finite number. True and false are not."""
+    """Return whether a value is a finite number. True and false are not."""
     return type(value) is int or (type(value) is float and isfinite(value))
 
 
@@ -27,7 +27,7 @@ def plus(one: float, other: float) -> float:
 
 
 def are_balances(value: Any) -> bool:
-    """Tell whether a value is an object or a list of amounts and nulls. Null itself has no accounts."""
+    """Return whether a value is an object or a list of amounts and nulls. Null itself has no accounts."""
     if isinstance(value, Mapping):
         value = list(value.values())
     return value is None or (

@@ -85,7 +85,7 @@ def is_offset(value: Any) -> bool:
 
 
 def are_entries(value: Any) -> bool:
-    """Tell whether a value is a list of pairs of offset and value."""
+    """Return whether a value is a list of pairs of offset and value."""
     return isinstance(value, (list, tuple)) and all(
         isinstance(each, (list, tuple)) and len(each) == 2 and is_offset(each[0]) for each in value
     )

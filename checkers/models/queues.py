@@ -25,7 +25,7 @@ from .sets import in_order
 
 
 class Buffer(Model):
-    """What queues and stacks share: put, take and look by three names, and a tuple as the state."""
+    """The base of queues and stacks: put, take and look operations on a tuple of items."""
 
     put: ClassVar[str]
     take: ClassVar[str]

@@ -25,7 +25,7 @@ class WorkloadModel(Model):
     """A model that is decided by `checked_by`, and not by the search for a linearization."""
 
     checked_by: ClassVar[str] = ""
-    """What finds the anomalies of one key, as "module:function"; see `checkers/workloads/check.py`."""
+    """Finds the anomalies of one key, as "module:function"; see `checkers/workloads/check.py`."""
     spans_keys: ClassVar[bool] = False
     """Whether some operations are about all keys, so that the history can't be checked key by key."""
 

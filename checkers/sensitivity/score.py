@@ -8,7 +8,7 @@ What the number means, and what it doesn't:
 
 - It is about *this* history: its operations, values, crashes and overlaps. It says nothing about faults that
   were never injected or about operations that were never tried.
-- A bug may change no answer, as a lost write that nobody read before the next one. No check could catch that,
+- A bug may change no answer, as a lost write overwritten before any read. No check could catch that,
   so such bugs are counted apart. Many of them mean that the workload reads too seldom; where all bugs are
   such, the share is 0.
 - *Caught is exact*: the changed history has no linearization. Of a long key only a window around the change

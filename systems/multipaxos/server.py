@@ -111,7 +111,7 @@ class Server(Acceptor, Learner):
             self.waiting[self.next_slot] = request
             self.propose([request.client, request.msg_id, operation, self.clock.wall])
         else:
-            self.redirect(request, self.highest[1] or None)  # no leader names itself
+            self.redirect(request, self.highest[1] or None)  # `redirect` never names this server
 
     def propose(self, command: Json) -> None:
         """Give a command the next slot."""
