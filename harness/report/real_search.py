@@ -64,8 +64,9 @@ def _covered(verdict: Mapping[str, Any]) -> list[str]:
         return []
     varied = [f"{count} with another {name}" for name, count in coverage["settings"].items()]
     varied += [f"{coverage['heavy_load']} under heavy load"] if coverage["heavy_load"] else []
-    sizes = " or ".join(sorted(coverage["nodes"], key=int))
-    sentences = [f"Valid runs, on {sizes} nodes: {'; '.join([_counts(coverage['workloads']), *varied])}."]
+    *smaller, largest = sorted(coverage["nodes"], key=int)
+    sizes = " or ".join([*smaller, plural(int(largest), "node")])
+    sentences = [f"Valid runs, on {sizes}: {'; '.join([_counts(coverage['workloads']), *varied])}."]
     if coverage["fault_seconds"]:
         shortest, longest = coverage["fault_seconds"]
         sentences.append(f"Faults, of {shortest:.1f} to {longest:.1f} s: {_counts(coverage['faults'])}.")
