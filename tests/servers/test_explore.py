@@ -69,6 +69,13 @@ def test_an_outage_lasts_longer_where_the_cluster_is_slow(etcd):
     assert [(case.is_heavy, case.episodes[0].faults[0].lasts) for case in made][-1] == (True, 50.0)
 
 
+def test_no_fault_waits_for_a_leader_while_a_majority_is_hit(etcd):
+    episodes = [episode for case in cases(etcd, 100) for episode in case.episodes]
+    later = [fault for each in episodes if each.faults[0].target == "majority" for fault in each.faults[1:]]
+    assert later
+    assert "leader" not in [each.target for each in later]
+
+
 def test_what_the_user_fixed_is_not_varied():
     fixed = RunOptions("etcd", nodes="3", workload="watch", faults=("kill",), settings=("snapshot_count=7",))
     space = open_space(fixed)

@@ -178,7 +178,8 @@ class CaseGenerator:
             ends = before.instant + before.lasts
             at = max(before.instant + ALONE_SECONDS, ends - random.uniform(0, min(before.lasts, recovery)))
             lasts = max(at, ends) - at + recovery * random.uniform(0.3, 0.6)
-            faults.append(self._fault(case, random.choice(self._others), at, lasts))
+            has_leader = not any(str(each.target).startswith(("all", "majority")) for each in faults)
+            faults.append(self._fault(case, random.choice(self._others), at, lasts, has_leader=has_leader))
         is_last = not self._overlaps(faults[-1])
         at_crash_points = len(faults) == 1 and self._can_aim(main) and random.random() < 0.7
         ends = faults[-1].instant + faults[-1].lasts + ALONE_SECONDS
@@ -196,11 +197,20 @@ class CaseGenerator:
         return self._space.faults[entry.fault].overlaps
 
     def _fault(
-        self, case: Case, name: str, at: float, lasts: float, *, may_be_wild: bool = True
+        self,
+        case: Case,
+        name: str,
+        at: float,
+        lasts: float,
+        *,
+        may_be_wild: bool = True,
+        has_leader: bool = True,
     ) -> PlannedFault:
         """Let a fault draw its target and parameters, and push them further than a routine run would."""
         random, fault = self._random, self._space.faults[name]
         room = random.choice(self._space.rooms[case.nodes])
+        if not has_leader:  # a fault that waits for a leader would never begin
+            room = room._replace(cluster=replace(room.cluster, leaders=()))
         # On a majority, a fault that the system doesn't claim to survive would prove nothing.
         wild = may_be_wild and random.random() < 0.2 and name in self._space.system.tolerated()
         spare = len(room.nodes) if wild else max(1, room.spare)
