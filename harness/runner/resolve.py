@@ -36,7 +36,7 @@ CONSISTENCY = tuple(dict.fromkeys((*LINEARIZABLE, SEQUENTIAL, *LEVELS)))
 
 TIME_SCALE = "time_scale"
 """The setting that says how much slower than usual a program's timers are (`search/generate/programs.py`)."""
-RECOVERY_SECONDS_PER_SCALE = 2.0
+RECOVERY_SECONDS_PER_SCALE = 3.0
 
 
 @dataclass(frozen=True)

@@ -105,7 +105,7 @@ def test_faults_are_stretched_to_a_slow_programs_timers(program):
     slow = """
     import time
     for message, body in messages():
-        time.sleep(max(0, globals().setdefault("ready", time.time() + 4) - time.time()))
+        time.sleep(max(0, globals().setdefault("ready", time.time() + 6) - time.time()))
         reply(message, echo=body["echo"])
     """
     quick = "for message, body in messages(): reply(message, echo=body['echo'])"
@@ -113,8 +113,8 @@ def test_faults_are_stretched_to_a_slow_programs_timers(program):
         survey(str(Path(program(each)).absolute()), (), Limits(workload="echo")) for each in (quick, slow)
     ]
     usual, stretched = (draw(space, 2) for space in spaces)
-    assert (usual.settings["time_scale"], min(spaces[1].vocabulary.time_scales)) == (1, 8)
-    assert stretched.plan.duration >= 7 * usual.plan.duration
+    assert [min(each.vocabulary.time_scales) for each in spaces] == [1, 8]
+    assert stretched.plan.duration >= 1.9 * usual.plan.duration
     assert spaces[1].resolve(stretched).system.recovery > spaces[0].resolve(usual).system.recovery
 
 

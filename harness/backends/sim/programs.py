@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 SOURCE = "@src"
 """The field of a Maelstrom message that has its `src`, where that is not the node that printed it."""
 
-STORM_MESSAGES = 5_000
-"""So many messages of one node within a second end the run."""
+STORM_MESSAGES, STORM_WINDOW_SECONDS, MESSAGES_PER_ANSWER = 5_000, 10, 30
+"""A node may send so many messages in each window, and some more for each answer to a client."""
 
 FREE_STEPS, STEPS_PER_NODE_SECOND = 20_000, 5_000
 """The steps that a run may take: the first number, and the second for each node and simulated second."""
@@ -43,12 +43,12 @@ class ProgramNetwork(Network):
         super().__init__(queue, schedule, hosts)
         self.tcp = Tcp(queue, self, hosts)
         self._services = new_services(Random(f"{seed}/services"))
-        self._second = 0
-        self._sent: dict[str, Counter[str]] = {name: Counter() for name in hosts}
-        """The types of the messages that each node sent in this second."""
+        self._window_ends = 0
+        self._sent: dict[str, Counter[str]] = {}
+        self._allowed: dict[str, int] = {}
 
     def transmit(self, source: str, destination: str, body: Any) -> None:
-        self._count(source, body["type"])
+        self._count(source, body["type"], to_client=destination not in (*self._hosts, *self._services))
         if HEADER in body and type(body[HEADER][3]) is str:
             self.tcp.send(source, destination, body)
         elif destination in self._services:
@@ -60,22 +60,22 @@ class ProgramNetwork(Network):
     def drops(self, source: str, destination: str, number: int) -> bool:
         return source not in self._services and super().drops(source, destination, number)
 
-    def _count(self, source: str, kind: str) -> None:
-        if self._queue.time // SECOND != self._second:
-            self._second = self._queue.time // SECOND
-            for each in self._sent.values():
-                each.clear()
+    def _count(self, source: str, kind: str, *, to_client: bool) -> None:
+        """Stop the run if a node has sent far more than its clients gave it reason to."""
+        now = self._queue.time
+        if now >= self._window_ends:
+            self._window_ends = now + STORM_WINDOW_SECONDS * SECOND
+            self._sent = {name: Counter() for name in self._hosts}
+            self._allowed = dict.fromkeys(self._hosts, STORM_MESSAGES)
         sent = self._sent[source]
         sent[kind] += 1
-        if sent.total() == STORM_MESSAGES:
+        self._allowed[source] += MESSAGES_PER_ANSWER if to_client else -1
+        if self._allowed[source] == 0:
             ((kind, count),) = sent.most_common(1)
             what = "opening or closing connections" if kind == HEADER else f"`{kind}`"
-            self._queue.events.append(
-                Aborted(
-                    f"Message storm: {source} sent {STORM_MESSAGES:,} messages in second {self._second} of "
-                    f"the run, {count:,} of them {what}. The run was stopped."
-                )
-            )
+            why = f"{source} sent {sent.total():,} messages within {STORM_WINDOW_SECONDS} s"
+            sentence = f"Message storm at {now / SECOND:.1f} s: {why}, {count:,} of them {what}."
+            self._queue.events.append(Aborted(sentence))
 
     def _carry_reliably(self, source: str, destination: str, body: Any, receive: Any) -> None:
         """Carry a message to or from a service, which no fault reaches."""

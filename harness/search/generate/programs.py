@@ -1,6 +1,6 @@
 """Fits generated cases to a whole program, whose timers may be seconds long.
 
-Cases are drawn for timeouts of about 0.3 s. A quiet run shows how much slower a program is, and all times in
+Cases are drawn for timeouts below a second. A quiet run shows how much slower a program is, and all times in
 its cases are multiplied by that: the setting `time_scale`.
 """
 
@@ -30,13 +30,13 @@ if TYPE_CHECKING:
     from ...simulation.simulate import Outcome
     from .space import Space
 
-USUAL_START_SECONDS, USUAL_TIMER_SECONDS = 0.5, 0.25
+USUAL_START_SECONDS, USUAL_TIMER_SECONDS = 0.75, 0.5
 """How long a system of scale 1 takes to serve its first operation, and its median timer."""
 
 TIMER_RANGE_NS = range(20 * MILLISECOND, 10 * SECOND + MILLISECOND)
 """Shorter timers poll, and longer ones keep a program alive."""
 
-MAX_TIME_SCALE = 32
+UNSEEN_TIMER_SCALE, MAX_TIME_SCALE = 4, 32
 LONGEST_START_SECONDS = 20.0
 LONGEST_SETTLE_SECONDS = 25.0
 
@@ -44,10 +44,11 @@ PILOT_STEPS = 2_000
 """No further pilot run begins after this many steps. Steps, unlike seconds, are the same on every machine."""
 
 
-def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, int]:
-    """Run a case without faults until it has served; return the scale of its start, and the largest.
+def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, ...]:
+    """Run a case without faults until it has served; return the scales that cases choose from.
 
-    The largest may only be that of timeouts, so some cases keep the smaller one, and a denser load.
+    Its start gives the smallest. Its timers give a larger one, which may only be that of idle timeouts. A
+    deadline that it polls for shows in neither, so some cases always have `UNSEEN_TIMER_SCALE`.
 
     Raises:
         UndecidedError: no operation succeeded.
@@ -80,7 +81,8 @@ def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, int]:
     timers = [each / SECOND for each in delays if each in TIMER_RANGE_NS]
     start = (_first_write(outcome.lines) or 0) / SECOND
     least = _power_of_two(start / USUAL_START_SECONDS)
-    return least, max(least, _power_of_two(median(timers or [0]) / USUAL_TIMER_SECONDS))
+    of_timers = max(least, _power_of_two(median(timers or [0]) / USUAL_TIMER_SECONDS))
+    return least, least, of_timers, max(of_timers, UNSEEN_TIMER_SCALE)
 
 
 def _check_served(outcome: Outcome, workload: str) -> None:
@@ -114,7 +116,7 @@ def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
     given = space.settings.get(TIME_SCALE, 0)
     scales = (given,) if given else space.vocabulary.time_scales
     scale, recovery = draws(case.seed, "scale").choice(scales), scaled_recovery(space.described, max(scales))
-    factor = recovery / space.described.recovery if lasting else scale
+    factor = scaled_recovery(space.described, scale) / space.described.recovery if lasting else scale
     settings = {**case.settings, TIME_SCALE: max(scales)}
     if "attempt_timeout" in space.described.settings and "attempt_timeout" not in space.settings:
         settings["attempt_timeout"] = space.described.settings["attempt_timeout"] * scale

@@ -165,9 +165,7 @@ def test_a_message_storm_stops_the_run(scripts):
         udp.sendto(b'{"type": "gossip"}', (N2, 53))
     """
     (aborted,) = (each for each in scripts(storm, "").run(1).events if isinstance(each, Aborted))
-    assert (
-        "Message storm: n1 sent 5,000 messages in second 0 of the run, 5,000 of them `gossip`" in aborted.why
-    )
+    assert "n1 sent 5,000 messages within 10 s, 5,000 of them `gossip`" in aborted.why
 
 
 @pytest.mark.parametrize(
