@@ -96,7 +96,7 @@ class Actions:
 
     def started(self, node: str, pid: int) -> None:
         """A node became ready."""
-        self._supervisor.nodes[node].devices.tell_disk("serving")
+        self._supervisor.nodes[node].devices.tell_disk("ready")
         for ticket in self._starts.pop(node, ()):
             self._done(ticket, {"pid": pid})
 

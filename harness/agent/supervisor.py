@@ -38,7 +38,7 @@ from .event_loop import MISSED, Loop, changed_children
 from .guard import Guard
 from .json_pipe import JsonPipe
 from .links import ProxiedLinks
-from .node_process import NodeProcess, killed
+from .node_process import NodeProcess, describe_status, killed
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -218,7 +218,7 @@ class Supervisor:
         self.links.locate(node.name, None)
         self.pipe.write({"down": {"node": node.name}})
         if self._closing or (
-            incarnation.failure and self._excused(node, incarnation.describe(status), incarnation.failure)
+            incarnation.failure and self._excused(node, describe_status(status), incarnation.failure)
         ):
             self._actions.died(node, incarnation)
         elif incarnation.ending is None:

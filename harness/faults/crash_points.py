@@ -111,6 +111,7 @@ class Series:
         self.last: Occurrence | None = None
         self._when = replace(entry.when, until=UNSET)
         self._until = round(entry.when.until * SECOND)
+        self._halfway = round((entry.when.after + entry.when.until) / 2 * SECOND)
         self._cluster = cluster
         self._random = Random(f"{seed}/{entry.id}")
         self._strikes = 0
@@ -139,17 +140,22 @@ class Series:
         last = self.last
         self._wake = now + POLL_INTERVAL
         if last is None:
-            return self._strike(now, down)
-        if now >= self._until:
+            # The previous fault may still have the server recovering. But a series must strike at least once.
+            if self._when.effect != ANY_POINT or now >= self._halfway or self._is_served(served):
+                return self._strike(now, down)
+        elif now >= self._until:
             self.close()
         elif self._recovery_is_due():
             return self._strike(now, down, recovering=last.triggered or last.nodes[0])
-        elif last.phase is Phase.OVER or self._awaits_recovery_in_vain(down):
-            if self._served_goal is None:
-                self._served_goal = served + self._random.randint(2, 8)
-            if served >= self._served_goal:
-                return self._strike(now, down)
+        elif (last.phase is Phase.OVER or self._awaits_recovery_in_vain(down)) and self._is_served(served):
+            return self._strike(now, down)
         return None
+
+    def _is_served(self, served: int) -> bool:
+        """Tell whether a few operations have succeeded since this was first asked after the last strike."""
+        if self._served_goal is None:
+            self._served_goal = served + self._random.randint(2, 8)
+        return served >= self._served_goal
 
     def _is_armed(self) -> bool:
         return self.last is not None and self.last.phase is Phase.ARMED
@@ -186,7 +192,7 @@ class Series:
         where = {"recovery": True} if recovering else {"within": self._seconds_left(now)}
         if given.get("failing"):
             return where
-        self._hit_recovery = "recovery" not in given and random.random() < RECOVERY_SHARE
+        self._hit_recovery = random.random() < RECOVERY_SHARE
         if not recovering and random.random() < BLIND_SHARE:
             return None
         return {**where, "phase": "after"} if random.random() < AFTER_SHARE else where

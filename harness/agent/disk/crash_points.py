@@ -34,6 +34,9 @@ MAX_WAIT_SECONDS = 3.0
 """How long a drawn point is waited for, before any call will do."""
 IDLE_SECONDS = 0.3
 """How long any call is then waited for, before the fault strikes without one."""
+SETTLING_SECONDS = 10.0
+"""Many servers open their port before they recover. Recovery is taken to last until a strike is aimed at the
+server again, which means that it serves, but no longer than this after its port has opened."""
 RARE_SHARE = 0.1
 """A point is rare if it occurs less than this share as often as the commonest one."""
 RANDOM_NAMES = 4
@@ -108,12 +111,14 @@ def _without_numbers(name: str) -> str:
 
 @dataclass
 class Trigger:
-    """An armed trigger (`Arm` in backends/base.py). The last three fields are set for `ANY_POINT`."""
+    """An armed trigger (`Arm` in backends/base.py). `wanted` and the times are set for `ANY_POINT`."""
 
     trigger: str
     effect: str
     where: Mapping[str, Any]
     skip: int
+    restarted: bool = False
+    """Whether the node was down at some time since it was armed."""
     wanted: Point | None = None
     earliest: float = 0.0
     latest: float = 0.0
@@ -137,11 +142,19 @@ class CrashPoints:
         self._with_unsynced_data: set[Point] = set()
         self._tries: Counter[tuple[Point, tuple[str, ...]]] = Counter()
         self._serving_since: float | None = None
+        """When the server's recovery ended or will end; None until its port is open."""
+        self._first_start = True
         self._seconds_served = 0.0
 
-    def serving(self, now: float) -> None:
-        """Take note that the server is ready. Its calls until then were those of its recovery."""
-        self._serving_since = now
+    @property
+    def is_down(self) -> bool:
+        """Whether the server is dead, or has not opened its port yet."""
+        return self._serving_since is None
+
+    def ready(self, now: float) -> None:
+        """Take note that the server has opened its port."""
+        self._serving_since = now if self._first_start else now + SETTLING_SECONDS
+        self._first_start = False
 
     def died(self, now: float) -> None:
         """Take note that the server has ended."""
@@ -150,15 +163,17 @@ class CrashPoints:
         self._unsynced_change.clear()
 
     def _uptime(self, now: float) -> float:
-        return self._seconds_served + (0.0 if self._serving_since is None else now - self._serving_since)
+        return self._seconds_served + (
+            0.0 if self._serving_since is None else max(0.0, now - self._serving_since)
+        )
 
-    def observe(self, call: Call, *, unsynced_data: bool) -> Point:
+    def observe(self, call: Call, now: float, *, unsynced_data: bool) -> Point:
         """Count a call, and return its point."""
         pattern = self._patterns.of(call.path)
         point = Point(call.kind, pattern, self._follows(call, pattern))
         if point in self.seen or len(self.seen) < MAX_POINTS:
             self.seen[point] += 1
-            if self._serving_since is not None:
+            if self._serving_since is not None and self._serving_since <= now:
                 self._seen_serving[point] += 1
             if unsynced_data:
                 self._with_unsynced_data.add(point)
@@ -182,6 +197,8 @@ class CrashPoints:
         """Draw the point at which an `ANY_POINT` trigger fires, and how long to wait for it."""
         random, within = self._random, min(MAX_WAIT_SECONDS, trigger.where.get("within", MAX_WAIT_SECONDS))
         recovery = trigger.where.get("recovery", False)
+        if not recovery and self._serving_since is not None:
+            self._serving_since = min(self._serving_since, now)
         counts = self.seen - self._seen_serving if recovery else self._seen_serving
         points = [point for point in counts if point.kind in trigger.kinds]
         if points:
@@ -208,8 +225,8 @@ class CrashPoints:
 
     def fires(self, trigger: Trigger, call: Call, point: Point, now: float) -> bool:
         """Tell whether a trigger fires at this call."""
-        recovering = self._serving_since is None
-        if call.kind not in trigger.kinds or trigger.where.get("recovery", recovering) != recovering:
+        recovery = trigger.where.get("recovery", False)
+        if call.kind not in trigger.kinds or (recovery and not trigger.restarted):
             return False
         if trigger.effect != ANY_POINT:
             kind, _, pattern = trigger.effect.partition(" ")
@@ -220,7 +237,9 @@ class CrashPoints:
             return trigger.skip < 0
         if point == trigger.wanted and now >= trigger.earliest:
             return True
-        untried = not self._tries[point, trigger.kinds] and (recovering or self._is_rare(point))
+        untried = not self._tries[point, trigger.kinds] and (
+            not self._seen_serving[point] if recovery else self._is_rare(point)
+        )
         # By chance, or the first of several rare calls in a row would always hide the others.
         if now >= trigger.latest or (untried and self._random.random() < 0.25):
             self._tries[point, trigger.kinds] += 1

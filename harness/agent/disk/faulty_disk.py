@@ -93,7 +93,7 @@ class FaultyDisk:
 
     def arm(self, **fields: Any) -> None:
         """Freeze at a crash point."""
-        trigger = self._triggers[fields["trigger"]] = Trigger(**fields)
+        trigger = self._triggers[fields["trigger"]] = Trigger(**fields, restarted=self._points.is_down)
         if trigger.effect == ANY_POINT:
             now = time.monotonic()
             self._points.aim(trigger, now)
@@ -132,17 +132,26 @@ class FaultyDisk:
         for inode in self._files.dirty:
             inode.contents.evict()
         self._points.died(time.monotonic())
+        for trigger in self._triggers.values():
+            trigger.restarted = True
 
-    def serving(self) -> None:
-        """Take note that the node has recovered."""
-        self._points.serving(time.monotonic())
+    def ready(self) -> None:
+        """Take note that the node has opened its port."""
+        self._points.ready(time.monotonic())
+
+    def installed(self) -> None:
+        """Make the node's set-up durable. The calls of its installer are no crash points of the server."""
+        self._files.sync_all()
+        self._points.seen.clear()
 
     def sync(self) -> None:
-        """Make everything durable."""
+        """Make everything durable. Files may then be changed in the real folder, until the node starts."""
+        self._channel.await_expiry()
         self._files.sync_all()
 
     def cut_power(self, seed: int, *, tear: bool | None = None, names: bool = False) -> dict[str, Any]:
         """Lose part of what is not durable. No process may have a file open."""
+        self._channel.await_expiry()
         return self._files.cut_power(seed, tear=tear, names=names)
 
     def obey(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
@@ -204,8 +213,8 @@ class FaultyDisk:
     # The steps of a call that changes the disk
 
     def _begin(self, request: Request, call: Call) -> None:
-        point = self._points.observe(call, unsynced_data=bool(self._files.dirty))
         now = time.monotonic()
+        point = self._points.observe(call, now, unsynced_data=bool(self._files.dirty))
         fired = (each for each in self._triggers.values() if self._points.fires(each, call, point, now))
         trigger = next(fired, None)
         if trigger is None:

@@ -13,6 +13,7 @@ import ctypes
 import errno
 import os
 import stat
+import time
 from contextlib import suppress
 from struct import Struct, iter_unpack, pack
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -26,7 +27,8 @@ DEVICE = "/dev/fuse"
 VERSION = (7, 31)
 ROOT_NODE = 1
 MAX_WRITE_BYTES = 128 << 10
-ATTRIBUTE_CACHE_SECONDS = 1
+CACHE_NANOSECONDS = 100_000_000
+"""How long the kernel may cache names and attributes. It drops cached contents whenever a file is opened."""
 
 BIG_WRITES, PARALLEL_DIROPS = 1 << 5, 1 << 18
 WRITE_CACHE = 1
@@ -106,6 +108,7 @@ class Channel:
         )
         flags = ctypes.c_ulong(MS_NOSUID | MS_NODEV)
         call("mount", b"splitbrain", bytes(folder), b"fuse", flags, options.encode())
+        self._last_reply = 0
         self._buffer = memoryview(bytearray(MAX_WRITE_BYTES + 4096))
 
     def receive(self) -> Request | None:
@@ -129,8 +132,17 @@ class Channel:
 
     def reply(self, request: Request, body: bytes, error: int = 0) -> None:
         """Answer a request."""
+        self._last_reply = time.monotonic_ns()
         with suppress(FileNotFoundError):  # the kernel has given the request up
             os.write(self.descriptor, _REPLY.pack(_REPLY.size + len(body), -error, request.unique) + body)
+
+    def await_expiry(self) -> None:
+        """Wait until the kernel's cache has expired, so that files may be changed without telling it.
+
+        Invalidating the cache instead would take locks that callers hold while they wait for this process.
+        """
+        longest_tick = 20_000_000
+        time.sleep(max(0, self._last_reply + CACHE_NANOSECONDS + longest_tick - time.monotonic_ns()) / 1e9)
 
     def refuse(self, request: Request, error: int) -> None:
         """Answer a request with an errno."""
@@ -161,8 +173,7 @@ def _negotiate(readahead: int, offered: int) -> bytes:
     return pack("=4I2H2I36x", *VERSION, readahead, features, unlimited, unlimited, MAX_WRITE_BYTES, 1)
 
 
-# The bodies of replies. A power cut changes files without telling the kernel, so names are never cached: each
-# lookup then refreshes the attributes, and each open drops the cached pages.
+# The bodies of replies
 
 
 def _attributes(found: os.stat_result) -> bytes:
@@ -175,12 +186,12 @@ def _attributes(found: os.stat_result) -> bytes:
 
 def attributes(found: os.stat_result) -> bytes:
     """Return a `fuse_attr_out`."""
-    return pack("=Q8x", ATTRIBUTE_CACHE_SECONDS) + _attributes(found)
+    return pack("=8xI4x", CACHE_NANOSECONDS) + _attributes(found)
 
 
 def entry(node: int, found: os.stat_result) -> bytes:
     """Return a `fuse_entry_out`."""
-    return pack("=Q16xQ8x", node, ATTRIBUTE_CACHE_SECONDS) + _attributes(found)
+    return pack("=Q24xII", node, CACHE_NANOSECONDS, CACHE_NANOSECONDS) + _attributes(found)
 
 
 def opened(handle: int = 0) -> bytes:

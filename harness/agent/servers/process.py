@@ -68,7 +68,7 @@ class ServerProcess(NodeProcess):
                 self._terminated(message["terminated"])
             if "set_up" in message:
                 self.devices.blank = False
-                self.devices.tell_disk("sync")  # or a power cut would take the installation with it
+                self.devices.tell_disk("installed")
             self._was_up |= "ready" in message
             on_message(message)
 

@@ -32,7 +32,7 @@ def test_syncs_of_one_folder_are_told_apart_by_what_they_make_durable():
     points = CrashPoints(Random(0))
     for first in (Call("create", "d/1.log"), Call("rename", "d/2.base", "tmp")):
         for call in (first, Call("rename", "d/manifest", "d/next"), Call("fsyncdir", "d")):
-            points.observe(call, unsynced_data=False)
+            points.observe(call, 0.0, unsynced_data=False)
     assert [each.follows for each in points.seen if each.kind == "fsyncdir"] == [
         "create d/*.log",
         "rename d/*.base",
@@ -42,12 +42,12 @@ def test_syncs_of_one_folder_are_told_apart_by_what_they_make_durable():
 def strike(points, now, where):
     """Run a log that skips every 50th sync, at 50 writes a second, until a trigger fires."""
     trigger = Trigger("t", ANY_POINT, where, 0)
-    points.serving(now)
+    points.ready(now)
     points.aim(trigger, now)
     for number in range(1, 1000):
         now += 0.02
         for call in [Call("write", "log"), Call("fsync", "log")][: 1 if number % 50 == 0 else 2]:
-            point = points.observe(call, unsynced_data=True)
+            point = points.observe(call, now, unsynced_data=True)
             if points.fires(trigger, call, point, now):
                 points.died(now)
                 return point, now
@@ -64,15 +64,26 @@ def test_a_point_with_one_call_in_a_hundred_gets_a_large_share_of_the_strikes():
     assert now < 100
 
 
+def test_calls_of_a_recovery_behind_an_open_port_are_not_waited_for_while_the_server_serves():
+    points = CrashPoints(Random(0))
+    _, now = strike(points, 0.0, {})
+    points.ready(now)
+    replay = points.observe(Call("truncate", "log"), now + 1, unsynced_data=False)
+    for recovery in (True, False) * 10:
+        trigger = Trigger("t", ANY_POINT, {"recovery": recovery}, 0)
+        points.aim(trigger, now + 2)
+        assert (trigger.wanted == replay) is recovery
+
+
 def test_a_named_point_counts_only_the_calls_that_match_all_its_conditions():
     points = CrashPoints(Random(0))
-    trigger = Trigger("t", "write *.log", {"follows": "write", "recovery": False}, 1)
+    trigger = Trigger("t", "write *.log", {"follows": "write", "recovery": True}, 1)
 
     def fires(kind, path):
         call = Call(kind, path)
-        return points.fires(trigger, call, points.observe(call, unsynced_data=False), 0.0)
+        return points.fires(trigger, call, points.observe(call, 0.0, unsynced_data=False), 0.0)
 
-    assert not any(fires("write", "a.log") for _ in range(5)), "the server is not ready yet"
-    points.serving(0.0)
+    assert not any(fires("write", "a.log") for _ in range(5)), "the server has not restarted yet"
+    trigger.restarted = True
     calls = [("fsync", "a.log"), ("write", "a.log"), ("write", "b"), ("write", "a.log"), ("write", "a.log")]
     assert [fires(*each) for each in calls] == [False, False, False, False, True]
