@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 POLL_INTERVAL = SECOND // 50
 """How often a series looks whether clients are served again."""
-RECOVERY_SHARE, BLIND_SHARE, AFTER_SHARE = 0.2, 0.1, 0.25
+RECOVERY_SHARE, BLIND_SHARE, AFTER_SHARE = 0.35, 0.1, 0.25
 """The shares of strikes that hit a recovery, that come at a blind time, and that come after their call."""
 SHORTEST_SHARE = 0.04
 """A strike lasts between this share of the entry's `for` and all of it."""

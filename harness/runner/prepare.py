@@ -365,15 +365,14 @@ def _plan(
             serves=system.serves,
             clock_bound=system.clock_bound,
         )
+    aimed = aim_at_crash_points(plan, faults, cluster) if issubclass(system, Servers | Executable) else plan
     if system.defaults.get("end_under_faults"):
         # Operations after the last fault could repair what only a retry should.
-        *others, last = plan.faults
+        others, last = aimed.faults[:-1], plan.faults[-1]
         return replace(
             plan, recovery=0.0, faults=(*others, replace(last, lasts=round(time_limit - last.instant, 3)))
         )
-    if issubclass(system, Servers | Executable):
-        plan = aim_at_crash_points(plan, faults, cluster)
-    return replace(plan, recovery=system.recovery + SLACK_GAP)
+    return replace(aimed, recovery=system.recovery + SLACK_GAP)
 
 
 def _check_fits(plan: Plan, bug: Bug, spec: RunSpec) -> None:

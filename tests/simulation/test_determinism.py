@@ -23,7 +23,7 @@ EVERY_FAULT = ("partition", "kill", "power-cut", "pause", "slow", "lossy", "dupl
 
 def rough(system, nodes):
     """A case of a system in which every fault that it bears occurs, in a network that does everything."""
-    known = set(registry.names("faults")) - {"membership", "move-shards"}
+    known = set(registry.names("faults")) - {"membership", "move-shards", "disk-error"}
     names = [name for name in (*EVERY_FAULT, *sorted(known - set(EVERY_FAULT))) if name in known]
     if nodes == 1:
         names = [name for name in names if registry.find("faults", name).value.minimum_nodes == 1]

@@ -39,6 +39,7 @@ SETTLING_SECONDS = 10.0
 server again, which means that it serves, but no longer than this after its port has opened."""
 RARE_SHARE = 0.1
 """A point is rare if it occurs less than this share as often as the commonest one."""
+TRUNCATION_TRIES = 3
 RANDOM_NAMES = 4
 """So many different names of one length in one folder are taken to be random."""
 
@@ -140,6 +141,7 @@ class CrashPoints:
         self._unsynced_change: dict[str, str] = {}
         self._seen_serving: Counter[Point] = Counter()
         self._with_unsynced_data: set[Point] = set()
+        self._after_truncation: set[Point] = set()
         self._tries: Counter[tuple[Point, tuple[str, ...]]] = Counter()
         self._serving_since: float | None = None
         """When the server's recovery ended or will end; None until its port is open."""
@@ -167,8 +169,8 @@ class CrashPoints:
             0.0 if self._serving_since is None else max(0.0, now - self._serving_since)
         )
 
-    def observe(self, call: Call, now: float, *, unsynced_data: bool) -> Point:
-        """Count a call, and return its point."""
+    def observe(self, call: Call, now: float, *, unsynced_data: bool, truncated: bool = False) -> Point:
+        """Count a call, and return its point. `truncated`: its file has an unsynced truncation."""
         pattern = self._patterns.of(call.path)
         point = Point(call.kind, pattern, self._follows(call, pattern))
         if point in self.seen or len(self.seen) < MAX_POINTS:
@@ -177,6 +179,8 @@ class CrashPoints:
                 self._seen_serving[point] += 1
             if unsynced_data:
                 self._with_unsynced_data.add(point)
+            if truncated:
+                self._after_truncation.add(point)
         return point
 
     def _follows(self, call: Call, pattern: str) -> str:
@@ -217,7 +221,7 @@ class CrashPoints:
         trigger.latest = now + min(wait, within)
 
     def _weight(self, point: Point, trigger: Trigger) -> float:
-        weight = 1 / (1 + self._tries[point, trigger.kinds])
+        weight = (3 if point in self._after_truncation else 1) / (1 + self._tries[point, trigger.kinds])
         return weight * (3 if self._is_rare(point) else 1) * (3 if point in self._with_unsynced_data else 1)
 
     def _is_rare(self, point: Point) -> bool:
@@ -240,8 +244,10 @@ class CrashPoints:
         untried = not self._tries[point, trigger.kinds] and (
             not self._seen_serving[point] if recovery else self._is_rare(point)
         )
+        # A crash behind a truncation can lose old data as well as new, so it is worth several tries.
+        risky = point in self._after_truncation and self._tries[point, trigger.kinds] < TRUNCATION_TRIES
         # By chance, or the first of several rare calls in a row would always hide the others.
-        if now >= trigger.latest or (untried and self._random.random() < 0.25):
+        if now >= trigger.latest or risky or (untried and self._random.random() < 0.25):
             self._tries[point, trigger.kinds] += 1
             return True
         return False

@@ -214,7 +214,8 @@ class FaultyDisk:
 
     def _begin(self, request: Request, call: Call) -> None:
         now = time.monotonic()
-        point = self._points.observe(call, now, unsynced_data=bool(self._files.dirty))
+        truncated = self._files.inodes[request.node].contents.truncated
+        point = self._points.observe(call, now, unsynced_data=bool(self._files.dirty), truncated=truncated)
         fired = (each for each in self._triggers.values() if self._points.fires(each, call, point, now))
         trigger = next(fired, None)
         if trigger is None:

@@ -57,6 +57,8 @@ class VolatileFile:
         self._descriptor = descriptor
         self._log: list[Write | Resize] = []
         self._log_bytes = 0
+        self.truncated = False
+        """Whether data was cut off since the last sync."""
         self._unwritten: dict[int, bytearray] = {}
         """The pages of failed syncs by number, each with what the disk holds instead."""
 
@@ -88,6 +90,7 @@ class VolatileFile:
         removed = os.pread(self._descriptor, min(excess, MAX_UNSYNCED_BYTES), size)
         os.ftruncate(self._descriptor, size)
         self._unwritten = {page: old for page, old in self._unwritten.items() if page < size // PAGE_BYTES}
+        self.truncated |= size < old_size
         if size != old_size:
             self._append(Resize(size, old_size, removed), max(excess, SECTOR_BYTES))
 
@@ -100,7 +103,7 @@ class VolatileFile:
     def sync(self) -> None:
         """Make all changes durable."""
         self._log.clear()
-        self._log_bytes = 0
+        self._log_bytes, self.truncated = 0, False
 
     def fail_sync(self) -> None:
         """Mark the dirty pages as clean without writing them. The size becomes durable."""
@@ -141,7 +144,7 @@ class VolatileFile:
         truncations = [number for number, change in enumerate(self._log, 1) if _shrinks(change)]
         choices = [None, None, None, random.randint(0, len(self._log)), random.randint(0, len(self._log))]
         if truncations:
-            choices += [random.choice(truncations)] * 3
+            choices += [random.choice(truncations)] * 6
         return random.choice(choices)
 
     def _tear_append(self, prefix: int, random: Random) -> int:

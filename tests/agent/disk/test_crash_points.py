@@ -75,6 +75,14 @@ def test_calls_of_a_recovery_behind_an_open_port_are_not_waited_for_while_the_se
         assert (trigger.wanted == replay) is recovery
 
 
+def test_a_call_behind_an_unsynced_truncation_is_struck_at_once_but_only_a_few_times():
+    points, call = CrashPoints(Random(0)), Call("write", "state")
+    points.ready(0.0)
+    point = points.observe(call, 0.0, unsynced_data=True, truncated=True)
+    trigger = Trigger("t", ANY_POINT, {}, 0, latest=9.0)
+    assert [points.fires(trigger, call, point, 0.0) for _ in range(4)] == [True, True, True, False]
+
+
 def test_a_named_point_counts_only_the_calls_that_match_all_its_conditions():
     points = CrashPoints(Random(0))
     trigger = Trigger("t", "write *.log", {"follows": "write", "recovery": True}, 1)
