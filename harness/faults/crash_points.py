@@ -34,8 +34,10 @@ if TYPE_CHECKING:
 
 POLL_INTERVAL = SECOND // 50
 """How often a series looks whether clients are served again."""
-RECOVERY_SHARE, BLIND_SHARE, AFTER_SHARE = 0.35, 0.1, 0.25
-"""The shares of strikes that hit a recovery, that come at a blind time, and that come after their call."""
+RECOVERY_PERIOD = 3
+"""Of so many strikes, one hits the recovery from the one before."""
+BLIND_SHARE, AFTER_SHARE = 0.1, 0.25
+"""The shares of strikes that come at a blind time, and that come after their call."""
 SHORTEST_SHARE = 0.04
 """A strike lasts between this share of the entry's `for` and all of it."""
 DOWN_SECONDS, FAILING_SECONDS = 0.1, 0.5
@@ -192,7 +194,7 @@ class Series:
         where = {"recovery": True} if recovering else {"within": self._seconds_left(now)}
         if given.get("failing"):
             return where
-        self._hit_recovery = random.random() < RECOVERY_SHARE
+        self._hit_recovery = self._strikes % RECOVERY_PERIOD == 1
         if not recovering and random.random() < BLIND_SHARE:
             return None
         return {**where, "phase": "after"} if random.random() < AFTER_SHARE else where

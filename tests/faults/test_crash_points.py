@@ -4,7 +4,7 @@ import itertools
 
 import pytest
 
-from splitbrain.backends.base import Arm
+from splitbrain.backends.base import Arm, Restart, Triggered
 from splitbrain.errors import UsageError
 from splitbrain.faults.crash_points import aim_at_crash_points
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, validate_plan
@@ -57,6 +57,14 @@ def test_a_series_strikes_whenever_clients_are_served_again_until_its_end(stage)
     assert all(each.series == "cut" and each.took_effect and each.has_ended for each in records)
     assert 7e9 < records[-1].began < 9.1e9
     assert staged.whole
+
+
+def test_a_series_at_any_point_arms_its_second_strike_before_the_node_restarts(stage):
+    entry = PlannedFault("cut", "kill", 0.1, when=Trigger("crash-point", until=2), target="triggered")
+    staged = stage(Plan(1, 3.0, faults=(entry,)), size=1).run(1.1)
+    staged.cluster.later(0, Triggered("n1", "cut.1", "fsync log", {"follows": "write"}))
+    *_, arm, restart = staged.run(1.5).did((Arm, Restart))
+    assert (arm.trigger, arm.where["recovery"], restart) == ("cut.2", True, Restart("n1"))
 
 
 def test_a_series_waits_while_no_client_is_served(stage):
