@@ -1,17 +1,17 @@
-"""Brings a history into integer columns for each key, without operations that carry no evidence.
+"""Normalises a history into integer columns per key, dropping operations that carry no evidence.
 
 - Linearizability is local (Herlihy & Wing 1990, theorem 1): a history is linearizable exactly if the
-  calls of each object are. So each key is checked by itself.
-- A *fail* is dropped, always: it promises that nothing happened, and who promises it may be a deposed
-  leader, so that not even the comparison of a failed cas was an observation. The exception is a log known
-  to write "compared unequal" as fail (`failed_cas="observed"`).
+  calls of each object are. So each key is checked separately, as is each independent part of an object
+  (`Model.partition`).
+- A *failed* operation is dropped: it had no effect, and the reply may come from a deposed leader, so even
+  the comparison of a failed cas is not an observation. The exception is a log known to record "compared
+  unequal" as fail (`failed_cas="observed"`).
 - A crashed (info, or never completed) *observer* is dropped: it changes nothing and its result is
-  unknown, so adding it to or taking it from a linearization is always possible.
-- The same holds for parts of an object that have nothing to do with each other (`Model.partition`).
-- Calls that a model can't tell apart share a *kind*: function, value, result, known and applied, and the
-  process where the model looks at it. Kinds are small integers, so transitions can be memoised, and
-  crashed calls of one kind are interchangeable. A foreign file may use a process again after a crashed
-  operation; the two then only share the name, which is what a lock's holder goes by.
+  unknown, so it can always be added to or removed from a linearization.
+- Calls that a model can't distinguish share a *kind*: function, value, result, known and applied, and the
+  process if the model uses it. Kinds are small integers, so transitions can be memoised, and crashed calls
+  of one kind are interchangeable. An imported history may reuse a process after a crashed operation; the
+  two then share only the name, which is what identifies a lock's holder.
 """
 
 from __future__ import annotations
@@ -55,9 +55,9 @@ __all__ = ["FOREVER", "NONE", "Calls", "KindTable", "Kinds", "Normalised", "norm
 FOREVER = 1 << 62
 """The return position of a call that never returned."""
 MANY_KINDS = 100
-"""Of more kinds than this, a symmetric model is asked about one for each pattern (`patterns.py`)."""
+"""With more kinds than this, a symmetric model is queried once per pattern (`patterns.py`)."""
 COLUMNS_MIN_CALLS = 20_000
-"""From this many calls on they stay in arrays. Python indexes lists faster, but they are slow to make."""
+"""At least this many calls stay in arrays. Python indexes lists faster, but they are slow to build."""
 
 APPLIED, KNOWN, SHAPES = 1, 2, 4
 """The *shape* of a call is its function times `SHAPES`, plus these bits."""
@@ -65,11 +65,11 @@ _NO_ACCESS = Access()
 
 
 class Kinds(NamedTuple):
-    """The distinct calls of a history, by kind: what a model needs to know, once.
+    """The distinct calls of a history and the model's description of each, indexed by kind.
 
-    `reads`, `writes` and `differs` hold value ids (`NONE`: no such access) where `flat` is true, that is
-    where the model described the call as an access to one register (one that excludes a value does
-    nothing else); `values` holds the values by id and `initial` is the id of the initial state.
+    `flat` is true if the model described the call as an access to one register (an access that excludes a
+    value must do nothing else). Then `reads`, `writes` and `differs` hold value ids (`NONE`: no such access).
+    `values` holds the values by id, and `initial` is the id of the initial state.
     """
 
     calls: Sequence[Call]
@@ -91,7 +91,7 @@ class Fields(NamedTuple):
 
 
 class _Numbered(NamedTuple):
-    """What is kept for the algorithm of a data type: the fields, and what their numbers stand for."""
+    """The input of a data type's algorithm: the fields, and the tables that decode their numbers."""
 
     fields: Fields
     functions: Sequence[str]
@@ -99,7 +99,7 @@ class _Numbered(NamedTuple):
 
 
 class _Listed(list[Call]):
-    """The call of each kind, with the same in numbers."""
+    """The call of each kind, together with its numeric form."""
 
     numbered: _Numbered
 
@@ -118,7 +118,7 @@ class Calls(NamedTuple):
     indices: MutableSequence[int]
 
     def positions(self, order: Sequence[int]) -> list[int]:
-        """Return where some calls were invoked."""
+        """Return the invocation positions of the given calls."""
         invokes = self.invokes
         if isinstance(invokes, list):
             return [invokes[call] for call in order]
@@ -161,10 +161,10 @@ def normalise(
     among: Sequence[int] | None = None,
     budget: Budget | None = None,
 ) -> Normalised:
-    """Bring a history into columns, or only some of its operations, by their rising indices.
+    """Convert a history to columns; `among` selects operations by ascending index.
 
     Raises:
-        BudgetExceeded: the values are so large that the time ran out already.
+        BudgetExceeded: the time ran out while large values were compared.
         ModelMismatch: an operation has a shape that the model doesn't know.
     """
     watch = Watch(budget or Budget())
@@ -259,7 +259,7 @@ def _drop_fails(  # noqa: PLR0917 - a kernel takes positional arguments
 
 @dataclass(frozen=True, slots=True)
 class _Described(Sequence[Call]):
-    """The call of each kind, made from the kind's first operation when it is asked for."""
+    """The call of each kind, built on demand from the kind's first operation."""
 
     history: History
     model: Model
@@ -310,11 +310,7 @@ class _Described(Sequence[Call]):
 
 
 def numbered(calls: Calls, kinds: Kinds, watch: Watch) -> tuple[Fields, Column, Sequence[str], Numbering]:
-    """Return a key for kernels: fields, the row of each call in them, and what their numbers stand for.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Return a key in kernel form: the fields, each call's row in them, and the decoding tables."""
     described = kinds.calls
     if isinstance(described, (_Described, _Listed)) and (kept := described.numbered):
         return kept.fields, column(calls.kinds), kept.functions, kept.numbering
@@ -341,7 +337,7 @@ class _Rows(NamedTuple):
 
 
 def _by_key(rows: _Rows, keys: Sequence[Any], *, in_columns: bool) -> tuple[Calls, ...]:
-    """Deal out the calls to the keys and their parts."""
+    """Group the calls by key and part."""
     told = _as_array if in_columns else plain
     if rows.keys and not largest(rows.keys, 0) and not largest(rows.parts, 0):
         return (Calls(keys[0], *map(told, rows[:4])),)
@@ -369,7 +365,7 @@ def _fill_rows(  # noqa: PLR0917 - a kernel takes positional arguments
     parts: Column,
     rows: _Rows,
 ) -> tuple[int, int]:
-    """Complete the rows but for the crashed observers; return how many remain, and how many completed."""
+    """Fill in the rows, dropping crashed observers; return the counts of remaining and completed calls."""
     count = completed = 0
     for row in range(len(rows.kinds)):
         kind, index = rows.kinds[row], rows.indices[row]
@@ -406,7 +402,7 @@ class KindTable:
         self._initial = self._identify(initial)
 
     def add(self, call: Call) -> int:
-        """Take another distinct call; return its kind."""
+        """Add a distinct call and return its kind."""
         model = self._model
         access = model.access(call)
         self._calls.append(call)

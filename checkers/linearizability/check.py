@@ -1,9 +1,8 @@
 """Decides whether a history is linearizable, and returns the verdict with its certificate.
 
-Keys are decided one by one (linearizability is local), each by the first algorithm that can. The verdict of
-the history is the worst of its keys: invalid outranks unknown outranks valid. A budget is shared by all
-keys; one key that exhausts it doesn't keep the others from being looked at, as they may be refuted
-cheaply.
+Keys are decided one by one (linearizability is local), each by the first algorithm that applies. The history
+gets the worst verdict of its keys: invalid outranks unknown outranks valid. All keys share one budget. If one
+key exhausts it, the others are still examined, as they may be cheap to refute.
 """
 
 from __future__ import annotations
@@ -47,13 +46,13 @@ class _Unset:
 
 
 UNSET = _Unset()
-"""For `initial`: the model's own."""
+"""Default of `initial`: use the model's initial state."""
 KIND = "LIN"
 """The kind of this checker's violations."""
 LARGE = 20_000
-"""From so many operations on, witnesses are looked for as `large_histories.py` says."""
+"""Histories of at least this many operations get their witnesses from `large_histories.py`."""
 BATCH = 64
-"""So many keys are given to `fast/short_keys.py` at once."""
+"""The number of keys passed to `fast/short_keys.py` at once."""
 LISTED = 10
 """How many invalid keys are reported, each with its witness."""
 WITHOUT_VERSIONS = (
@@ -63,7 +62,7 @@ WITHOUT_VERSIONS = (
 
 
 class Question(NamedTuple):
-    """A history and how it is to be understood: the arguments of `check_linearizable`."""
+    """A history and how to interpret it: the arguments of `check_linearizable`."""
 
     history: History
     model: Model
@@ -74,9 +73,9 @@ class Question(NamedTuple):
 
 
 class _KeyOutcome(NamedTuple):
-    """The answer about one key.
+    """The outcome for one key.
 
-    `algorithm` gave it (empty: none looked at the key); those in `tried` had no answer before.
+    `algorithm` produced it (empty if the key was not examined). The algorithms in `tried` were inconclusive.
     """
 
     calls: Calls
@@ -84,7 +83,7 @@ class _KeyOutcome(NamedTuple):
     algorithm: str
     tried: Sequence[Tried] = ()
     view: View | None = None
-    """How the calls are seen, if they are refuted by one key of many."""
+    """The projection of the calls onto one key, if that refuted a history of multi-key transactions."""
 
 
 def check_linearizable(
@@ -105,13 +104,12 @@ def check_linearizable(
 ) -> CheckResult:
     """Decide whether a history is linearizable with respect to a model, and prove it.
 
-    `initial` is the state that each key begins with, except for those that `initials` pairs with another
-    one. `nil_reads="any"` makes a null read legal in
-    any state; `failed_cas="observed"` takes the fail of a cas for "compared unequal". `timeout` is
-    in seconds of `clock`, `max_memory_mb` in megabytes of this process; without an answer within
-    them the verdict is unknown. A `budget` that has begun already takes the place of the two. The
-    certificate is described in docs/certificates.md. From `large` operations on, a witness is
-    first looked for among the few calls around the contradiction; the verdict is the same either way.
+    `initial` is the initial state of every key; `initials` overrides it with (key, state) pairs.
+    `nil_reads="any"` makes a null read legal in any state. `failed_cas="observed"` interprets a failed cas as
+    "compared unequal". `timeout` is in seconds of `clock`, `max_memory_mb` in megabytes of this process; if
+    either is exceeded, the verdict is unknown. A running `budget` replaces both. With at least `large`
+    operations, the search for a witness starts with the few calls around the contradiction, which doesn't
+    affect the verdict. The certificate is described in docs/certificates.md.
 
     Raises:
         ModelMismatch: an operation has a shape that the model doesn't know.
@@ -125,7 +123,7 @@ def check_linearizable(
     state = model.initial if isinstance(initial, _Unset) else initial
     model, state = model.starting(state)
     question = Question(history, model, state, by_key, nil_reads, failed_cas)
-    # A million operations are looked at in vain whenever as many small things were made as an import makes.
+    # Even an import allocates enough to trigger a garbage collection, which would scan every operation.
     with collection_paused() if len(history) >= large else nullcontext():
         try:
             examined = _examine(question, budget, method, initials)
@@ -137,14 +135,14 @@ def check_linearizable(
 
 
 def _short_of_versions(result: CheckResult) -> CheckResult:
-    """Return what a search proves that has not looked at the versions: a violation, and nothing else."""
+    """Downgrade valid to unknown: a search that ignored the versions can only prove violations."""
     if result.valid is not True:
         return result
     return replace(result, valid="unknown", reason=f"{result.reason} {WITHOUT_VERSIONS}", certificate=None)
 
 
 class _Examined(NamedTuple):
-    """The history in columns, and the answer about each key."""
+    """The normalised history and the outcome for each key."""
 
     columns: Normalised
     outcomes: Sequence[_KeyOutcome]
@@ -197,7 +195,7 @@ def _conclude(
     *,
     large: int,
 ) -> CheckResult:
-    """Turn what the algorithms said into a verdict with its certificate and evidence."""
+    """Turn the outcomes into a verdict with its certificate and evidence."""
     history, model, initial, keyed, nil_reads, failed_cas = question
     columns, outcomes, openings = examined
     options = {
@@ -259,14 +257,14 @@ def _conclude(
 
 
 def undecided(history: History, why: str, method: str, seconds: float) -> CheckResult:
-    """Return the verdict on a history of which no key was looked at."""
+    """Return the verdict for a history in which no key was examined."""
     crashed = _never_returned(history.status.count(INFO), len(history))
     reason = f"The history was not decided: {why}, before any key was looked at. {crashed}".rstrip()
     return CheckResult("linearizable", "unknown", method, reason, operations=len(history), seconds=seconds)
 
 
 def _reference(model: Model) -> str:
-    """Name a model; one of anyone's own so that it can't be taken for one of ours of the same name."""
+    """Return the model's name, qualified for a custom model so that it can't pass for a built-in one."""
     kind = type(original(model))
     return model.name if kind.__module__.startswith(OURS) else f"{kind.__module__}:{kind.__qualname__}"
 
@@ -295,7 +293,7 @@ def _decide(
 
 
 def _unknown_reason(columns: Normalised, outcomes: Sequence[_KeyOutcome], *, keyed: bool) -> str:
-    """Say why no verdict of valid can be given, or return the empty string if it can."""
+    """Return why the verdict can't be valid, or the empty string if it can."""
     if not columns.completed:
         return "No operation completed with ok, so nothing was tested."
     undecided = [outcome for outcome in outcomes if isinstance(outcome.outcome, Undecided)]
@@ -314,7 +312,7 @@ def _never_returned(crashed: int, operations: int) -> str:
 
 
 def _tried(key: _KeyOutcome) -> str:
-    """Say why the algorithms before the last one had no answer."""
+    """Describe why the earlier algorithms were inconclusive."""
     said = [
         f"{algorithm} ({outcome.reason})"
         for algorithm, outcome in key.tried
@@ -324,7 +322,7 @@ def _tried(key: _KeyOutcome) -> str:
 
 
 def _others(undecided: Sequence[_KeyOutcome], *, keyed: bool) -> list[str]:
-    """Count the other keys without an answer, and those that there was no time to look at."""
+    """Count the other undecided keys, and those that there was no time to examine."""
     if not undecided:
         return []
     parts = "more keys" if keyed else "more parts of it"
@@ -341,11 +339,11 @@ def _valid_reason(completed: int, keys: int) -> str:
 
 
 def _orders(outcomes: Sequence[_KeyOutcome]) -> list[dict[str, Any]]:
-    """Return the linearization of each key by the positions of its operations.
+    """Return the linearization of each key as positions of its operations.
 
-    Those of its parts are merged: the next is always the one invoked first of those that are next in their
-    parts. Were some call x still to come that had returned before, then the call that is next in x's part
-    would be invoked later still, and stand before x in its part, against real time.
+    The orders of a key's parts are merged by always taking the head that was invoked first. This respects
+    real time: if a remaining call x had returned before that invocation, the head of x's part would be
+    invoked later still and precede x in its part, which that part's linearization rules out.
     """
     parts: dict[Hashable, list[list[int]]] = {}
     keys: dict[Hashable, Any] = {}
@@ -385,7 +383,7 @@ def _invalid(
 
 
 def _refuted_operations(history: History, witness: Witness) -> dict[str, Any]:
-    """Return the sub-history of a refutation, by position, and the prices that refute it, if any do."""
+    """Return the sub-history of a refutation, by position, and the refuting prices, if any."""
     crashed = set(witness.crashed)
     operations = [
         {"position": history.invoke[index], "as": "crashed" if call in crashed else "kept"}

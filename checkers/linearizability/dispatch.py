@@ -1,7 +1,7 @@
-"""Which algorithm decides a key: that of its data type, those of registers, or a general search.
+"""Chooses the algorithm for a key: the data type's own, the register algorithms, or a general search.
 
 A model names the near-linear algorithm of its data type (`Model.fast`): a function of the key's calls, their
-kinds and a `Watch`, such as `decide` in `fast/queues.py`. Nothing here knows a data type by name.
+kinds and a `Watch`, such as `decide` in `fast/queues.py`. This module refers to no data type by name.
 """
 
 from __future__ import annotations
@@ -29,10 +29,10 @@ class Decider(Protocol):
     """A near-linear algorithm."""
 
     def __call__(self, calls: Calls, kinds: Kinds, watch: Watch, /) -> Outcome:
-        """Decide one key, or say why the algorithm doesn't apply to it.
+        """Decide one key, or report why the algorithm doesn't apply.
 
         Raises:
-            BudgetExceeded: the time or the memory is spent.
+            BudgetExceeded: the time or memory limit was reached.
         """
         ...
 
@@ -48,12 +48,12 @@ SEARCHES: Mapping[str, str] = {
     "priced": f"{__package__}.search.lagrangian.pricing:decide",
     "depth-first": f"{__package__}.search.depth_first:decide",
 }
-"""Parts of the general search that can be asked for alone."""
+"""Parts of the general search that can be selected on their own."""
 
 
 @cache
 def fast_algorithm(reference: str) -> Fast | None:
-    """Return the algorithm that a model names; it is called as its module is."""
+    """Load the algorithm that a model refers to, and name it after its module."""
     if not reference:
         return None
     module = reference.partition(":")[0].rpartition(".")[2]
@@ -63,7 +63,7 @@ def fast_algorithm(reference: str) -> Fast | None:
 def decide(
     calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget, *, method: str = "auto"
 ) -> Decided:
-    """Decide one key by the first algorithm that can, or say why each of them couldn't."""
+    """Decide one key with the first algorithm that can, or report why each was inconclusive."""
     search = SEARCHES.get(method)
     if search is not None:
         return Decided(load(search)(calls, kinds, model, initial, budget), method)
@@ -102,7 +102,7 @@ def _watched(
     kinds: Kinds,
     watch: Watch,
 ) -> Outcome | None:
-    """Let a near-linear algorithm answer, or say how far it came within the budget."""
+    """Run a near-linear algorithm; if the budget runs out, report its progress."""
     try:
         with checking(watch.look):
             return algorithm(calls, kinds, watch)
@@ -114,5 +114,5 @@ def _watched(
 
 
 def _is_last(outcome: Outcome) -> bool:
-    """Tell whether no other algorithm needs to be asked, or could be."""
+    """Return whether the outcome is final: decided, or out of budget."""
     return not isinstance(outcome, Undecided) or outcome.ended

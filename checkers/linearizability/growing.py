@@ -1,20 +1,20 @@
-"""One object whose history grows: what was decided is forgotten, save what can still matter.
+"""Incremental linearizability check of one object, which discards the decided prefix of its history.
 
-*What is kept.* The walk over the configuration graph (`search/configuration_graph.py`) goes from return to
-return, and what it has passed matters only by the configurations that are alive: the states that the object
-may be in, with the running calls that have taken effect already, and the crashed calls that have. So the walk
-can stop anywhere and go on later, and what lies before is forgotten.
+*State.* The walk over the configuration graph (`search/configuration_graph.py`) advances from return to
+return. The past matters only through the live configurations: the possible states of the object, each with
+the running and crashed calls that have already taken effect. So the walk can stop anywhere, discard earlier
+operations and resume later.
 
-*How far it can go.* The result of a call must be known before the walk passes its invocation. So it stops at
-the earliest call that still runs. Behind that, a look decides once more with all running calls as crashed:
-they may have happened, with any result (`online.py`).
+*Frontier.* The result of a call must be known before the walk passes its invocation, so the walk stops at the
+earliest running call. A second, temporary walk covers the rest and treats all running calls as crashed: they
+may have happened, with any result (`online.py`).
 
-*A call that runs too long* would hold everything up. It is taken for crashed, and if it returns after all,
-its result is ignored. That only asks for less: no correct system is convicted.
+*A call that runs too long* would block the walk. It is treated as crashed, and a late result is ignored. That
+only weakens the check, so it causes no false alarms.
 
-*Crashed calls* stay for ever, as they may take effect at any time. Those that do the same are counted, and
-those that took effect in every configuration are gone. So memory grows by the distinct values that crashed
-calls would write, some hundred bytes each, and by nothing else.
+*Crashed ("lost") calls* are kept indefinitely, as they may take effect at any time. Equivalent ones are
+counted, and those that took effect in every configuration are dropped. So memory grows only with the distinct
+values that crashed calls would write, by a few hundred bytes each.
 """
 
 from __future__ import annotations
@@ -38,12 +38,12 @@ if TYPE_CHECKING:
 
 RUNNING, OK, CRASHED, FAILED = range(4)
 SPARE = 64
-"""Of crashed calls that do the same, so many are offered to a walk; all of them if they didn't suffice."""
+"""A walk first gets this many of each group of equivalent crashed calls, and all if that fails."""
 
 
 @dataclass(slots=True)
 class Running:
-    """One operation; positions are those of the lines that told of it."""
+    """One operation, with the positions of its lines in the history."""
 
     invoked: int
     process: int
@@ -56,7 +56,7 @@ class Running:
 
 
 class _Lost(NamedTuple):
-    """Crashed calls that do the same: one of them, how many, and what they write if they do nothing else."""
+    """Equivalent crashed calls: a representative, their number, and the value if they are pure writes."""
 
     call: Running
     number: int
@@ -64,7 +64,7 @@ class _Lost(NamedTuple):
 
 
 class _Known(NamedTuple):
-    """A configuration: the state, who of the running has taken effect, and how many lost ones by kind."""
+    """A configuration: the state, the running calls that took effect, and the lost calls used, by kind."""
 
     state: Any
     taken: frozenset[int]
@@ -72,7 +72,7 @@ class _Known(NamedTuple):
 
 
 class GrowingObject:
-    """The operations on one object that still matter, and the configurations that are alive."""
+    """The operations on one object that still matter, and its live configurations."""
 
     def __init__(self, model: Model, initial: Any) -> None:
         self._model = model
@@ -80,11 +80,11 @@ class GrowingObject:
         self._lost: dict[Hashable, _Lost] = {}
         self._position = 0
         self.operations: list[Running] = []
-        """By invocation: those that began behind the walk, or were running there."""
+        """The operations not yet finished at the walk's position, in order of invocation."""
 
     @property
     def state(self) -> list[Any]:
-        """The states in which the object may be, where the walk stands, if nothing else matters there."""
+        """The possible states at the walk's position; empty if a running or lost call may have been used."""
         return (
             []
             if any(each.taken or each.used for each in self._alive)
@@ -103,13 +103,13 @@ class GrowingObject:
         return [*(each.call for each in self._lost.values()), *copies]
 
     def decide(self, now: int, budget: Budget) -> tuple[Running, Sequence[Any]] | None:
-        """Walk on; return an operation that no order explains, with the states before it, if there is one.
+        """Advance the walk; return the first unexplained operation and the states before it, if any.
 
         `now` is the position of the next line.
 
         Raises:
-            BudgetExceeded: it took too long; nothing is forgotten, and the next look begins where this one
-            did. ModelMismatch: an operation has a shape that the model doesn't know.
+            BudgetExceeded: the time ran out. Nothing is lost: the next call starts where this one did.
+            ModelMismatch: an operation has a shape that the model doesn't know.
         """
         operations = self.operations = [each for each in self.operations if each.status != FAILED]
         running = (each.invoked for each in operations if each.status == RUNNING)
@@ -141,7 +141,7 @@ class GrowingObject:
         return stuck
 
     def _keep(self, segment: _Segment, until: int) -> None:
-        """Forget what returned before a position."""
+        """Discard the operations that returned before `until`."""
         for each in self.operations:
             if each.status == CRASHED and each.invoked < until and segment.matters(each):
                 name = _name(each, self._model)
@@ -174,12 +174,12 @@ class GrowingObject:
 
 
 def _name(operation: Running, model: Model) -> Hashable:
-    """Return what a lost operation does; equal for those that do the same."""
+    """Return a key that is equal for lost operations with the same effect."""
     return operation.f, freeze(operation.value), operation.process if model.by_process else None
 
 
 class _Segment:
-    """One walk: the lost operations that are offered to it, then the others."""
+    """The input of one walk: the lost operations that it may use, followed by the others."""
 
     def __init__(
         self,
@@ -211,7 +211,7 @@ class _Segment:
             self._add(operation, invoked=operation.invoked)
 
     def _sought(self, operations: Iterable[Running]) -> set[Hashable] | None:
-        """Return the values that operations need, if all are accesses to a register that name theirs."""
+        """Return the values that the operations read, or None unless all are plain register accesses."""
         kinds, column = self._table.build(), [self._kind(each) for each in operations]
         if not all(kinds.flat[kind] and kinds.differs[kind] == NONE for kind in column):
             return None
@@ -228,7 +228,7 @@ class _Segment:
         return ("written", freeze(kinds.values[kinds.writes[kind]])) if plain else None
 
     def matters(self, operation: Running) -> bool:
-        """Tell whether an operation without a result may have changed anything."""
+        """Return whether an operation without a result may have changed the state."""
         return not self._table.observer[self._kind(operation)]
 
     def _add(self, operation: Running, *, invoked: int) -> int:
@@ -256,11 +256,7 @@ class _Segment:
         return kind
 
     def decide(self, position: int, until: int, budget: Budget) -> Outcome:
-        """Walk from the configurations at one position up to another.
-
-        Raises:
-            BudgetExceeded: the time or the memory is spent.
-        """
+        """Walk from the configurations at `position` up to `until`."""
         kinds = self._table.build()
         flat = all(kinds.flat[kind] for kind in self._calls.kinds)
         transitions = Transitions(self._model, kinds, self._before[0].state, by_access=False)

@@ -1,7 +1,7 @@
-"""Keeps what is known of objects that nobody uses: one state each, beyond some number of them in a file.
+"""Store for the states of idle objects in the online checker, which spills to a temporary file.
 
 A history that grows for days may use new keys all the time. Any of them may be used again, so none can be
-forgotten.
+discarded.
 """
 
 from __future__ import annotations
@@ -14,24 +14,23 @@ if TYPE_CHECKING:
     from collections.abc import Hashable
 
 IN_MEMORY = 200_000
-"""So many objects are kept in memory."""
+"""The maximum number of objects kept in memory."""
 
 
 class IdleObjects:
-    """States by the name of their object. The file is temporary, and has no name."""
+    """States by object name. The overflow file is temporary and anonymous."""
 
     def __init__(self) -> None:
         self._states: dict[Hashable, Any] = {}
         self._file: sqlite3.Connection | None = None
 
     def put(self, name: Hashable, state: Any) -> None:
-        """Keep an object's state."""
         self._states[name] = state
         if len(self._states) > IN_MEMORY:
             self._spill()
 
     def take(self, name: Hashable) -> tuple[bool, Any]:
-        """Return whether an object is here, and its state, which is gone then."""
+        """Remove an object; return whether it was present, and its state."""
         if name in self._states:
             return True, self._states.pop(name)
         if self._file is None:

@@ -1,7 +1,8 @@
-"""Finds the witness of a contradiction in a long history of registers without looking at all of its calls.
+"""Finds a witness in a long register history without reducing all of its calls.
 
-What lies *behind* a contradiction is who wrote what its calls needed, and who saw what a crashed one wrote,
-transitively. That is refuted by itself, and usually a handful of calls in a million.
+The calls *behind* a contradiction are, transitively, the writers of the values that its calls read and a
+reader of each value that a crashed call wrote. This subset is not linearizable either, and is usually a
+handful of calls in a million.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
     from .fast.zones import Accesses
 
 RELEVANT = 200
-"""A contradiction with more calls than this behind it is not explained by these alone."""
+"""If more calls than this are behind a contradiction, the whole key is reduced instead."""
 
 
 def short_witness(
@@ -43,10 +44,9 @@ def short_witness(
     budget: Budget,
     work: int,
 ) -> Witness:
-    """Return a small witness of a key that an algorithm for registers refuted.
+    """Return a small witness for a key that a register algorithm refuted.
 
-    Where the calls behind the contradiction give none, all calls of the key are reduced, with kinds of their
-    own.
+    If the calls behind the contradiction yield none, all calls of the key are normalised again and reduced.
     """
     history, model, initial, keyed, nil_reads, failed_cas = question
 
@@ -77,7 +77,7 @@ def short_witness(
 
 
 def _behind(accesses: Accesses, core: Sequence[int]) -> set[int] | None:
-    """Return some calls and all that is behind them, or None if that is much."""
+    """Return `core` and all calls behind it, or None if there are too many."""
     observed, found = observed_values(accesses), zeros(len(accesses.reads) + 1)
     chosen = set(core)
     pending = list(chosen)
@@ -90,7 +90,7 @@ def _behind(accesses: Accesses, core: Sequence[int]) -> set[int] | None:
 
 @kernel
 def _directly_behind(calls: Accesses, observed: Column, call: int, found: Column) -> int:
-    """Collect who wrote what a call read and, if it crashed, a call that saw its value."""
+    """Collect the writers of the value that a call read and, if it crashed, one reader of its value."""
     count, witness = 0, NONE
     needs_witness = calls.writes[call] != NONE and calls.returns[call] == FOREVER
     for other in range(len(calls.reads)):

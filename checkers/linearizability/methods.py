@@ -1,4 +1,4 @@
-"""The names of `--method`; importing them costs nothing."""
+"""The choices of `--method`, in a module that is cheap to import."""
 
 METHODS = ("auto", "fast", "priced", "configurations", "depth-first")
-"""Ways to decide that can be forced; "fast" is the near-linear algorithm of the data type."""
+"""The algorithms that can be forced; "fast" is the near-linear algorithm of the data type."""

@@ -54,11 +54,7 @@ class Numbering:
         return number
 
     def of_operations(self, history: History, operations: Column) -> tuple[Column, Column]:
-        """Return the numbers of the values and of the results of some operations.
-
-        Raises:
-            BudgetExceeded: the time or the memory is spent.
-        """
+        """Return the numbers of the given operations' values and results."""
         values, results = history.values, history.results
         if (
             isinstance(values, Tabled)
@@ -75,7 +71,7 @@ class Numbering:
         )
 
     def _of_table(self, table: list[Any]) -> Column:
-        """Number values that are most likely distinct, which takes half the time if they are the first."""
+        """Number values that are probably distinct, in half the time if none were numbered before."""
         is_plain = "_numbers" not in vars(self) and set(map(type, table)) <= _PLAIN
         if is_plain and not self.values and len(set(self._watch.over(table, _DOING))) == len(table):
             self.values = list(table)
@@ -83,11 +79,6 @@ class Numbering:
         return self.of_all(table)
 
     def of_all(self, values: Sequence[Any]) -> array[int]:
-        """Return the numbers of many values.
-
-        Raises:
-            BudgetExceeded: the time or the memory is spent.
-        """
         if set(map(type, values)) <= _PLAIN:
             numbers = column(map(self._numbers.__getitem__, self._watch.over(values, _DOING)))
             self.values += list(self._numbers)[len(self.values) :]

@@ -1,17 +1,17 @@
-"""Checks a history that is still growing, for as long as it grows.
+"""Online linearizability checker for a history that is still growing.
 
-*Why a prefix convicts.* A history is linearizable if its completed operations, and some of those that are
-still open, have a legal order that respects real time (Herlihy & Wing 1990, definition 3.1). Cutting a
-linearization of the whole history after the last operation that a prefix saw return leaves one of the
-prefix: what was still open there may stand in it or not. So a prefix that has none proves that no
-continuation has one either, and what convicts it convicts the whole history when that is checked afterwards.
+*Soundness.* A history is linearizable if its completed operations, and some of the open ones, have a legal
+order that respects real time (Herlihy & Wing 1990, definition 3.1). Cutting a linearization of the whole
+history after the last operation that returned within a prefix gives a linearization of that prefix, in which
+open operations are optional. So if a prefix has none, no continuation has one, and a later check of the whole
+history also finds a violation.
 
-*What it costs.* Linearizability is local, so only keys on which an operation has completed since the last
-look are decided anew, and each goes on where it was (`growing.py`): time and memory depend on what happened
-since, not on how long the history is.
+*Cost.* Linearizability is local, so `look` only revisits keys on which an operation has completed since the
+last call, and each resumes where it stopped (`growing.py`). Time and memory depend on the new operations, not
+on the length of the history.
 
-*The explanation* of a violation is that of any other history: of the operations since the object was last
-known to be in one state, with nothing else that mattered.
+*Explanations* come from the ordinary checker, run on the operations since the object last had a single known
+state that depended on no running or crashed call.
 """
 
 from __future__ import annotations
@@ -42,9 +42,9 @@ if TYPE_CHECKING:
     from ..models import Model
 
 PATIENCE = 20_000
-"""An operation that still runs after so many lines is taken for crashed."""
+"""An operation that is still running after this many lines is treated as crashed."""
 TOLD = 5_000
-"""Operations that are kept for an explanation."""
+"""The maximum number of operations kept per object for an explanation."""
 
 
 @dataclass(slots=True)
@@ -58,15 +58,15 @@ class _Object:
 
 
 class Stream:
-    """A history that grows: `add` its lines in order, and `look` for a violation in what there is.
+    """A growing history: `add` its lines in order, and `look` for a violation so far.
 
-    Keys are objects of their own, as in a history that names them; lines without a key belong to one object.
+    Each key is a separate object. Lines without a key belong to one object.
     """
 
     def __init__(
         self, model: Model | type[Model], *, initial: Any = UNSET, source: str = "the history so far"
     ) -> None:
-        """Take the model, what each object holds at first, and what errors call the history."""
+        """Take the model, the initial state of each object, and the history's name in error messages."""
         model = to_decide(model)
         self._model, self._initial = model.starting(model.initial if initial is UNSET else initial)
         self._source = source
@@ -81,10 +81,10 @@ class Stream:
         """How many operations completed with ok."""
 
     def add(self, line: Mapping[str, Any]) -> None:
-        """Take the next line of the history.
+        """Append the next line of the history.
 
         Raises:
-            HistoryError: it can't follow what was there before.
+            HistoryError: the line is malformed or inconsistent with earlier lines.
         """
         position = self.lines
         self.lines += 1
@@ -124,7 +124,7 @@ class Stream:
             raise self._error(f"process {process} completes an operation that it never invoked")
         name, operation = self._running.pop(process)
         if operation.status != RUNNING:
-            return  # it was given up, and what it says now is ignored
+            return  # already treated as crashed, so the late result is ignored
         if line["type"] != "ok":
             operation.status = FAILED if line["type"] == "fail" else CRASHED
             return
@@ -139,8 +139,8 @@ class Stream:
     def look(self, *, timeout: float | None = None) -> Violation | None:
         """Return a violation if some object's operations so far have no linearization.
 
-        `timeout` is in seconds for each object; one that is undecided within it is looked at again when
-        more of its operations have completed.
+        `timeout` is in seconds per object. An object that times out is checked again once more of its
+        operations have completed.
 
         Raises:
             ModelMismatch: an operation has a shape that the model doesn't know.
@@ -165,11 +165,11 @@ class Stream:
 
     @property
     def undecided(self) -> int:
-        """How many objects took too long when they were looked at last."""
+        """The number of objects whose last check timed out."""
         return len(self._slow)
 
     def _remember(self, name: Hashable, held: _Object) -> None:
-        """Begin the explanation anew where the state is known, and give it up where it grows too long."""
+        """Restart the explanation log when the state is known, and drop it when it grows too long."""
         states = held.growing.state
         if len(states) == 1 and held.growing.is_idle:
             del self._objects[name]
@@ -180,7 +180,7 @@ class Stream:
             held.since = None
 
     def _violation(self, held: _Object, stuck: Running, states: Sequence[Any]) -> Violation:
-        """Explain what was found by checking the operations since the state was last known."""
+        """Explain a violation by checking the operations since the state was last known."""
         if held.since is not None:
             result = check_linearizable(
                 self._history(held),

@@ -1,7 +1,7 @@
-"""Keys that began with different values: what each of them held before the first operation.
+"""Per-key initial states, for stores that were filled before the history began.
 
-One value for all keys is an argument of its own (`initial`). Stores that were filled beforehand hold another
-one for each key; a certificate then names them as `initials`.
+`initial` is the default for all keys. `initials` overrides it for single keys, and is recorded in the
+certificate.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ class Openings:
     """The initial state of each key, and its number among the values of the history."""
 
     def __init__(self, model: Model, kinds: Kinds, initial: Any, initials: Iterable[tuple[Any, Any]]) -> None:
-        """Take the state that all keys begin with but those in `initials`, pairs of key and value.
+        """Take the default state, and (key, value) pairs that override it.
 
         Raises:
-            ModelMismatch: an object can't begin with one of the values.
+            ModelMismatch: one of the values is not a valid initial state.
         """
         self._initial = initial
         self._initials = list(initials)
@@ -48,5 +48,5 @@ class Openings:
         return kinds._replace(values=self._values, initial=number), self._values[number]
 
     def stated(self) -> dict[str, Any]:
-        """Return what a certificate says of the keys that began with values of their own."""
+        """Return the certificate's `initials` field, if any key has its own initial state."""
         return {"initials": [list(each) for each in self._initials]} if self._initials else {}

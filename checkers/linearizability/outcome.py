@@ -1,4 +1,4 @@
-"""The answers of an algorithm about one key: a linearization, a refutation, or undecided."""
+"""The outcome of an algorithm for one key: a linearization, a refutation, or undecided."""
 
 from __future__ import annotations
 
@@ -33,12 +33,11 @@ class Known(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Cut:
-    """Where the configuration graph ended: the walk reached no state in which `stuck` could have returned.
+    """The end of the configuration graph: the walk reached no state in which `stuck` could have returned.
 
-    `states` are those the object could have been in just before, `open` the calls that were running then.
-    `passed` are the returns before, of a history that is small enough to be told. `order` is one of the
-    orders that came so far. `known` is the last moment at which the state was known, if the walk looked for
-    it.
+    `states` are the possible states just before, and `open` the calls running then. `passed` are the earlier
+    returns, if the history is small enough to narrate. `order` is one order that reaches the cut. `known` is
+    the last moment at which the state was known, if the walk tracked it.
     """
 
     stuck: int
@@ -51,15 +50,18 @@ class Cut:
 
 @dataclass(frozen=True, slots=True)
 class Refutation:
-    """There is no linearization. `core` are the calls (indices within the key) that contradict each other.
+    """Proof that there is no linearization. `core` holds the conflicting calls (indices within the key).
 
-    `rule` names the contradiction: "never-written", "read-from-the-future", "two-cas", "zones",
-    "cas-chain", "cas-cycle", or "configurations", "supply" or "prices" with their `cut`, where `core` is
-    everything up to the cut. "supply": crashed calls don't explain the key, however often each took effect.
-    "prices": they don't as often as they may have, which `prices` of theirs prove
-    (`linearizability/search/lagrangian/pricing.py`). The cheapest order costs `cost`. "counted": the same,
-    found without such prices and without a cut. If `elements` are given, the core contradicts itself about
-    these elements of a set, whatever else it says.
+    `rule` names the contradiction: "never-written", "read-from-the-future", "two-cas", "zones", "cas-chain",
+    "cas-cycle", or one of the following. The first three have a `cut`, and `core` is everything up to it.
+
+    - "configurations": the walk ran out of configurations.
+    - "supply": no order exists even if crashed calls may take effect any number of times.
+    - "prices": every order uses crashed calls too often, as `prices` prove
+      (`linearizability/search/lagrangian/pricing.py`). The cheapest order costs `cost`.
+    - "counted": the same, found without prices and without a cut.
+
+    If `elements` is given, the core is contradictory even when restricted to these elements of a set.
     """
 
     rule: str
@@ -72,10 +74,9 @@ class Refutation:
 
 @dataclass(frozen=True, slots=True)
 class Undecided:
-    """The algorithm doesn't apply, or it gave up; `reason` says why.
+    """The algorithm doesn't apply, or it gave up, for the given `reason`.
 
-    `ended`: it gave up because the time or the memory for everything is spent, so that no other algorithm has
-    any.
+    `ended` means that the overall time or memory budget is spent, so no other algorithm can run.
     """
 
     reason: str
@@ -86,14 +87,14 @@ Outcome: TypeAlias = Linearization | Refutation | Undecided
 
 
 class Tried(NamedTuple):
-    """An algorithm, and what it said where it had no answer."""
+    """An algorithm and its inconclusive outcome."""
 
     algorithm: str
     outcome: Outcome
 
 
 class Decided(NamedTuple):
-    """The answer about a key, the algorithm that gave it, and what those before it said."""
+    """The outcome for a key, the algorithm that produced it, and the earlier attempts."""
 
     outcome: Outcome
     algorithm: str

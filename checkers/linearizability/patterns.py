@@ -1,11 +1,11 @@
-"""Describes many kinds of calls by asking the model about a few of them.
+"""Groups call kinds into patterns, so that a symmetric model is queried once per pattern.
 
-Where every written value is unique, a million operations are a million kinds, and asking a model about one
-takes longer than deciding it. A *symmetric* model (`Model.symmetric`) treats all values alike. What it says
-about a call depends only on the call's *pattern*: its function and outcome, the types of its value and its
+If every written value is unique, a million operations are a million kinds, and querying the model takes
+longer than the check itself. A *symmetric* model (`Model.symmetric`) treats all values alike. Its description
+of a call depends only on the call's *pattern*: its function and outcome, the types of its value and its
 result, and which of its five *operands* are equal. These are the value, the result, the two halves of a value
-that is a pair, and null. So the model is asked about the first kind of each pattern, and an access to one of
-its operands is an access to the same operand in all other kinds of the pattern.
+that is a pair, and null. So only the first kind of each pattern is queried, and an access to one of its
+operands is an access to the same operand in all other kinds of the pattern.
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ if TYPE_CHECKING:
     from .numbering import Numbering
 
 NONE = -1
-"""In place of the number of a value: the call has no such operand, or no such access."""
+"""Placeholder for a value number: the call has no such operand or access."""
 _OPERANDS = 5
 
 
 class _NoNumber:
-    """In place of the type of an infinite float, or of one that is not a number."""
+    """Stands in for the type of an infinite or NaN float."""
 
 
 class _Operands(NamedTuple):
-    """The numbers of the value and the result of each kind; by number, those of a pair's halves; null's."""
+    """Value numbers: the value and result of each kind, the halves of each pair, and null."""
 
     values: Column
     results: Column
@@ -58,16 +58,16 @@ class Patterns(NamedTuple):
     operands: _Operands
 
     def spread(self, by_pattern: Sequence[Any]) -> list[Any]:
-        """Return for each kind what was said about its pattern."""
+        """Expand a list indexed by pattern into one indexed by kind."""
         if len(set(by_pattern)) == 1:
             return [by_pattern[0]] * len(self.of_kind)
         return list(map(by_pattern.__getitem__, self.of_kind))
 
     def accesses(self, values: int, initial: int, *accessed: Sequence[int]) -> tuple[list[Column], Column]:
-        """Return what each kind accesses, given the numbers of what the first kind of each pattern accesses.
+        """Return the accesses of each kind, given those of the first kind of each pattern.
 
-        There are `values` values. They are numbered anew, in the order in which they are accessed, from the
-        initial one on. The second result has their old numbers.
+        `values` is the number of values. They are renumbered in order of first access, starting with the
+        initial value. The second result holds their old numbers.
         """
         kinds = len(self.of_kind)
         operands = column(
