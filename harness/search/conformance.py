@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 RUNS = 6
 REPEATED = 4
-"""How many of the recorded processes are repeated: those with the most steps."""
+"""Number of recorded processes that are repeated. Those with the most steps are chosen."""
 
 SHOWN = 300
 """Characters of an event or effect in a message."""
@@ -124,7 +124,7 @@ def _checked(rule: str, check: Callable[[], object]) -> Result:
 
 
 def _record(space: Space, seed: int, incarnations: list[_Incarnation]) -> bool:
-    """Simulate a run, add its lives to `incarnations`, and tell whether any operation succeeded."""
+    """Simulate a run, add its incarnations to the list, and return whether any operation succeeded."""
 
     def recording(program: type[Lockstep]) -> type[BaseNode]:
         def exchange(node: Any, event: dict[str, Json]) -> list[Effect]:
@@ -153,7 +153,7 @@ def _record(space: Space, seed: int, incarnations: list[_Incarnation]) -> bool:
 def _each(
     check: Callable[[_Incarnation, Callable[[], Process]], None], incarnations: Sequence[_Incarnation]
 ) -> None:
-    """Check each life, with a function that starts its program; all that it starts are ended afterwards."""
+    """Check each incarnation. `check` gets a function that starts processes, which are killed afterwards."""
     for incarnation in incarnations:
         with ExitStack() as started:
 
@@ -216,7 +216,7 @@ def _exits(incarnation: _Incarnation, launch: Callable[[], Process]) -> None:
 
 
 def _records(incarnation: _Incarnation) -> list[Json]:
-    """Return the log of a node at the end of its life."""
+    """Return a node's log at the end of an incarnation."""
     records = list(incarnation.events[0]["records"])
     for effect in (each for effects in incarnation.answers for each in effects):
         if isinstance(effect, Persist):

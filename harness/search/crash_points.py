@@ -1,10 +1,10 @@
-"""Crashes between two effects, systematically: at each point of a small scenario, by kill and by power cut.
+"""Systematic crash testing: a kill and a power cut after each effect of a small scenario.
 
-A node is free to crash after any effect: a write, a sync, a message, an answer, a note. The windows in
-which that hurts may be one effect wide, and random times hardly ever fall into them. So the
-scenario runs once to count its effects (the census), and then once more for each point, with a crash there
-and everything before it the same. Points of small ordinals come first: those are the rare effects, votes
-and snapshots, of every node, and a search that is cut short has seen all kinds of them.
+A node may crash after any effect: a write, a sync, a message, a reply or a note. The window in which a crash
+does harm may be one effect wide, and random times rarely hit it. So the scenario runs once to count its
+effects (the census), and then once for each point, identically up to a crash there. Points with small
+ordinals come first. They include the rare effects of every node, such as votes and snapshots, so a search
+that is cut short has still tried every kind.
 """
 
 from __future__ import annotations
@@ -37,14 +37,14 @@ DOWN = 60 * MILLISECOND
 
 SCENARIO_SECONDS = 2.0
 SCENARIO_RATE = 15.0
-"""The scenario of a system, unless a case is given: how long operations go on, and how many a second."""
+"""Duration and operations per second of the default scenario."""
 
 WARY = 3
-"""Nodes of the scenario, where the system may have as many: each is in every majority but one."""
+"""Cluster size of the scenario, if the system allows it. Each of three nodes is in all majorities but one."""
 
 
 class Crash(NamedTuple):
-    """What a crash at one point showed; no kinds are no violation."""
+    """The result of a crash at one point. `kinds` is empty if there was no violation."""
 
     point: CrashPoint
     kinds: tuple[str, ...]
@@ -53,7 +53,7 @@ class Crash(NamedTuple):
 
 @dataclass(frozen=True)
 class CrashSearch:
-    """What crashes at the points of a case showed. `points` is how many there are, `tried` how many were."""
+    """The result of a crash search. `points` counts all crash points, `tried` those that were run."""
 
     case: RunSpec
     points: int
@@ -67,13 +67,13 @@ class CrashSearch:
 
 @dataclass(frozen=True)
 class CrashTask:
-    """One run for each point."""
+    """A worker task that makes one run for each crash point."""
 
     case: RunSpec
     points: tuple[CrashPoint, ...]
 
     def prepare(self) -> Callable[[int], Crash]:
-        """Return the function from the number of a point to what a crash there shows."""
+        """Return a function that runs the crash point with a given index."""
         resolved = resolve(self.case)
         return lambda number: crash_at(self.case, resolved, self.points[number])
 
@@ -103,11 +103,7 @@ def scenario(space: Space, seed: int = 0) -> RunSpec:
 def crash_points(
     case: RunSpec, resolved: Resolved, *, ways: Sequence[bool] = (False, True)
 ) -> list[CrashPoint]:
-    """Return every point of a case at which a node may crash; `ways` says by power cut or by kill.
-
-    Raises:
-        HarnessError: a node raised before it was first ready.
-    """
+    """Return all crash points of a case. In `ways`, True is a power cut and False a kill."""
     census = simulate(case, resolved, census=True).census or {}
     return [
         CrashPoint(node, label, ordinal, power, DOWN, seed=ordinal)
@@ -135,12 +131,7 @@ def crash_everywhere(
     ways: Sequence[bool] = (False, True),
     progress: Callable[[int, int, int], object] = lambda _tried, _points, _harmful: None,
 ) -> CrashSearch:
-    """Crash once at each point of a case, for at most so many real seconds.
-
-    Raises:
-        HarnessError: a run could not be carried out.
-        UsageError: the case names something that does not exist.
-    """
+    """Crash once at each point of a case, for at most `seconds` of real time."""
     begun = monotonic()
     resolved = resolve(case)
     divergence = compare_traces(case, resolved, hash_seeds=HASH_SEEDS[:1])

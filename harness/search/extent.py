@@ -1,4 +1,4 @@
-"""How far a search looked: the cluster sizes and faults that it tried, and whether it still met new states.
+"""Search coverage: the cluster sizes and faults that were tried, and whether new states still appear.
 
 A *state* is abstract: a kind of event that a node noted, with its flags, or two such events in a row on one
 node. Numbers and names are left out, so a system has finitely many, and a search that is long enough stops
@@ -27,11 +27,11 @@ if TYPE_CHECKING:
 State: TypeAlias = tuple[Any, ...]
 
 LEAST_RUNS = 100
-"""Fewer runs than this are no search: one in fifty fails of many a seeded bug."""
+"""Minimum runs for a valid search. Many seeded bugs fail only one run in fifty."""
 
 
 def too_few(runs: int) -> str:
-    """Say that so many simulated runs are no search; "" if they are one."""
+    """Return a message if `runs` is below the minimum for a search, otherwise ""."""
     if runs >= LEAST_RUNS:
         return ""
     counted = "1 run, which is" if runs == 1 else f"{runs} runs, which are"
@@ -80,7 +80,7 @@ class Extent:
 
 
 def _simulable(system: type[System], nodes: int) -> Iterator[str]:
-    """Yield the faults that a simulation of so many nodes could have. A blackout is a power cut."""
+    """Yield the faults that a simulation of this many nodes supports. A blackout counts as a power cut."""
     for name in registry.names("faults"):
         with suppress(UsageError):
             fault = registry.find("faults", name).make()

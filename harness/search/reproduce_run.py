@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 MICROSECOND = 1_000
 THINNEST, DENSEST = 8.0, 80.0
-"""Operations a second: a simulated run needs far fewer than a real one to meet a window."""
+"""Range of operations per second. A simulated run needs far fewer than a real one to hit a window."""
 MOST_THREADS = 12
 
 
@@ -110,14 +110,10 @@ def search(
     jobs: int | None = None,
     progress: Callable[[int, Mapping[str, int]], object] = lambda _runs, _kinds: None,
 ) -> Reproduction:
-    """Search variations of a case for a violation of a kind, for so many seconds or runs.
+    """Search variations of a case for a kind of violation, within `seconds` and `runs`.
 
-    `progress` is told the number of runs and the kinds seen so far. With several `jobs` (processes; all
-    cores by default) it is chance which of several findings comes first.
-
-    Raises:
-        UsageError: the case names what there is not.
-        HarnessError: a run could not be carried out.
+    `progress` gets the number of runs and the kinds seen so far. With several `jobs` (processes, all cores
+    by default), it is not deterministic which finding comes first.
     """
     resolve(base)
     began = monotonic()
@@ -140,7 +136,7 @@ def search(
 
 
 def variation(base: RunSpec, number: int) -> RunSpec:
-    """Return the try of a number; number 0 is the case itself under a thinner load."""
+    """Return the numbered variation. Number 0 is the case itself under a lighter load."""
     load = draws(base.seed, "try", number, "load")
     densest = min(DENSEST, base.rate) if base.rate else DENSEST
     case = replace(
@@ -154,7 +150,7 @@ def variation(base: RunSpec, number: int) -> RunSpec:
 
 
 def _environment(these: Draws) -> Environment:
-    """Draw a network and disks, from those of a rack to those of a bad day."""
+    """Draw a network and disks, ranging from fast and local to degraded."""
     latency = round(these.spread(100, 5_000)) * MICROSECOND
     sync = round(these.spread(50, 20_000)) * MICROSECOND
     rough = these.sometimes(0.3)

@@ -150,7 +150,7 @@ class Tally:
             self._unrepeated_violation = self._unrepeated_violation or " ".join(summary.broken.values())
 
     def result(self, *, interrupted: bool = False) -> SearchResult:
-        """Return what there is so far."""
+        """Return the result so far."""
         return SearchResult(
             task=self._task,
             first=self._first,

@@ -66,12 +66,12 @@ class RunSummary:
     outcomes: Mapping[str, int] = field(default_factory=dict)
     """The number of operations that ended as ok, fail and info."""
     case: RunSpec | None = None
-    """Of a run that did not pass, if its case doesn't follow from its seed alone."""
+    """The case of a run that did not pass, if the seed alone does not determine it."""
 
 
 @dataclass(frozen=True)
 class Task:
-    """What is searched, as plain data that can be sent to a worker."""
+    """The description of a search, as plain data that can be sent to a worker."""
 
     system: str
     bugs: tuple[str, ...]

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 HOUR = 3600 * 1_000_000_000
 SEEDS_SHOWN = 50
-"""Failing seeds that stand in a verdict for each kind; the others are counted."""
+"""Maximum failing seeds that a verdict lists for each kind. The others are only counted."""
 
 
 def verdict_of(campaign: SearchResult, files: Mapping[int, str]) -> dict[str, Any]:

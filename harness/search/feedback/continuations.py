@@ -79,7 +79,7 @@ def continuation(space: Space, point: Point, draws: Draws, name: str) -> tuple[R
     ]
     old = [each for each in case.plan.faults if each.instant < at]
     if draws.sometimes(0.5):
-        # A system that can make progress again shows what the rare state has done to it.
+        # Once the system can make progress again, any damage from the rare state becomes visible.
         calm = at + draws.spread(0.001, 0.3)
         old = [
             each if each.when else replace(each, lasts=min(each.lasts, calm - each.instant)) for each in old
@@ -129,7 +129,7 @@ def _moved(fault: PlannedFault, seconds: float) -> PlannedFault:
 
 
 def _ending(space: Space, case: RunSpec, seconds: float) -> RunSpec:
-    """Return the case with its faults, its adversary and its slow network ending after so many seconds."""
+    """Return the case with its faults, adversary and slow network ending at `seconds`."""
     duration = round(min(seconds, _longest(space, case)), 3)
     faults = tuple(each for each in case.plan.faults if each.instant < duration)
     case = replace(case, plan=replace(case.plan, duration=duration, faults=faults))

@@ -1,7 +1,7 @@
-"""The points that runs have reached, and the choice of one to continue from.
+"""The corpus of a guided search: points that runs have reached, and the choice of one to continue from.
 
 As in AFL, each feature keeps the cheapest way to reach it. As in FairFuzz (Lemieux & Sen, ASE 2018), a point
-is chosen by its rarest feature. Each choice counts against it, so no point keeps the search for itself.
+is chosen by its rarest feature. Each choice lowers the point's weight, so that no point dominates the search.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class _Entry:
     point: Point
     steps: int
     features: set[int] = field(default_factory=set)
-    """Those that no cheaper point has."""
+    """The features that no cheaper point reaches."""
     chosen: int = 0
 
 

@@ -53,7 +53,7 @@ class Observed(NamedTuple):
 
 @dataclass(frozen=True)
 class Trials:
-    """The job of a worker."""
+    """The worker task of a guided search."""
 
     task: Task
 

@@ -1,1 +1,1 @@
-"""From a seed to a case: operations, faults, latencies."""
+"""Generates a simulation case from a seed: operations, faults and latencies."""

@@ -1,11 +1,11 @@
-"""Aims a case at what random faults seldom cause: stale messages, phases that reach few, lasting change.
+"""Targeted cases for what random faults rarely cause: stale messages, partial phases, lasting removals.
 
-An aimed case is a dense one with an adversary in its network (`backends/sim/adversary.py`). Each type of
-message gets its own treatment, so one phase of a protocol fails again and again while the others work:
-elections succeed but nothing is replicated, or promises arrive but proposals reach one node each. Some cases
-keep their faults. Most give them up for a simple rhythm (`rhythms.py`), so the adversary has time to work.
+An aimed case is a dense case with a network adversary (`backends/sim/adversary.py`). Each message type is
+treated separately, so one phase of a protocol fails repeatedly while the others work: elections succeed but
+nothing is replicated, or promises arrive but proposals reach one node each. Some cases keep their faults.
+Most replace them with a periodic plan (`periodic_plans.py`), which gives the adversary time to act.
 
-Nothing here knows a protocol, and only faults that the system tolerates, or the user named, are used.
+No rule is specific to a protocol. Only faults that the system tolerates, or that the user named, are used.
 """
 
 from __future__ import annotations
@@ -37,13 +37,13 @@ if TYPE_CHECKING:
 
 
 STALE: dict[CaseKind, float] = {"dense": 0.4, "scenario": 0.25, "crashes": 0.4, "phases": 0.85}
-"""How many cases of these kinds have stale messages. Those of the other kinds all do."""
+"""Share of cases with stale messages, by kind. The share is 1 for other kinds."""
 
 DURATION = (6.0, 10.0)
-"""Seconds that a rhythm lasts: enough for a node to lead twice, with others in between."""
+"""Duration of a periodic plan in seconds: enough for a node to lead twice, with other leaders in between."""
 
 KEPT = 0.2
-"""How many stale and starved cases keep their dense faults."""
+"""Share of stale and starved cases that keep their dense faults."""
 
 PERIODIC_PLANS: dict[CaseKind, tuple[tuple[PeriodicPlan | None, float], ...]] = {
     "phases": ((None, 5.0), (restarts, 2.0), (crashes, 3.0)),
@@ -51,16 +51,16 @@ PERIODIC_PLANS: dict[CaseKind, tuple[tuple[PeriodicPlan | None, float], ...]] = 
     "starved": ((None, 2.0), (restarts, 3.0), (crashes, 1.0), (absences, 1.0)),
     "crashes": ((crashes, 1.0),),
 }
-"""The faults beside the adversary, by the kind of case, and how often."""
+"""Weighted periodic plans that accompany the adversary, by kind of case."""
 
 HASTY = 0.6
-"""How many cases with a rhythm prefer small settings."""
+"""Share of periodic cases that prefer small settings."""
 
 RETRYING = 0.25
-"""How many cases with a rhythm lose answers, and have clients that keep asking."""
+"""Share of periodic cases that lose replies and have clients that keep retrying."""
 
 CROWDED = 0.45
-"""How many of the others have many impatient clients, so that work goes on while some of it is stuck."""
+"""Share of the other periodic cases with many impatient clients, so work continues while some is stuck."""
 
 CUE_SETS: tuple[tuple[tuple[Cue, ...], float], ...] = (
     (("asks",), 3.0),
@@ -69,20 +69,20 @@ CUE_SETS: tuple[tuple[tuple[Cue, ...], float], ...] = (
     (("turns", "anyone", "later"), 2.0),
     (("asks", "echoes", "speaks", "turns", "anyone", "later"), 2.0),
 )
-"""What the messages of one case wait for, and how often."""
+"""Weighted sets of cues that release held messages. A case uses one set."""
 
 SAVED = 0.4
-"""How many cases with phases deliver some messages late instead of losing them."""
+"""Share of `phases` cases that deliver some messages late instead of losing them."""
 
 MUTED = 0.5
-"""How many cases with stale answers also lose the true ones."""
+"""Share of cases with stale replies that also lose the current replies."""
 
 NEXT_INCARNATION_PROBABILITY = 0.4
-"""Where nodes crash, so many cases let messages wait for the next life: all of them, or some."""
+"""Share of cases with crashes in which some or all held messages wait for the node's next incarnation."""
 
 
 def aim(space: Space, seed: Seed, case: RunSpec, cluster: Cluster) -> RunSpec:
-    """Return the case of a seed, aimed as its kind says."""
+    """Return the case, adapted to the kind of its seed."""
     these, kind = draws(seed, "aim"), kind_of(seed)
     if (
         kind == "reconfigured"
@@ -100,7 +100,7 @@ def aim(space: Space, seed: Seed, case: RunSpec, cluster: Cluster) -> RunSpec:
     elif talking and kind == "starved":
         rules = _losses(space, these)
     if kind in PERIODIC_PLANS and not (kind in ("stale", "starved") and these.sometimes(KEPT)):
-        # Without rules something else has to happen, and where somebody leads an absence changes who.
+        # A case without rules needs faults. Absences matter more with a leader, since they replace it.
         scale: dict[object, float] = {None: float(bool(rules)), absences: 2.5 if cluster.leaders else 0.7}
         periodic_plan = these.weighted(
             [(each, weight * scale.get(each, 1.0)) for each, weight in PERIODIC_PLANS[kind]]
@@ -117,7 +117,7 @@ def aim(space: Space, seed: Seed, case: RunSpec, cluster: Cluster) -> RunSpec:
 def _paced(
     space: Space, case: RunSpec, cluster: Cluster, periodic_plan: PeriodicPlan | None, these: Draws
 ) -> RunSpec:
-    """Return the case with a rhythm in place of its faults, and a load to match."""
+    """Return the case with a periodic plan in place of its faults, and a matching load."""
     duration = these.uniform(*DURATION)
     faults = list(periodic_plan(space, these, cluster, duration)) if periodic_plan else []
     faults += changes(space, these, cluster, duration)
@@ -127,7 +127,7 @@ def _paced(
     paced = _with_faults(space, case, cluster, faults, duration)
     if faults and not paced.plan.faults:
         return case
-    # A crash is worth most while writes are under way, which on a slow disk they nearly always are.
+    # Crashes find most bugs during writes, and a slow disk nearly always has writes in flight.
     slow = these.sometimes(0.7 if periodic_plan is crashes else 0.2)
     sync = round(these.spread(0.01, 0.06) * SECOND) if slow else SECOND // 2000
     paced = replace(paced, environment=replace(paced.environment, disk=Disk(sync, sync)))
@@ -136,7 +136,7 @@ def _paced(
     options = dict(case.workload_options)
     rate = round(space.workloads[case.workload].most_operations / duration, 2)
     if not retrying and these.sometimes(CROWDED):
-        # Transactions of a crowd take long to check, unless few of them meet.
+        # Transactions of many clients are slow to check, unless few of them conflict.
         options |= {"lifetime": 6} if "lifetime" in options else {}
         return replace(
             paced, concurrency=CROWD, operation_timeout=min(TIMEOUTS), rate=rate, workload_options=options
@@ -178,7 +178,7 @@ def _phases(space: Space, these: Draws) -> list[Interference]:
 
 
 def _saved(space: Space, these: Draws) -> list[Interference]:
-    """Draw types of message that arrive late where a circle would lose them: they tell what nobody knows."""
+    """Draw message types that arrive late instead of being lost between partition groups."""
     if "reorder" not in space.faults or not these.sometimes(SAVED):
         return []
     cues: tuple[Cue, ...] = these.choice([("turns",), ("turns", "anyone", "later")])
@@ -229,7 +229,7 @@ def _delays(space: Space, these: Draws) -> list[Interference]:
 
 
 def _stale_messages(space: Space, case: RunSpec, these: Draws, *, copied: bool) -> list[Interference]:
-    """Draw which messages are kept, and for which cues. Rare ones carry the decisions, so more are."""
+    """Draw which messages are held, and their cues. Rare types carry the decisions, so they are favoured."""
     if "reorder" not in space.faults:
         return []
     cues = these.weighted(CUE_SETS)
@@ -254,7 +254,7 @@ def _stale_messages(space: Space, case: RunSpec, these: Draws, *, copied: bool) 
 def _with_faults(
     space: Space, case: RunSpec, cluster: Cluster, faults: list[PlannedFault], duration: float
 ) -> RunSpec:
-    """Return the case with these planned faults, as far as the system may have them, on a quick network."""
+    """Return the case on a quick network, with those of the faults that the system supports."""
     allowed = tuple(
         each
         for each in sorted(faults, key=lambda fault: fault.instant)

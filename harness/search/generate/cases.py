@@ -1,17 +1,16 @@
-"""Draws a case from a seed: swarm testing (Groce, Zhang, Eide, Chen & Regehr, ISSTA 2012).
+"""Draws a case from a seed by swarm testing (Groce, Zhang, Eide, Chen & Regehr, ISSTA 2012).
 
-A run that does a little of everything rarely does much of anything. So each seed first draws what
-takes part at all: which faults, which defects of the network, which settings; and then how much of it.
-Half of the runs lose no message, half of them double none; some see one fault over and over, some all of
-them, some none but crashes between two effects. Rare combinations occur because much is left out.
+A run that uses every feature exercises none of them deeply. So each seed first draws which faults, network
+defects and settings are enabled, and then their intensity. Half of the runs lose no message and half
+duplicate none. Some repeat one fault, some use all faults, and some have only crashes between two effects.
+Leaving features out makes rare combinations likely.
 
-The seed decides the kind of case (`kinds.py`). Runs last a few seconds, with the bad luck packed densely.
-Faults overlap, follow each other within
-milliseconds, wait for notes, and know nothing of what a system can spare: promises of safety hold anyway.
-(`splitbrain.faults.random_plan` draws the other kind of plan: one that leaves time to see a system serve.)
+The seed decides the kind of case (`kinds.py`). Runs last a few seconds and are dense with faults. Faults
+overlap, follow each other within milliseconds, wait for notes, and may take down any number of nodes, since
+safety must hold regardless. (`splitbrain.faults.random_plan` draws plans that leave a system time to serve.)
 
-The same seed gives the same case for ever, as long as the system's own code, and thus its vocabulary,
-is the same; a replay file spells the case out.
+A seed always gives the same case while the system's code, and thus its vocabulary, is unchanged. A replay
+file stores the whole case.
 """
 
 from __future__ import annotations
@@ -51,57 +50,45 @@ LASTING = 0.12
 """How often the faults of a pilot run stay on for as long as a system may need to make progress."""
 
 SHORT, USUAL = (1.2, 6.0), (3.0, 7.0)
-"""Seconds that pilot runs last, and dense ones. In fewer than three, a system hardly recovers twice."""
+"""Duration ranges in seconds of pilot and dense runs. A system needs about three to recover twice."""
 
 SOME = 3
-"""Lasting faults leave a part of so many nodes, or of all that there may be, that could go on."""
+"""Minimum nodes (or the system's usual size, if smaller) for part of a cluster to survive lasting faults."""
 
 SIZES = {1: 1.0, 2: 0.5, 3: 5.0, 4: 0.5, 5: 4.0}
-"""How often these sizes are drawn; others as often as 2. Odd ones waste no vote, and small ones are cheap."""
+"""Weights of cluster sizes, 0.5 for others. Odd sizes waste no vote, and small ones are cheap."""
 
 LARGER: dict[CaseKind, float] = {"phases": 0.35, "stale": 0.25, "starved": 0.3}
-"""How often a cluster is as large as may be; in other kinds 0.15. Of three nodes, a minority is one alone."""
+"""Probability of the largest cluster, 0.15 for other kinds. With three nodes a minority is a single node."""
 
 SOUND = 0.5
-"""How often the network just takes its time: what a sound one brings about, faults do to it."""
+"""Probability of a network with latency only, which leaves all other defects to the faults."""
 
 VARIED = (0.3, 0.7, 1.0)
 """The shares of the settings that vary; a case has one of these."""
 
 CRASHES = ((0, 3.0), (1, 2.0), (3, 3.0), (8, 2.0))
-"""How many crash points a case has, and how often."""
+"""Weighted numbers of crash points in a case."""
 
 ASTRAY = ((0, 4.0), (1, 1.0), (3, 1.0), (8, 1.0))
-"""How many single messages take a long time, and how often."""
+"""Weighted numbers of individually delayed messages in a case."""
 
 
 def draw_case(system: str, bugs: tuple[str, ...], seed: Seed, *, limits: Limits | None = None) -> RunSpec:
-    """Return the case of a seed for a system, by name or reference, with these seeded bugs.
-
-    Raises:
-        UsageError: something that it names does not exist.
-    """
+    """Return the case of a seed for a system (a name or reference) with these seeded bugs."""
     return draw(surveyed(system, bugs, limits or Limits()), seed)
 
 
 @lru_cache(maxsize=32)
 def surveyed(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
-    """Return the space of a system's cases as `survey` does, surveyed once for each name in a process.
-
-    Raises:
-        UsageError: something that it names does not exist.
-    """
+    """Return the result of `survey`, cached for the process."""
     return survey(system, bugs, limits)
 
 
 def survey(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
-    """Return the space of a system's cases, its vocabulary learnt from pilot runs without bugs.
-
-    Raises:
-        UsageError: something that it names does not exist.
-    """
+    """Return the space of a system's cases, with a vocabulary learnt from pilot runs without bugs."""
     space = open_space(system, bugs, limits)
-    # A program runs only as the user said: with its workload, its arguments and its faults.
+    # A program may work only with the workload, arguments and faults that the user gave.
     pilots = open_space(system, (), limits if space.has_programs else Limits())
     scales = measure_time_scales(pilots, draw(pilots, 0)) if space.has_programs else (1,)
     outcomes = _pilot_runs(pilots.with_vocabulary(Vocabulary(time_scales=scales)))
@@ -202,9 +189,9 @@ def _settings(variations: Mapping[str, tuple[Any, ...]], these: Draws) -> dict[s
 
 
 def _workload_options(options: Mapping[str, Any], load: Draws) -> dict[str, Any]:
-    """Draw the number of keys, where the workload has keys: the fewer, the more operations meet.
+    """Draw the number of keys, if the workload has keys. Fewer keys cause more conflicts.
 
-    Groups of cells live shortly: deciding transactions takes far more than simulating them.
+    Groups of cells are short-lived, because checking transactions costs far more than simulating them.
     """
     if type(options.get("lifetime")) is int:
         return {"lifetime": load.choice([6, 10, 20])}
@@ -217,9 +204,9 @@ def _workload_options(options: Mapping[str, Any], load: Draws) -> dict[str, Any]
 
 
 def _calm(space: Space, names: tuple[str, ...], *, hurried: bool) -> Environment:
-    """Return an environment that gives a system that makes no progress no excuse.
+    """Return a fast and reliable environment, which can't explain a lack of progress.
 
-    If it is `hurried` all clocks run as fast as is borne: one that a fault slows is then furthest off.
+    With `hurried`, all clocks run at the fastest tolerated rate, which maximises the skew of a slowed clock.
     """
     bound = space.described.clock_bound
     rates = dict.fromkeys(names, round(1 + bound, 6)) if hurried and bound else {}
@@ -229,7 +216,7 @@ def _calm(space: Space, names: tuple[str, ...], *, hurried: bool) -> Environment
 def _environment(space: Space, seed: Seed, names: tuple[str, ...]) -> Environment:
     """Draw network, disks and clocks."""
     disks = draws(seed, "disk")
-    # Where the power fails for all, what is not yet written counts: slow disks have more of it.
+    # A blackout loses unsynced writes, and slow disks have more of them.
     slow = disks.sometimes(0.7 if has_blackouts(seed) else 0.3)
     sync = _nanoseconds(disks.spread(10.0, 200.0) if slow else disks.spread(0.05, 10.0))
     clocks = draws(seed, "clock")
@@ -244,7 +231,7 @@ def _environment(space: Space, seed: Seed, names: tuple[str, ...]) -> Environmen
 
 
 def _rates(clocks: Draws, names: tuple[str, ...], bound: float) -> dict[str, float]:
-    """Draw how fast each clock runs: anyhow, or one against all others, at the worst that is borne."""
+    """Draw clock rates: either independently, or one against all others at the largest tolerated drift."""
     if clocks.sometimes(0.5):
         return {name: round(1 + clocks.uniform(-bound, bound), 6) for name in names}
     odd, drift = clocks.choice(names), clocks.choice([-bound, bound])
@@ -303,7 +290,7 @@ def draw_crash_points(space: Space, seed: Seed, nodes: tuple[str, ...]) -> tuple
 
 
 def draw_overrides(space: Space, seed: Seed, nodes: tuple[str, ...]) -> tuple[Override, ...]:
-    """Return single messages that take their time, alone or as a second copy, past all that follow."""
+    """Return overrides that delay single messages, or duplicates of them, until after later messages."""
     types = space.vocabulary.messages
     if "reorder" not in space.faults or not types or len(nodes) < 2:
         return ()

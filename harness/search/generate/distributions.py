@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 Seed: TypeAlias = int | Mapping[str, int]
-"""What a case is drawn from: one number, or one for each of `PARTS`, so that a search can vary them apart."""
+"""The seed of a case: one number, or one for each of `PARTS`, so that a search can vary them separately."""
 
 RUN = "run"
 PARTS = (
@@ -29,7 +29,7 @@ TIMEOUTS = (0.25, 2.5)
 """The fewest and the most seconds that a client waits for an operation."""
 
 CROWD = 12
-"""So many clients that some are free while the others wait for a node that can't answer."""
+"""Number of clients that leaves some free while the others wait for an unresponsive node."""
 
 
 class Draws(Random):
@@ -44,15 +44,15 @@ class Draws(Random):
         return self.random() < share
 
     def spread(self, low: float, high: float) -> float:
-        """Return a number from `low` to `high`, its order of magnitude drawn uniformly."""
+        """Return a log-uniform number from `low` to `high`."""
         return low * math.exp(self.random() * math.log(high / low))
 
     def ordinal(self, most: int) -> int:
-        """Return a number of at least 0 and below `most`; the small ones, by far, most often."""
+        """Return a number in `range(most)`, strongly biased towards small ones."""
         return min(most - 1, int(self.spread(1.0, most + 1.0)) - 1) if most > 0 else 0
 
     def weighted(self, options: Sequence[tuple[T, float]]) -> T:
-        """Return one of the options, each as often as its weight says."""
+        """Return one of the options, with probability proportional to its weight."""
         mark = self.random() * sum(weight for _, weight in options)
         for option, weight in options:
             mark -= weight

@@ -1,14 +1,13 @@
-"""Fault sequences: a few faults in a fixed relation to each other, played again and again.
+"""Fault sequences: a few faults with fixed relative timing, repeated throughout a run.
 
-A protocol's rules are there for sequences: a leader is cut off *and then* another dies *as* the first
-comes back; a server falls behind, is sent a snapshot, and *at that moment* the one that sent it goes.
-Faults that are drawn one by one stand in such a relation by luck alone. So a sequence draws the relation:
-each step begins so long after the one before it began, or after it ended, from milliseconds to about an
-election. The sequence is played over and over until the run ends, each time with times that differ a little
-and with other nodes. What needs luck in one play has several in each run.
+Many protocol rules matter only in a sequence: a leader is cut off, and another dies just as the first
+returns; or a server falls behind, and the sender of its snapshot fails during the transfer. Independent
+faults line up like this only by chance. So a sequence draws the relative timing: each step begins some time
+after the previous step began or ended, from milliseconds to about one election. The sequence repeats until
+the run ends, with slightly different times and other nodes, so each run has several chances.
 
-Half of the sequences are *bound*: their steps hit different nodes, shuffled anew for each play. Whom one step
-spares the next one hits, so that in turn each node has to know what the others knew.
+Half of the sequences are *bound*: their steps hit different nodes, shuffled for each repetition. A node that
+one step spares is hit by the next, so each node in turn has to know what the others knew.
 """
 
 from __future__ import annotations
@@ -27,25 +26,25 @@ if TYPE_CHECKING:
     from .faults import Recipe
 
 STEPS = ((1, 2.0), (2, 5.0), (3, 3.0), (4, 1.0))
-"""How many steps a sequence has, and how often."""
+"""Weighted numbers of steps in a sequence."""
 
 SOON, LATE = 0.002, 0.6
-"""Seconds between a step and what it follows."""
+"""Range of seconds between a step and the start or end of the previous one."""
 
 SHORTEST, USUAL, LONGEST = 0.004, 0.25, 1.5
 """Seconds that a step lasts: one in four lasts less than the usual."""
 
 UNEVEN = 0.3
-"""By what share the times of one play may differ from those of another."""
+"""Relative jitter of the times between repetitions."""
 
 BOUND = 0.5
 """How often the steps of a sequence hit different nodes."""
 
 MOST = 16
-"""Faults in all plays together."""
+"""Maximum number of faults in all repetitions together."""
 
 FIRST = 1.0
-"""The first play begins within so many seconds."""
+"""Latest start of the first repetition, in seconds."""
 
 
 Aim: TypeAlias = "Callable[[Recipe, str], Recipe]"
@@ -71,7 +70,6 @@ class FaultSequence:
 
 
 def draw_sequence(these: Draws, recipes: list[Recipe]) -> FaultSequence:
-    """Draw a sequence from these recipes."""
     steps = tuple(
         FaultStep(
             recipe=these.choice(recipes),
@@ -87,9 +85,9 @@ def draw_sequence(these: Draws, recipes: list[Recipe]) -> FaultSequence:
 def play(
     sequence: FaultSequence, own: Draws, duration: float, nodes: tuple[str, ...], aim: Aim
 ) -> list[PlannedFault]:
-    """Return the faults of a sequence that is played from some time on until the run ends, or `MOST` are.
+    """Return the faults of a sequence that repeats until the run ends or the fault limit is reached.
 
-    `aim` turns a recipe into one that hits a certain node.
+    `aim` turns a recipe into one that hits a given node.
     """
     faults: list[PlannedFault] = []
     start = own.uniform(0.0, min(FIRST, 0.5 * duration))
@@ -115,7 +113,7 @@ def play(
 def _entry(recipe: Recipe, own: Draws, number: int, at: float, lasts: float) -> PlannedFault:
     when = recipe.when
     if when is not None:
-        # Armed when its turn comes; it waits for its effect, and often lets the first ones pass.
+        # The trigger is armed at the step's time, and may skip the first matching effects.
         skip = own.ordinal(recipe.skips) if own.sometimes(0.3) else 0
         when = replace(when, after=round(at, 4), skip=skip)
     return PlannedFault(

@@ -1,13 +1,12 @@
 """Draws the fault plan of a case.
 
-A plan follows a few *recipes*: this fault, on those, at any time or whenever a node does such a thing. Each
-recipe is drawn once and used again and again, with new times: a bug that needs the third leader to die
-right after it was elected is met by "kill whoever was elected", repeated, and hardly ever by ten faults
-that have nothing to do with each other. They begin within milliseconds of each other, or anywhere, and last
-from milliseconds to seconds.
+A plan follows a few *recipes*, each a fault with a target and an optional trigger. A recipe is drawn once and
+used repeatedly with new times. If a bug needs the third leader to die right after its election, repeating
+"kill the new leader" finds it, while ten unrelated faults rarely do. Faults begin within milliseconds of each
+other or at any time, and last from milliseconds to seconds.
 
-A few runs are *lasting* instead: few faults, which stay on for as long as a system may need to show that
-it still makes progress under them.
+A few runs are *lasting* instead: they have few faults, which stay on long enough to check that the system
+still makes progress.
 """
 
 from __future__ import annotations
@@ -35,13 +34,13 @@ if TYPE_CHECKING:
     from .space import Space
 
 DENSITIES = ((0.0, 0.3), (0.5, 1.0), (1.0, 3.0), (2.0, 3.0), (4.0, 1.0))
-"""Faults a second, and how often a case has so many."""
+"""Weighted fault rates, in faults per second."""
 
 STYLES = (("sequence", 5.0), ("scattered", 3.0), ("both", 2.0))
-"""How the times of faults are drawn: in relation to each other, each by itself, or some of both."""
+"""Weighted ways to time faults: relative to each other, independently, or both."""
 
 RECIPES = ((1, 3.0), (2, 4.0), (3, 2.0), (5, 1.0))
-"""How many recipes a case has, and how often."""
+"""Weighted numbers of recipes in a case."""
 
 SHARES = {
     "partition": 12.0,
@@ -65,14 +64,14 @@ MOST_SKIPPED = 12
 """A trigger lets fewer effects than this pass before it fires."""
 
 SLACK = 1.1
-"""How many times a system's patience is left after the last interruption of a lasting run."""
+"""Time left after the last interruption of a lasting run, as a multiple of the system's patience."""
 
 ONCE = ("clock-skew",)
-"""Faults that take part once: drifts add up, and two of them would exceed what the system bears."""
+"""Faults that occur at most once. Drifts add up, and two would exceed the system's clock bound."""
 
 
 class Recipe(NamedTuple):
-    """A fault with everything but its times. `skips` is below how many effects pass before it fires."""
+    """A fault without its times. Its trigger skips fewer than `skips` effects."""
 
     fault: str
     target: Target
@@ -82,7 +81,7 @@ class Recipe(NamedTuple):
 
 
 def draw_plan(space: Space, seed: Seed, cluster: Cluster, duration: float, *, patience: float | None) -> Plan:
-    """Return the fault plan of a case; with `patience`, of one whose faults last so long that it runs out."""
+    """Return the fault plan of a case. If `patience` is given, the faults last longer than it."""
     these, lasting, nodes = draws(seed, "plan"), patience is not None, cluster.nodes
     names = [name for name, fault in space.faults.items() if fault.minimum_nodes <= len(nodes)]
     waiting = these.choice([0.0, 0.2, 0.4, 0.8]) if space.vocabulary.effects else 0.0
@@ -93,9 +92,9 @@ def draw_plan(space: Space, seed: Seed, cluster: Cluster, duration: float, *, pa
     count = min(MOST_FAULTS, round(these.weighted(DENSITIES) * duration * these.uniform(0.5, 1.5)))
     if lasting:
         count = these.weighted([(0, 2.0), (1, 1.0), (2, 1.0)])
-    # What keeps a system from making progress is often there from its first moments on.
+    # Faults that block progress often have to be present from startup.
     early = lasting and these.sometimes(0.5)
-    # Most faults stand anywhere; the others follow the one before, sooner or later.
+    # Most faults start at any time. The others follow the previous fault after a random gap.
     following, gap = these.choice([0.0, 0.2, 0.6]), these.spread(0.002, 0.5)
     recovery = round(these.uniform(0.1, 0.3) * space.described.recovery, 3)
     faults: list[PlannedFault] = []
@@ -138,7 +137,7 @@ def _aimed(space: Space, cluster: Cluster, recipe: Recipe, node: str) -> Recipe:
 
 
 def _once(space: Space, faults: list[PlannedFault]) -> list[PlannedFault]:
-    """Leave out what may take part once only and has already."""
+    """Drop repetitions of the faults in `ONCE`."""
     kept: list[PlannedFault] = []
     for fault in faults:
         repeated = any(each.fault == fault.fault for each in kept)
@@ -155,7 +154,7 @@ def _entry(recipe: Recipe, own: Draws, number: int, at: float, longest: float | 
         lasts = own.spread(SHORTEST, USUAL) if own.sometimes(0.25) else own.spread(USUAL, LONGEST)
     when = recipe.when
     if when is not None:
-        # Armed early: what happens once in a run would else be over.
+        # Arm the trigger early, or it would miss effects that happen once in a run.
         when = replace(
             when,
             after=round(own.random() * at, 4),
@@ -183,7 +182,7 @@ def _recipe(space: Space, own: Draws, cluster: Cluster, names: list[str], waitin
     particular = PARTICULAR.get(fault.name)
     target = _target(own, cluster, triggered=triggered) if own.sometimes(0.75) else drawn.target
     parameters = drawn.parameters if particular is None else particular(own, cluster)
-    # Not every fault takes every target, and some parameters say it all; what a fault drew itself it takes.
+    # Some faults reject some targets, and some parameters imply the target. A fault's own draw always fits.
     for aim, how in ((target, parameters), (None, parameters)):
         entry = PlannedFault(name, name, SHORTEST, None if when else 0.0, when, aim, how)
         if possible(fault, entry, cluster):
@@ -192,7 +191,7 @@ def _recipe(space: Space, own: Draws, cluster: Cluster, names: list[str], waitin
 
 
 def room_of(cluster: Cluster, own: Draws, *, wild: bool, clock_bound: float) -> Room:
-    """Return the room that a fault has which is drawn for one role, with no regard to what can be spared."""
+    """Return a `Room` for a fault on one random role, ignoring how many nodes the system can spare."""
     roles = list(dict.fromkeys(each.role for each in cluster.members))
     aim = own.choice(roles) if len(roles) > 1 else ""
     nodes = cluster.sets[aim] if aim else cluster.nodes
@@ -200,7 +199,7 @@ def room_of(cluster: Cluster, own: Draws, *, wild: bool, clock_bound: float) -> 
 
 
 def possible(fault: Fault, entry: PlannedFault, cluster: Cluster) -> bool:
-    """Tell whether a fault can be carried out as an entry says."""
+    """Return whether the fault accepts the entry's target and parameters."""
     try:
         check_target(entry, cluster)
         fault.with_parameters(entry).check(entry, cluster)
@@ -268,4 +267,4 @@ def _power_cut(own: Draws, _cluster: Cluster) -> dict[str, Any]:
 
 
 PARTICULAR = {"partition": _partition, "power-cut": _power_cut}
-"""Faults that have more to draw from than a run on real processes has time for."""
+"""Parameter generators for faults with more variants than real runs have time to try."""

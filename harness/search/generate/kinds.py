@@ -1,15 +1,15 @@
 """The kinds of case, and the order in which seeds take them.
 
 Drawn at random, a kind could be missing from the first twenty seeds. In a fixed order, any few seeds in a row
-differ in kind. A kind that a system has no use for falls back on a more general one.
+differ in kind. A kind that does not apply to a system falls back on a more general one.
 
     dense         many faults of all kinds, in an uneven environment (`faults.py`)
     lasting       few faults, which stay on until a system should have made progress
-    scenario      one kind of trouble in a cluster that is otherwise well (`scenarios.py`)
+    scenario      one kind of failure in an otherwise healthy cluster (`scenarios.py`)
     phases        each phase of the protocol reaches another majority or minority (`aimed.py`, as all below)
     stale         old messages arrive again, while nodes restart or leaders change
     starved       one type of message is mostly lost, and others are late
-    crashes       nodes crash right after one kind of effect, again and again
+    crashes       nodes repeatedly crash right after one kind of effect
     reconfigured  nodes leave for good; then others restart, and the cluster splits
 """
 

@@ -1,7 +1,7 @@
-"""Outages that most systems' rules are there for, drawn beside whatever else a case has.
+"""Outage patterns that are added to a case's other faults: leader churn, blackouts and handovers.
 
-Each takes nodes out in a pattern that recipes meet by luck alone: whoever leads goes again and again; the
-power fails for all at once; those that were down come back as the others go.
+Recipes produce these only by chance: the leader fails repeatedly, all nodes lose power at once, or the nodes
+that were down return just as the others fail.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ BLACKOUT = 0.2
 """How often the power fails for all nodes at once."""
 
 CHURN = 0.6
-"""How often whoever leads is taken out again and again."""
+"""Probability that the leader is taken out repeatedly."""
 
 HANDOVER = 0.2
 """How often nodes come back as all others go down."""
@@ -39,10 +39,10 @@ def outages(space: Space, seed: Seed, nodes: tuple[str, ...], duration: float) -
 
 
 def _churn(space: Space, seed: Seed, nodes: tuple[str, ...], duration: float) -> list[PlannedFault]:
-    """Take whoever leads out, again and again, each time for as long as it takes to be replaced.
+    """Take the leader out repeatedly, each time long enough for it to be replaced.
 
-    This is what most bugs of replication want, whatever else goes wrong: an old leader that does
-    not know, a new one that does not have everything, and the first one's return.
+    Most replication bugs need this: a deposed leader that is unaware of it, a new leader that lacks some
+    entries, and the old leader's return.
     """
     these = draws(seed, "churn")
     ways = [name for name in ("partition", "pause", "kill", "power-cut") if name in space.faults]
@@ -71,14 +71,14 @@ def _churn(space: Space, seed: Seed, nodes: tuple[str, ...], duration: float) ->
 
 
 def has_blackouts(seed: Seed) -> bool:
-    """Tell whether the power fails for all nodes at once in the case of a seed."""
+    """Return whether the case of a seed cuts the power of all nodes at once."""
     return draws(seed, "blackout").sometimes(BLACKOUT)
 
 
 def _blackouts(space: Space, seed: Seed, duration: float) -> list[PlannedFault]:
-    """Let the power fail for all nodes at once, or for most, some times in the run.
+    """Cut the power of all or most nodes at once, up to four times.
 
-    What each of them promised the others on the strength of what it had not yet written is gone then.
+    This loses any write that the nodes acknowledged to each other before syncing it.
     """
     these = draws(seed, "blackouts")
     ways = [name for name in ("power-cut", "kill") if name in space.faults]
@@ -99,10 +99,10 @@ def _blackouts(space: Space, seed: Seed, duration: float) -> list[PlannedFault]:
 def partly_connected(
     space: Space, seed: Seed, nodes: tuple[str, ...], duration: float, until: float
 ) -> list[PlannedFault]:
-    """Leave nodes connected in part for nearly the whole run, and take whoever leads out for a moment.
+    """Keep the cluster partly connected for nearly the whole run, and briefly take out the leader.
 
-    Who hears but isn't heard, or the other way round, must not keep the others from agreeing on a leader.
-    From `until` on nobody is taken out any more, so that there is time to see whether they go on.
+    A node that can only send, or only receive, must not prevent the others from electing a leader. No node is
+    taken out after `until`, which leaves time to check for progress.
     """
     these = draws(seed, "partial")
     if "partition" not in space.faults or len(nodes) < 2 or these.sometimes(0.1):
@@ -119,7 +119,7 @@ def partly_connected(
     faults = [
         PlannedFault("partial-1", "partition", round(0.99 * duration - at, 4), at, None, target, parameters)
     ]
-    # Whoever leads, or everyone but the odd one: then nobody else is about to stand when they are back.
+    # Hit the leader, or all nodes but the odd one, so that no other is about to campaign on their return.
     rest = tuple(node for node in nodes if node != odd)
     victims: list[tuple[Target, float]] = [
         (rest, 4.0),
@@ -150,10 +150,10 @@ def cut_off(own: Draws) -> dict[str, Any]:
 
 
 def _handovers(space: Space, seed: Seed, nodes: tuple[str, ...], duration: float) -> list[PlannedFault]:
-    """Let some nodes come back as all others go down, and then the other way round.
+    """Bring some nodes back just as all others go down, and then the reverse.
 
-    What the others decided in between only they know. Whoever comes back must not decide by what it knew
-    before: it wasn't among the last to fail (Skeen 1985).
+    Only the other nodes know what was decided meanwhile. A returning node must not act on its old state,
+    because it was not among the last to fail (Skeen 1985).
     """
     these = draws(seed, "handover")
     ways = [name for name in ("kill", "power-cut") if name in space.faults]

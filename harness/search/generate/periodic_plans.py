@@ -1,8 +1,7 @@
-"""Plans that repeat one kind of trouble at a pace that lets a system recover in between.
+"""Fault plans that repeat one kind of fault, slowly enough for the system to recover in between.
 
-An adversary needs turning points to work with: restarts, elections, changes of view. Dense faults leave a
-system too little time to get from one to the next. A plan may name faults that the system can't have; the
-caller leaves them out.
+The adversary acts on restarts, elections and view changes. Dense faults leave a system too little time to get
+from one to the next. A plan may name faults that the system does not support, which the caller drops.
 """
 
 from __future__ import annotations
@@ -35,7 +34,7 @@ def restarts(space: Space, these: Draws, cluster: Cluster, duration: float) -> I
 
 
 def crashes(space: Space, these: Draws, cluster: Cluster, duration: float) -> Iterator[PlannedFault]:
-    """Crash a node, or all, right after an effect of one or two kinds: before what it promised is safe."""
+    """Crash one or all nodes right after effects of one or two kinds, before their writes are durable."""
     del cluster
     options = [(each, each.runs**2 * each.most**-0.25) for each in space.vocabulary.effects]
     if not options:
@@ -71,7 +70,7 @@ def changes(space: Space, these: Draws, cluster: Cluster, duration: float) -> It
 
 
 def lost_answers(these: Draws, cluster: Cluster, faults: Sequence[PlannedFault]) -> Iterator[PlannedFault]:
-    """Let no answer reach a client just before each fault, so that it asks again after the change."""
+    """Drop all replies to clients just before each fault, so that they retry after it."""
     links, lead = [[node, CLIENTS] for node in cluster.nodes], round(these.spread(0.1, 0.3), 4)
     for number, fault in enumerate(faults, 1):
         if fault.instant > lead:

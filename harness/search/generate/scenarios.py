@@ -1,16 +1,16 @@
-"""Scenarios: one kind of trouble, by itself, in a cluster that is otherwise well.
+"""Scenarios: one kind of failure in an otherwise healthy cluster.
 
-Where faults come thick and fast, few transactions get far, no timeout runs to its end, and the next fault
-mends what the last one broke. Rules that are for *one* failure at the worst moment are hardly tested so.
-A scenario leaves everything else out: network and disks are quick, and no other fault takes part.
+Under dense faults few transactions get far, no timeout expires, and each fault masks the damage of the last.
+That barely tests the rules for a single failure at the worst moment. A scenario leaves everything else out:
+network and disks are quick, and there are no other faults.
 
     held up       a node is taken out in the middle of its work, for longer than the others wait for it
     short reigns  each new leader dies as soon as it has written something (figure 8 of the Raft paper)
     faltering     a leader's links lose messages, and then it is gone (gaps: Lamport 2001, section 3)
-    deposed       a leader is cut off from its peers, while a crowd of clients asks it and its successor
+    deposed       a leader is cut off from its peers, while many clients query it and its successor
     two changes   each of two leaders is asked to change the membership (section 6 of the Raft paper)
 
-None of them knows a protocol: they wait for what nodes were seen to do (`space.Vocabulary`).
+No scenario is specific to a protocol. Triggers use the effects seen in pilot runs (`space.Vocabulary`).
 """
 
 from __future__ import annotations
@@ -31,13 +31,13 @@ if TYPE_CHECKING:
     from .space import Space
 
 SETTLED = 0.9
-"""Seconds after which most systems are at work."""
+"""Seconds after which most systems are serving."""
 
 WAYS = {"partition": 6.0, "pause": 1.0, "kill": 2.0, "power-cut": 1.0}
-"""How a node is taken out, and how often."""
+"""Weighted ways to take a node out."""
 
 VERBS = {"send": 4.0, "persist": 4.0}
-"""How often effects are waited for, all others 1: behind an answer nothing is half done."""
+"""Weights of effects as triggers, 1 for others. After a reply, no work is half done."""
 
 REPEATS = 3
 """How many leaders falter in one run."""
@@ -54,7 +54,7 @@ class Scenario(NamedTuple):
 
 
 def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Scenario | None:
-    """Return the scenario of a seed whose case is one, None for any other."""
+    """Return the scenario of a seed, or None if its case is of another kind."""
     these = draws(seed, "scenario")
     enough = space.vocabulary.effects and len(cluster.nodes) > 1 and WAYS.keys() & space.faults
     if kind_of(seed) != "scenario" or not enough:
@@ -85,7 +85,7 @@ class _Script:
         self.faults: list[PlannedFault] = []
 
     def add(self, fault: str, start: float | Trigger, lasts: float, target: Target, **how: Any) -> None:
-        """Plan a fault, if the system may have it there."""
+        """Plan a fault, if the system supports it with this target."""
         at, when = (None, start) if isinstance(start, Trigger) else (round(start, 4), None)
         how |= {"shape": "one-node"} if fault == "partition" and target else {}
         entry = PlannedFault(f"{fault}-{len(self.faults) + 1}", fault, round(lasts, 4), at, when, target, how)
@@ -107,10 +107,10 @@ class _Script:
 
 
 def _held_up(script: _Script, these: Draws) -> float:
-    """Take one node after the other out for seconds, and return how long all that takes.
+    """Take out one node after another for seconds each, and return the total duration.
 
-    One that lives on has the slowest clock that is borne: it is the last to know that its time is up. One
-    that died may come back just as all others go, with nobody to ask what it has missed.
+    A partitioned node gets the slowest tolerated clock, so it is the last to notice that its time is up. A
+    crashed node may return just as all others fail, so that no peer can report what it missed.
     """
     cluster, at = script.cluster, SETTLED
     while at < 6.0:
@@ -162,8 +162,8 @@ def _faltering(script: _Script, these: Draws) -> float:
 def _deposed(script: _Script, these: Draws) -> float:
     """Cut a leader off for about as long as it takes to replace it, and return when it is back.
 
-    Its clock is the slowest that is borne, so it is the last to know. Whatever it answers between the
-    election and that moment may be stale; the window is a tenth of a second, which takes a crowd to hit.
+    It gets the slowest tolerated clock, so it notices late. Its replies between the election and that moment
+    may be stale. The window is a tenth of a second, so hitting it takes many clients.
     """
     leader, lasts = these.choice(script.cluster.leaders), these.uniform(0.6, 1.0)
     script.add("clock-skew", SETTLED - 0.1, lasts, leader, drift=-script.space.described.clock_bound)
@@ -174,8 +174,8 @@ def _deposed(script: _Script, these: Draws) -> float:
 def _two_changes(script: _Script, these: Draws) -> float:
     """Have two halves each remove a server of the other, and return when both had time to go on alone.
 
-    A leader that nobody hears takes the first change, and dies. As its successor takes office the cluster
-    falls apart, and the second change is asked for. Half of an even number is a majority of one fewer.
+    An isolated leader accepts the first change and dies. As its successor takes office, the cluster splits
+    and the second change is requested. Half of an even number n is a majority of n - 1.
     """
     cluster, at = script.cluster, SETTLED
     leader, effect = these.choice(cluster.leaders), these.weighted(_writes(script.space))
@@ -189,5 +189,5 @@ def _two_changes(script: _Script, these: Draws) -> float:
     script.add("kill", at + 0.05, 1.0, leader)
     in_office = Trigger(effect, {}, leader, after=round(at + 0.06, 4))
     script.add("partition", in_office, apart, None, groups=[ours, theirs])
-    script.add("membership", at + 0.06, apart, (ours[0],))  # asked again and again, until somebody leads
+    script.add("membership", at + 0.06, apart, (ours[0],))  # retried until there is a leader
     return at + apart

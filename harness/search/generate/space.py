@@ -1,10 +1,9 @@
-"""The space that an exploration draws cases from: a system, what its nodes do, the user's limits.
+"""The search space of cases: a system, the effects of its nodes, and the user's limits.
 
-What they do, the vocabulary, is learnt by watching a few runs. A fault that waits for an effect has to know
-which there are ("send vote"), and which values of their fields tell one situation from another (`granted`
-is true). A crash point has to know how many of each a node performs. None of this is declared anywhere, so
-a user's own system needs to declare nothing; the pilot runs are of the system without bugs, so that it is
-the same for each bug.
+The effects (the vocabulary) are learnt from a few pilot runs, so a system needs to declare nothing. Triggers
+need the kinds of effects ("send vote") and the field values that distinguish situations (`granted` is true).
+Crash points need the number of each effect that a node performs. Pilot runs have no seeded bugs, so the
+vocabulary is the same for every bug.
 """
 
 from __future__ import annotations
@@ -38,10 +37,10 @@ if TYPE_CHECKING:
     from ...workloads.base import Workload
 
 MOST_VALUES = 4
-"""A field with more different values than this tells no situations apart; it is a number or a name."""
+"""A field with more distinct values is a number or a name, which is useless in a trigger."""
 
 LEAST_OFTEN = 3
-"""A value that was seen less often tells nothing yet: digests of rare messages are few, too."""
+"""Minimum occurrences of each value of a field. Digests of rare messages have few distinct values too."""
 
 PAUSE = 150_000_000
 """Nanoseconds without a type of message, after which the next one begins a phase."""
@@ -51,18 +50,18 @@ LARGE = 5
 
 
 class Kind(NamedTuple):
-    """A kind of effect: how many runs had it, the most of one node in a run, values of telling fields."""
+    """A kind of effect: the runs that had it, its maximum count per node and run, and fields for triggers."""
 
     effect: str
     runs: int
     most: int
     fields: tuple[tuple[str, tuple[Any, ...]], ...]
     nodes: tuple[str, ...]
-    """Who was seen to perform it."""
+    """The nodes that were seen to perform it."""
 
 
 class Vocabulary(NamedTuple):
-    """Kinds of effects, and all labels that crash points know with the most of one node in a run; sorted."""
+    """The sorted kinds of effects, and the crash point labels with their maximum count per node and run."""
 
     effects: tuple[Kind, ...] = ()
     labels: tuple[tuple[str, int], ...] = ()
@@ -139,7 +138,7 @@ def _phases(entries: Iterable[TraceEntry], nodes: Collection[str]) -> set[tuple[
 
 
 def _listen(seen: dict[str, Counter[Any]], fields: Mapping[str, Any], names: Mapping[str, Any]) -> None:
-    """Count the values of fields that may tell situations apart."""
+    """Count the values of fields that may be useful in triggers."""
     for name, value in fields.items():
         counts = seen.get(name)
         if counts is None:
@@ -149,7 +148,7 @@ def _listen(seen: dict[str, Counter[Any]], fields: Mapping[str, Any], names: Map
         if isinstance(value, bool) or (isinstance(value, str) and value not in names):
             counts[value] += 1
         else:
-            # One value that is no word, and the field is none that tells.
+            # Any other value disqualifies the field.
             counts.update(("", number) for number in range(MOST_VALUES + 1))
 
 
@@ -223,11 +222,10 @@ class Space:
         ]
 
     def resolve(self, case: RunSpec) -> Resolved:
-        """Return what the names in a case of this space stand for."""
+        """Return the classes that the names in a case refer to."""
         return at_time_scale(self.resolved[case.workload], case)
 
     def with_vocabulary(self, vocabulary: Vocabulary) -> Space:
-        """Return the space with what pilot runs taught."""
         return replace(self, vocabulary=vocabulary)
 
     def with_settings(self, settings: Mapping[str, Any]) -> Space:
@@ -236,10 +234,10 @@ class Space:
 
 
 def open_space(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
-    """Find the system and whatever its cases may name; the vocabulary is still empty.
+    """Load the system, its workloads and its faults, and return a space with an empty vocabulary.
 
     Raises:
-        UsageError: something does not exist, or can't be had with so few nodes.
+        UsageError: a name does not exist, or the cluster is too small.
     """
     described: type[System] = registry.find("systems", system).value
     check_simulable(described)
@@ -271,13 +269,13 @@ def open_space(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
 
 
 def _faults(described: type[System], bugs: Sequence[str], limits: Limits) -> Mapping[str, Fault]:
-    """Return the faults that may take part; those that the user named have to fit.
+    """Return the faults that cases may use.
 
-    A seeded bug brings those of its own plan, which may be others than the system claims to survive: hostile
-    clients, clocks that a correct node never looks at, a partition for a protocol that assumes there is none.
+    A seeded bug adds the faults of its own plan, which the system may not claim to survive: hostile clients,
+    skew of clocks that a correct node never reads, or a partition in a protocol that assumes there is none.
 
     Raises:
-        UsageError: a fault does not exist, or the simulator, the system or its size can't have it.
+        UsageError: a fault does not exist, or the simulator, the system or its size does not support it.
     """
     tolerated = TOLERATED if issubclass(described, Executable) else described.tolerates
     names = set(tolerated if limits.faults is None else limits.faults)

@@ -55,7 +55,7 @@ class Episode:
 
 @dataclass(frozen=True)
 class Case:
-    """Everything that a search chooses for one run. `settings` are the variations that it uses."""
+    """The choices of a search for one run. `settings` are the variations that it uses."""
 
     seed: int
     workload: str
@@ -78,7 +78,7 @@ class Case:
         )
 
     def plan(self, space: Space) -> Plan:
-        """Lay its episodes out in time."""
+        """Return the fault plan, with the episodes one after another."""
         system = space.usual[self.workload].resolved.system
         if not self.episodes:
             return Plan(self.seed, 2 * system.recovery, 0.0)

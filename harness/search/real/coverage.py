@@ -26,7 +26,7 @@ WORD = re.compile(r"(?<![\w.-])(?:[A-Za-z][a-z]+|[A-Z]{2,})(?![\w-])")
 
 
 class Feature(NamedTuple):
-    """One thing that a run showed: its sort, such as `LOG_LINE`, and what tells it from others."""
+    """One observation from a run: its sort, such as `LOG_LINE`, and an identifying name."""
 
     sort: str
     name: str

@@ -41,7 +41,7 @@ OUTAGE_OPERATIONS, LONGEST_OUTAGE_SECONDS = 10_000, 90.0
 OUTAGE_FAULTS = ("partition", "pause", "kill")
 SHORTEST_SECONDS, LONGEST_SECONDS = 0.25, 40.0
 CASE_LENGTH = 2.0
-"""A case gets episodes until they last this many times the recovery time, or there are `MOST_EPISODES`."""
+"""Target length of a case, in recovery times. The limit on the number of episodes also applies."""
 MOST_EPISODES = 4
 CANDIDATES = 20
 """Random episodes of which the least tried is taken."""
@@ -137,7 +137,7 @@ class CaseGenerator:
         case = replace(case, nodes=next(iter(space.rooms)), settings=settings, is_heavy=space.varies_load)
         seconds = self._outage_seconds(random.uniform(*OUTAGE_LENGTH))
         main = self._fault(case, name, 0.0, seconds, may_be_wild=False)
-        # Company would slow the others down, so most outages have none.
+        # Overlapping faults would slow the other nodes down, so most outages have none.
         alone = Episode((main,), OUTAGE)
         return _arranged(case, [self._episode(case, main, OUTAGE, tasks) if random.random() < 0.3 else alone])
 
@@ -170,7 +170,7 @@ class CaseGenerator:
         return min(max(seconds, SHORTEST_SECONDS), LONGEST_SECONDS)
 
     def _episode(self, case: Case, main: PlannedFault, length: str, tasks: Sequence[str]) -> Episode:
-        """Give a main fault company: up to two faults that each outlast the one before, and maintenance."""
+        """Add maintenance and up to two overlapping faults, each outlasting the previous, to a main fault."""
         random, recovery = self._random, self._space.system.recovery
         faults = [main]
         while self._others and len(faults) < 3 and self._overlaps(faults[-1]) and random.random() < 0.35:
@@ -189,7 +189,7 @@ class CaseGenerator:
         return Episode(tuple(faults), length, is_last, at_crash_points)
 
     def _can_aim(self, entry: PlannedFault) -> bool:
-        """Tell whether a fault can strike at crash points, and has the time to wait for one."""
+        """Return whether a fault can strike at crash points, and lasts long enough to wait for one."""
         needs_disk = isinstance(self._space.faults[entry.fault], PowerCut | DiskError)
         return needs_disk and entry.lasts >= 1.0 and issubclass(self._space.system, Servers | Executable)
 
@@ -228,7 +228,7 @@ class CaseGenerator:
 
 
 def case_of(space: Space, seed: int, seconds: float) -> Case:
-    """Return the case of a seed, for runs that know nothing of each other, such as those of a campaign.
+    """Return the case of a seed for independent runs, such as those of a campaign.
 
     The seeds of one block share a generator, so together they cover its combinations as a search does.
     """

@@ -1,4 +1,4 @@
-"""Carries cases out side by side, each as a `splitbrain run` in a process of its own."""
+"""Runs cases in parallel, each as a `splitbrain run` subprocess."""
 
 from __future__ import annotations
 
@@ -117,7 +117,7 @@ class Capacity:
         self._since, self._idle = monotonic(), _idle_seconds()
 
     def has_room(self, running: int) -> bool:
-        """Tell whether to start a cluster beside those that run."""
+        """Return whether another cluster may start beside the running ones."""
         if self._jobs is not None:
             return running < self._jobs
         now = monotonic()
@@ -130,7 +130,7 @@ class Capacity:
 
 
 def _idle_seconds() -> float:
-    """Return for how long our cores have been idle in total; 0 where the system doesn't say."""
+    """Return the total idle time of this process's cores, or 0 if the OS does not report it."""
     try:
         lines = [line.split() for line in Path("/proc/stat").read_text(encoding="ascii").splitlines()]
     except OSError:

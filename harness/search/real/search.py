@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 POLL_SECONDS = 0.1
 START_SECONDS = 3.0
-"""About what a run takes beyond its plan."""
+"""Approximate overhead of a run beyond its plan."""
 MUTATED_SHARE = 0.3
 WARM_UP_RUNS = 6
 """In the first runs everything is new, so none is mutated before this many have ended."""
@@ -56,7 +56,7 @@ class Trial:
 
 @dataclass
 class Progress:
-    """What a search has done so far. `seen` counts the runs that showed each feature."""
+    """The state of a search. `seen` counts the runs that showed each feature."""
 
     trials: list[Trial] = field(default_factory=list)
     seen: Counter[Feature] = field(default_factory=Counter)
@@ -146,7 +146,7 @@ class Search:
         # Two heavy loads would take the CPU from each other, unless there is plenty.
         is_free = sum(case.is_heavy for case, _ in self._running.values()) < max(1, cores() // 2)
         if self._corpus and len(progress.trials) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
-            # A case is worth as much as its features are rare, so it fades as its mutants show them too.
+            # Weight cases by the rarity of their features. The weight falls as mutants show them too.
             weights = [sum(1 / progress.seen[each] ** 2 for each in found) for _, found in self._corpus]
             parent, _ = self._random.choices(self._corpus, weights)[0]
             case = self._generator.mutate(parent, seconds, may_be_heavy=is_free)

@@ -1,4 +1,4 @@
-"""What a search on real processes may vary, given the system and what the user fixed."""
+"""The search space on real processes: the options that may vary, given the system and the user's choices."""
 
 from __future__ import annotations
 
@@ -42,11 +42,7 @@ class Space:
 
 
 def open_space(options: RunOptions) -> Space:
-    """Return the space of a search. Whatever `options` leaves out is varied.
-
-    Raises:
-        UsageError: the options don't describe a run that can be carried out.
-    """
+    """Return the space of a search. Options that are unset are varied."""
     fixed = replace(options, faults=None, plan=None)
     quiet = replace(fixed, faults=(), seed=0)
     first = prepare(quiet)

@@ -1,4 +1,4 @@
-"""What the runs of a search on real processes prove together: the plain data that `explore --json` prints.
+"""The verdict of a search on real processes, as `explore --json` prints it.
 
 Without a finding a search is valid if it ran to its end, most of its runs were valid, and each fault was in
 a valid run, where it was seen to take effect.
