@@ -37,9 +37,9 @@ if TYPE_CHECKING:
 CHECKER = "liveness"
 METHOD = "healthy spans"
 KIND = "LIVE"
-PAUSE = 20
+PAUSE_DIVISOR = 20
 """A pause of at most the bound divided by this, between two operations, does not end the load."""
-LISTED = 16
+MAX_DESCRIBED_OPERATIONS = 16
 """The number of waiting operations that the evidence describes. It lists the positions of all."""
 
 
@@ -163,7 +163,7 @@ def _stalls(
             and (each.end is None or each.end > start)
             and not (each.ok and each.end is not None and each.end < end)
         ]
-        for first, last, members in _loads(waiting, start, end, bound // PAUSE):
+        for first, last, members in _loads(waiting, start, end, bound // PAUSE_DIVISOR):
             if last - start >= bound and first <= last - bound // 2:
                 yield _Stall(span, start, last, members)
                 break
@@ -219,7 +219,7 @@ def _violation(stall: _Stall, history: History, bound: int, waits: Sequence[str]
         "to": stall.end,
         "bound": bound,
         "waiting": positions,
-        "operations": [_described(history, index) for index in stall.waiting[:LISTED]],
+        "operations": [_described(history, index) for index in stall.waiting[:MAX_DESCRIBED_OPERATIONS]],
         "waits": list(waits),
         "explanation": list(waits),
         "certificate": certificate,

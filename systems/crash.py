@@ -7,7 +7,7 @@ import sys
 import traceback
 from pathlib import Path
 
-GROUND = "splitbrain.systems."
+FRAMEWORK_PREFIX = "splitbrain.systems."
 """Prefix of the framework's modules. The reference systems are subpackages under the same prefix."""
 
 PROGRAM_MARK = "__splitbrain_call__"
@@ -48,8 +48,8 @@ def returned_nothing(machine: object) -> TypeError:
 
 def is_authors(module: str) -> bool:
     """Return whether a module belongs to a system rather than to the framework or the standard library."""
-    if module.startswith(GROUND):
-        folder, _, rest = module.removeprefix(GROUND).partition(".")
+    if module.startswith(FRAMEWORK_PREFIX):
+        folder, _, rest = module.removeprefix(FRAMEWORK_PREFIX).partition(".")
         return bool(rest) and folder not in ("runtime", "library", "lockstep", "service")
     top = module.partition(".")[0]
     return top not in ("splitbrain", "__main__", "runpy") and top not in sys.stdlib_module_names

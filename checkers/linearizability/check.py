@@ -18,7 +18,7 @@ from splitbrain.histories.history import INFO
 from splitbrain.histories.kafka import as_logs
 
 from ..budget import Budget, BudgetExceeded
-from ..models.base import OURS, Model
+from ..models.base import BUILT_IN_PREFIX, Model
 from ..models.variants import original, to_decide
 from ..result import CheckResult, Violation
 from ..values import freeze, show
@@ -266,7 +266,11 @@ def undecided(history: History, why: str, method: str, seconds: float) -> CheckR
 def _reference(model: Model) -> str:
     """Return the model's name, qualified for a custom model so that it can't pass for a built-in one."""
     kind = type(original(model))
-    return model.name if kind.__module__.startswith(OURS) else f"{kind.__module__}:{kind.__qualname__}"
+    return (
+        model.name
+        if kind.__module__.startswith(BUILT_IN_PREFIX)
+        else f"{kind.__module__}:{kind.__qualname__}"
+    )
 
 
 def _decide(

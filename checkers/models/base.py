@@ -50,7 +50,7 @@ NOTHING: Final = _Mark("NOTHING")
 """Marks an unused field of an `Access`."""
 
 
-OURS: Final = f"{__name__.rpartition('.')[0]}."
+BUILT_IN_PREFIX: Final = f"{__name__.rpartition('.')[0]}."
 """The module prefix of the built-in models."""
 
 

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 _Placed: TypeAlias = "tuple[int, Call]"
 """An operation and its position."""
 _FAIL = 1
-HEAD = 100
+SAMPLED_OPERATIONS = 100
 """The number of leading operations that usually narrows the choice to one model."""
 
 
@@ -74,7 +74,7 @@ def choose(history: History, budget: Budget | None = None, *, sequential: bool =
     watch = Watch(budget or Budget())
     functions = {history.functions[f] for f in _happened(history) or range(len(history.functions))}
     candidates = [model for model in GUESSED if functions <= set(model.functions)]
-    first = next((value for value in islice(history.values, HEAD) if value is not None), None)
+    first = next((value for value in islice(history.values, SAMPLED_OPERATIONS) if value is not None), None)
     if isinstance(first, list) and first[:1] == [None] and functions <= set(VersionedRegister.functions):
         calls = [call for _, call in _calls(history, watch)]
         if VersionedRegister.is_meant(calls):
@@ -84,7 +84,7 @@ def choose(history: History, budget: Budget | None = None, *, sequential: bool =
         return workload
     if candidates and (len(candidates) == 1 or not any("is_meant" in vars(model) for model in candidates)):
         return candidates[0].name
-    head = list(islice(_calls(history, watch), HEAD))
+    head = list(islice(_calls(history, watch), SAMPLED_OPERATIONS))
     candidates = [model for model in candidates if _fits(model(), head, watch)]
     if len(candidates) == 1:  # it validates the remaining operations itself, and doing so twice is slow
         return candidates[0].name

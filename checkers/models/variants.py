@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from .base import OURS, Model, ModelMismatch, Possibilities
+from .base import BUILT_IN_PREFIX, Model, ModelMismatch, Possibilities
 from .workloads import WorkloadModel
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ def to_decide(model: Model | type[Model]) -> Model:
     """Return an instance of the model, without the short cuts that may not hold for it."""
     model = model() if isinstance(model, type) else model
     kinds = type(model).__mro__
-    built_in = [kind for kind in kinds if kind.__module__.startswith(OURS) and kind is not Model]
+    built_in = [kind for kind in kinds if kind.__module__.startswith(BUILT_IN_PREFIX) and kind is not Model]
     if not built_in or type(model) in built_in or isinstance(model, WorkloadModel):
         return model
     inherited = {name for kind in built_in for name in vars(kind) if not name.startswith("__")}
@@ -61,7 +61,7 @@ class Variant(Model):
         """Start as the model does, unless that would hand the history to a built-in model."""
         begun, state = self.model.starting(initial)
         if begun is not self.model and not isinstance(begun, Possibilities):
-            if type(begun).__module__.startswith(OURS):
+            if type(begun).__module__.startswith(BUILT_IN_PREFIX):
                 raise ModelMismatch(
                     f"{type(self.model).__name__} changes the rules of a built-in model, so its initial state"
                     " can't be inferred: name it with --initial."

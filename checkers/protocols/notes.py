@@ -89,7 +89,7 @@ def _note(node: str, number: int, line: bytes, origin: int) -> NodeNote:
     return NodeNote(node, number, 0, UNREADABLE, {"text": line.decode("utf-8", "replace")})
 
 
-LONGEST = 6
+MAX_CITED_ITEMS = 6
 """Items of a list in a note's fields that the evidence repeats; the file has them all."""
 
 
@@ -129,8 +129,8 @@ def cited_notes(cited: Iterable[tuple[NodeNote, str]]) -> list[dict[str, Any]]:
 def shortened(value: Any) -> Any:
     """Return a JSON-native copy with long lists cut. A simulated node's fields may be its live objects."""
     if isinstance(value, (list, tuple)):
-        shown = [shortened(item) for item in value[:LONGEST]]
-        return [*shown, f"and {len(value) - LONGEST} more"] if len(value) > LONGEST else shown
+        shown = [shortened(item) for item in value[:MAX_CITED_ITEMS]]
+        return [*shown, f"and {len(value) - MAX_CITED_ITEMS} more"] if len(value) > MAX_CITED_ITEMS else shown
     if isinstance(value, Mapping):
         return {name: shortened(item) for name, item in value.items()}
     return value

@@ -40,7 +40,7 @@ LONGEST = 2_000
 """The number of leading calls that are used of a key whose state is not a single value."""
 NEARBY = 8
 """How many neighbours' answers are tried, and the longest delay of a repeated effect, in calls."""
-FURTHEST_BACK = 16
+MAX_STALE_CHANGES = 16
 """The greatest age of a stale answer, in state changes."""
 _PAIR, _TRIPLE = 2, 3
 
@@ -134,7 +134,7 @@ class Replay:
     def _stale(self, random: Random) -> Mutation | None:
         call = random.choice(self.answering)
         before = bisect_left(self.changes, self.places[call])
-        changes = self.changes[max(0, before - FURTHEST_BACK) : before]
+        changes = self.changes[max(0, before - MAX_STALE_CHANGES) : before]
         if not changes:
             return None
         state = self.states[random.choice(changes)]

@@ -63,9 +63,9 @@ LONGEST = 50_000
 """The number of leading operations of a history that are used."""
 DRAWS = 6
 """The number of draws per mutation, since a draw may yield none."""
-FRUITLESS = 20
+MAX_FRUITLESS_TURNS = 20
 """A kind of bug that has yielded no mutation in this many turns is abandoned."""
-ONE = 20_000
+MAX_CONFIGURATIONS_PER_MUTATION = 20_000
 """The limit on configurations for one mutated key, beyond which it is undecided."""
 
 
@@ -267,7 +267,7 @@ class _Trial:
         try:
             for turn in range(mutations):
                 for way, keys in able.items():
-                    if keys and (turn < FRUITLESS or self._tallies[way].tried):
+                    if keys and (turn < MAX_FRUITLESS_TURNS or self._tallies[way].tried):
                         budget.check()
                         self._one(way, keys, budget)
                 if self._work >= work:
@@ -334,7 +334,7 @@ class _Trial:
         calls = view.through(window, changed, kinds, self._crashed)
         initial = self._initial if window.start is None else kinds.values[window.initial]
         kinds = kinds._replace(initial=window.initial)
-        part = budget.part(ONE)
+        part = budget.part(MAX_CONFIGURATIONS_PER_MUTATION)
         outcome = dispatch.decide(calls, kinds, self._model, initial, part).outcome
         self._work += len(calls.kinds) + part.spent
         if isinstance(outcome, Undecided):

@@ -7,7 +7,7 @@ from itertools import accumulate
 from typing import TYPE_CHECKING
 
 from ..values import listed
-from .report import NAMED, Anomaly, Report, counted, end_of, final_reads, named
+from .report import MAX_NAMED_VALUES, Anomaly, Report, counted, end_of, final_reads, named
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -51,7 +51,9 @@ def check_final_sums(subject: Subject) -> Report:
             ) + (choices if open_ else "")
             anomalies.append(Anomaly("wrong-sum", sentence, read, details={"acceptable": allowed}))
     which = f"the {counted(len(finals), 'final read')}" if len(finals) > 1 else named(finals[0])
-    values = listed([str(value) for value in dict.fromkeys(read.result for read in finals)][:NAMED])
+    values = listed(
+        [str(value) for value in dict.fromkeys(read.result for read in finals)][:MAX_NAMED_VALUES]
+    )
     summary = f"{which} returned {values}, a possible sum of {counted(len(adds), 'add')}."
     tested = checked or any(read.result for read in finals)
     return Report(anomalies, summary, "" if tested else "no add succeeded, so nothing was tested")
@@ -102,5 +104,5 @@ def _sums(start: int, choices: Iterable[int], budget: Budget) -> Ranges:
 
 
 def _in_words(ranges: Sequence[tuple[int, int]]) -> str:
-    words = [str(low) if low == high else f"{low} to {high}" for low, high in ranges[:NAMED]]
-    return listed([*words, *(["others"] if len(ranges) > NAMED else [])], "or")
+    words = [str(low) if low == high else f"{low} to {high}" for low, high in ranges[:MAX_NAMED_VALUES]]
+    return listed([*words, *(["others"] if len(ranges) > MAX_NAMED_VALUES else [])], "or")

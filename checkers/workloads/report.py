@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from ..budget import Budget
 
-NAMED = 8
+MAX_NAMED_VALUES = 8
 """How many values a sentence names."""
 
 
@@ -58,8 +58,8 @@ def named(operation: Operation) -> str:
 
 def some_of(values: Sequence[Any]) -> str:
     """Name the first values, and count the others."""
-    more = [f"{len(values) - NAMED:,} more"] if len(values) > NAMED else []
-    return listed([*map(show, values[:NAMED]), *more])
+    more = [f"{len(values) - MAX_NAMED_VALUES:,} more"] if len(values) > MAX_NAMED_VALUES else []
+    return listed([*map(show, values[:MAX_NAMED_VALUES]), *more])
 
 
 def counted(count: int, noun: str) -> str:

@@ -18,7 +18,7 @@ from __future__ import annotations
 import socket
 from typing import TYPE_CHECKING
 
-from splitbrain.systems.runtime.connections import UNHEARD
+from splitbrain.systems.runtime.connections import ACK_TIMEOUT_MS
 from splitbrain.systems.runtime.streams import LOOPBACK, READ, Stream, connect, refuse
 
 if TYPE_CHECKING:
@@ -90,7 +90,7 @@ class _Relay:
 
     def join(self, selector: selectors.BaseSelector, sock: socket.socket, target: tuple[str, int]) -> bool:
         """Connect to the receiver on behalf of the sender behind `sock`; tell whether that has begun."""
-        unheard = None if target[0] == LOOPBACK else UNHEARD
+        unheard = None if target[0] == LOOPBACK else ACK_TIMEOUT_MS
         downstream = connect(selector, target, self._ignore, self.close, unheard)
         if downstream is None:
             refuse(sock)

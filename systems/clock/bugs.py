@@ -11,7 +11,7 @@ from .hybrid import HybridClock
 if TYPE_CHECKING:
     from .synchronised import Reading
 
-STEP = 10 * MILLISECOND
+STEP_THRESHOLD_NS = 10 * MILLISECOND
 """A correction of more than this is made at once. NTP's step threshold is 128 ms, but our runs are short."""
 
 USUAL = 20 * MILLISECOND
@@ -24,7 +24,7 @@ class ClockRunsBack(HybridClock):
     def choose(self, new: Reading) -> None:
         """Step back (removes: a clock that is ahead waits for true time to catch up)."""
         super().choose(new)
-        if self.best is not None and self.last[0] - self.read(self.best).time > STEP:
+        if self.best is not None and self.last[0] - self.read(self.best).time > STEP_THRESHOLD_NS:
             self.last = [self.best.time, 0]
 
 

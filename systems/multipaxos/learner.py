@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ..contract import Body
     from ..state_machine import StateMachine
 
-AT_ONCE = 100
+MAX_CATCH_UP_COMMANDS = 100
 """The most commands in one catch-up message."""
 
 
@@ -85,7 +85,9 @@ class Learner(Node):
 
     def on_missed(self, src: str, first: int) -> None:
         """Tell a server what was chosen."""
-        commands = [self.chosen[slot] for slot in range(first, min(first + AT_ONCE, self.done + 1))]
+        commands = [
+            self.chosen[slot] for slot in range(first, min(first + MAX_CATCH_UP_COMMANDS, self.done + 1))
+        ]
         self.send(src, "chosen", after=None, first=first, commands=commands)
 
     def on_chosen(self, src: str, first: int, commands: list[Json]) -> None:

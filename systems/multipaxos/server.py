@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ..contract import Body
     from .acceptor import Ballot
 
-AHEAD = 20
+MAX_SLOTS_AHEAD = 20
 """How many slots a leader may be ahead of those whose commands were carried out: the paper's alpha."""
 
 
@@ -107,7 +107,7 @@ class Server(Acceptor, Learner):
         """Propose a client's command for the next slot (3; phase 2a). Reads are commands, too."""
         if self.was_done(request.client, request.msg_id):
             self.answer_again(request)
-        elif self.leads and self.next_slot <= self.done + AHEAD:
+        elif self.leads and self.next_slot <= self.done + MAX_SLOTS_AHEAD:
             self.waiting[self.next_slot] = request
             self.propose([request.client, request.msg_id, operation, self.clock.wall])
         else:

@@ -48,25 +48,25 @@ if TYPE_CHECKING:
 MILLISECOND = 1_000_000
 FIRST_PAUSE = 10 * MILLISECOND
 LONGEST_PAUSE = 250 * MILLISECOND
-STEADY = 1_000 * MILLISECOND
+STABLE_CONNECTION_NS = 1_000 * MILLISECOND
 """Nanoseconds after which a connection attempt is abandoned, or an open connection counts as stable."""
 
-UNHEARD = 1_000
+ACK_TIMEOUT_MS = 1_000
 """Milliseconds without an acknowledgement after which a link to another host reconnects.
 
 TCP itself retransmits for minutes with growing pauses, which would leave a healed network unused.
 """
 
-EARLY = 1_000
+MAX_EARLY_MESSAGES = 1_000
 """The most messages that a link buffers before its first connection (see `keep_early`)."""
 
-SILENT = 64
+MAX_CONNECTIONS_WITHOUT_HELLO = 64
 """The most connections to one port that may be open without a hello."""
 
 TOLD = 100
 """This many closed connections are reported individually; after that, only every hundredth."""
 
-LONGEST_REASON = 200
+MAX_REASON_CHARS = 200
 """The most characters of a reason that are logged, since it may contain untrusted text."""
 
 
@@ -93,7 +93,7 @@ class Link:
     def send(self, body: Body) -> None:
         """Send a message, or drop it where there is no connection."""
         line = f"{self._prefix}{encode(body)}}}\n".encode()
-        if self.early is not None and len(self.early) < EARLY:
+        if self.early is not None and len(self.early) < MAX_EARLY_MESSAGES:
             self.early.append(line)
         if self._connection is not None:
             self._connection.write(line)
@@ -114,8 +114,8 @@ class Link:
 
     def _connect(self, now: int) -> None:
         self._began = now
-        self.due = now + STEADY
-        sock = begin_connect(self._address, None if self._address[0].startswith("127.") else UNHEARD)
+        self.due = now + STABLE_CONNECTION_NS
+        sock = begin_connect(self._address, None if self._address[0].startswith("127.") else ACK_TIMEOUT_MS)
         if sock is None:
             self._back_off()
             return
@@ -217,7 +217,7 @@ class Port(ABC):
         self._open += 1
         connection = Connection(self._sockets, sock, self._received, self._ended, longest=self.longest)
         self._silent[connection] = None
-        if len(self._silent) > SILENT:
+        if len(self._silent) > MAX_CONNECTIONS_WITHOUT_HELLO:
             next(iter(self._silent)).close("refused: it said nothing, and others wait")
 
     def _received(self, connection: Connection, lines: list[bytes]) -> None:
@@ -259,8 +259,8 @@ class Port(ABC):
         if why:
             self._broken += 1
             if self._broken <= TOLD or self._broken % TOLD == 0:
-                owner = (connection.owner or "nobody")[:LONGEST_REASON]
-                self._closed(f"{self.kind} of {owner} closed: {why[:LONGEST_REASON]}", self._broken)
+                owner = (connection.owner or "nobody")[:MAX_REASON_CHARS]
+                self._closed(f"{self.kind} of {owner} closed: {why[:MAX_REASON_CHARS]}", self._broken)
 
 
 class PeerPort(Port):

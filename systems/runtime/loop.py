@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from .config import Config
     from .control import Control
 
-DRAIN = 0.25
+DRAIN_SECONDS = 0.25
 """Seconds that a triggered node gives slow readers to take the messages that precede its stop."""
 
 
@@ -180,7 +180,7 @@ class Runtime:
     def _stop_at(self, trigger: str, effect: Effect) -> None:
         """Flush everything up to an effect, then wait for the supervisor."""
         self._notes.flush()
-        self._sockets.drain(DRAIN)
+        self._sockets.drain(DRAIN_SECONDS)
         self._control.report("triggered", {"trigger": trigger, "effect": label(effect)})
         self._control.flush()
         resumed = False

@@ -16,7 +16,7 @@ from .streams import WRITE, Stream
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-UNSENT = 8 << 20
+MAX_UNSENT_BYTES = 8 << 20
 """The most bytes that are buffered for a slow reader."""
 
 CONNECTIONS = 512
@@ -133,7 +133,7 @@ class Connection:
 
     def write(self, line: bytes) -> bool:
         """Queue one line for the end of the turn; False if it was dropped for lack of room."""
-        if self.closed or self.unsent > UNSENT:
+        if self.closed or self.unsent > MAX_UNSENT_BYTES:
             return False
         if not self._out:
             self._sockets.mark(self)

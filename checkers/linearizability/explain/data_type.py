@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from ...models.base import OURS, Possibilities, load
+from ...models.base import BUILT_IN_PREFIX, Possibilities, load
 from ...models.variants import Variant
 
 if TYPE_CHECKING:
@@ -111,7 +111,9 @@ class DataType:
 
 def data_type_of(model: Model) -> DataType:
     """Return what is known of a model's data type."""
-    ours = type(model).__module__.startswith(OURS) and not isinstance(model, (Possibilities, Variant))
+    ours = type(model).__module__.startswith(BUILT_IN_PREFIX) and not isinstance(
+        model, (Possibilities, Variant)
+    )
     found = load(model.explained_by or (_USUAL if ours else _ANY))(model)
     assert isinstance(found, DataType)
     return found
