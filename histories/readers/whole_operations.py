@@ -31,6 +31,7 @@ NEVER_SPANS, SENTINEL_SPANS = 1_000_000, 1_000
 
 The second bound is for a number that programs use for infinity: 999999, 10^9, 2^31 - 1.
 """
+LARGEST_NUMBERS = (LAST, 2**63 - 1, 2**64 - 1)
 ZERO_VALUES = (None, "", 0)
 """What Go writes in the output of an operation that never returned; `False` equals 0."""
 
@@ -108,8 +109,8 @@ class WholeOperations:
         if type(end) not in NUMBER or (end <= 0 and end < row.fields["start"]):
             return inf
         beyond = end - self._last_start
-        if not self._span:
-            return inf if beyond > 0 and end >= LAST else end
+        if not self._span:  # nothing gives a scale
+            return inf if end in LARGEST_NUMBERS else end
         is_far = beyond > SENTINEL_SPANS * self._span
         return inf if is_far and (beyond > NEVER_SPANS * self._span or _is_sentinel(end)) else end
 
