@@ -36,16 +36,20 @@ def needs(name):
             pytest.skip(f"this needs {package}")
 
 
-def comes_out(splitbrain, arguments, words):
-    """Real runs vary, so one that shows nothing is repeated. A valid row must never be invalid."""
-    needs(arguments[0])
-    for seed in (1, 2, 3):
-        ended = splitbrain("run", *arguments, "--seed", seed)
-        assert ended.code in ((0, 1, 2) if words else (0, 2)), ended.out + ended.err
-        found = [f"{each['kind']} {each['summary']}" for each in ended.verdict.get("violations", ())]
-        if any(words in each for each in found) if words else ended.code == 0:
-            return ended
-    pytest.fail(f"three runs, and the last says: {ended.verdict.get('reason')}")
+@pytest.fixture
+def comes_out(judged):
+    def run(arguments, words):
+        """A valid row has one seed. An anomaly shows only in some runs, so its row has three."""
+        needs(arguments[0])
+        for seed in (1, 2, 3) if words else (1,):
+            ended = judged("run", *arguments, "--seed", seed)
+            assert ended.code in ((0, 1, 2) if words else (0,)), ended.out + ended.err
+            found = [f"{each['kind']} {each['summary']}" for each in ended.verdict.get("violations", ())]
+            if not words or any(words in each for each in found):
+                return ended
+        pytest.fail(f"three runs, and the last says: {ended.verdict.get('reason')}")
+
+    return run
 
 
 def cases():
@@ -63,8 +67,8 @@ def test_the_page_has_every_adapter_and_the_rows_that_ci_runs():
 @pytest.mark.cluster
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(("arguments", "words"), list(cases()))
-def test_a_row_has_its_verdict_and_the_verifier_accepts_the_proof(splitbrain, arguments, words):
-    ended = comes_out(splitbrain, arguments.split(), words)
+def test_a_row_has_its_verdict_and_the_verifier_accepts_the_proof(splitbrain, comes_out, arguments, words):
+    ended = comes_out(arguments.split(), words)
     (certificate,) = ended.run.glob("certificates/*.json")
     verified = splitbrain("verify", certificate, ended.run)
     assert verified.code == 0, verified.out + verified.err
@@ -73,6 +77,6 @@ def test_a_row_has_its_verdict_and_the_verifier_accepts_the_proof(splitbrain, ar
 @pytest.mark.cluster
 @pytest.mark.nightly
 @pytest.mark.parametrize(("serializable", "words"), [("false", ""), ("true", "not linearizable")])
-def test_etcd_has_the_same_verdicts_from_a_toml_file(splitbrain, serializable, words):
+def test_etcd_has_the_same_verdicts_from_a_toml_file(splitbrain, comes_out, serializable, words):
     options = ["--setting", f"serializable={serializable}", "--faults", "partition", "--time-limit", 10]
-    comes_out(splitbrain, [str(DOCS / "examples" / "etcd.toml"), *options], words)
+    comes_out([str(DOCS / "examples" / "etcd.toml"), *options], words)
