@@ -1,1 +1,1 @@
-"""The general searches, which decide any data type."""
+"""General linearizability searches, which work for any model."""

@@ -1,27 +1,26 @@
 """Chooses between the general searches, and when to switch from one to the next.
 
-Four programs decide the same question, each exactly, and a fifth can only find linearizations:
+Four algorithms are exact, and a fifth can only find linearizations:
 
-- the *plain walk* (`configuration_graph.py`): any model, and its refutations tell most about why;
+- the *plain walk* (`configuration_graph.py`): any model; its refutations are the most informative;
 - the *compiled search* (`compiled/walk.py`): small state spaces; it is ten times as fast for few clients, and
-  lives through histories of thirty;
-- *priced supply* (`lagrangian/pricing.py`): small state spaces and many crashed calls;
-- the search *depth first* (`depth_first.py`): any model; it may find a linearization where the walks drown in
-  configurations, and rarely refutes before they do;
+  copes with thirty;
+- *pricing* (`lagrangian/pricing.py`): small state spaces and many crashed calls;
+- the *depth-first search* (`depth_first.py`): any model; it may find a linearization where the walks have too
+  many configurations, but rarely refutes before they do;
 - the *greedy search* (`compiled/greedy.py`): small state spaces, any number of clients.
 
 A register goes to the compiled and the greedy search first, for a bounded number of steps; a key with appends
-to the compiled search. A short history that this doesn't settle is walked plainly, for a bounded number of
-configurations. What that doesn't decide
-is priced, if calls crashed, and else searched depth first, as long. Then the compiled search takes over, as
-it does at once for a long history. When many configurations are alive, it waits while the greedy search and
-the search depth first try.
+goes to the compiled search. If a short history is still undecided, the plain walk runs for a bounded number
+of configurations. Next comes pricing if calls crashed, and otherwise the depth-first search with the same
+bound. Then the compiled search takes over; a long history starts there. If many configurations are live, it
+pauses while the greedy and the depth-first search try.
 
-What the compiled search can't take (too many states, too many clients) goes to the others by turns, each time
-for twice as long, to the end of the budget. Which of them ends sooner can't be known. Beginning anew costs
-less than going on with the wrong one: no more than six times what the best one takes.
+A key that is too large for the compiled search (too many states or clients) goes to the others in turn, with
+the bound doubled each round, until the budget ends. The fastest one can't be known in advance, and restarting
+costs at most six times what that one takes.
 
-The bounds count work, never seconds, so that the same history is decided by the same program everywhere.
+The bounds count work, never seconds, so the same algorithm decides a history on every machine.
 """
 
 from __future__ import annotations
@@ -43,26 +42,26 @@ if TYPE_CHECKING:
     from .compiled.greedy import Greedy
 
 WALK, DEPTH_FIRST, PRICED, GREEDY = "configurations", "depth-first", "priced", "greedy"
-"""The names of the algorithms: the compiled search is a walk, too."""
+"""The names of the algorithms. The compiled search also counts as `WALK`."""
 COMPILED_SEARCH_MIN_CALLS = 20_000
-"""So many calls go to the compiled search at once."""
+"""Histories of at least this many calls go straight to the compiled search."""
 SHORT = 50
-"""Fewer calls than this are walked plainly in no time."""
+"""With fewer calls than this, the plain walk is fast enough to go first."""
 STEPS_PER_CALL = 1_000
-"""The compiled search takes 40 steps for each call of 10 clients. It gets so many when it goes first."""
+"""Steps per call for the compiled search when it goes first. With 10 clients it needs about 40."""
 EXPLAINED = 1_000
-"""Up to so many calls, a refutation is left to the plain walk, unless a witness will take its place."""
+"""Up to this many calls, the plain walk produces the refutation, unless a witness will replace it."""
 FIRST = 30_000
-"""Configurations of the plain walk in a short history, and then of the search depth first."""
+"""The limit on configurations for the plain walk of a short history, and then the depth-first search."""
 BEFORE_PRICING = 8_000
 PER_CALL = 50
-"""The plain walk may visit so many configurations, and so many for each call, before crashed ones are priced.
+"""The plain walk may visit `BEFORE_PRICING` configurations, plus this many per call, before pricing.
 
-Measured on 10 clients and 5 values: 18 to 41 a call where nothing crashed, 77 to 372 with 5 crashed calls
-(as slow as pricing), 600 to 1,000 with 10, thousands with 20 (pricing: 40 to 100 a call, always).
+Measured per call on 10 clients and 5 values: 18 to 41 with no crashed calls, 77 to 372 with 5 (as slow as
+pricing), 600 to 1,000 with 10, thousands with 20. Pricing always takes 40 to 100.
 """
 DEPTH_FIRST_MIN_CONFIGURATIONS = 2_000
-"""So many configurations alive are reason to look for a linearization depth first."""
+"""With more live configurations than this, the depth-first search gets a turn."""
 
 
 def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Decided:
@@ -76,7 +75,7 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
 
 
 class _Key:
-    """One key's question, the programs that may answer it, and those that were tried."""
+    """The search problem of one key, and the algorithms tried on it so far."""
 
     def __init__(self, calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> None:
         self.calls, self.kinds, self.model, self.initial, self.budget = calls, kinds, model, initial, budget
@@ -84,7 +83,7 @@ class _Key:
         self.greedy: Greedy | None = None
 
     def decide(self) -> Decided:
-        """Let one program after the other try."""
+        """Try the algorithms in order."""
         calls, budget = self.calls, self.budget
         if len(calls.kinds) < COMPILED_SEARCH_MIN_CALLS:
             decided = self.at_once()
@@ -101,7 +100,7 @@ class _Key:
         return self.by_kernel() or self.by_turns()
 
     def at_once(self) -> Decided | None:
-        """Let the kernels try a register, unless work is limited: their steps here are not counted."""
+        """Try the kernels on a register, unless the budget limits work: these steps are not counted."""
         calls, steps = self.calls, STEPS_PER_CALL * len(self.calls.kinds)
         is_flat = all(map(self.kinds.flat.__getitem__, calls.kinds))
         is_ours = type(self.model) in OF_ONE_VALUE
@@ -126,16 +125,16 @@ class _Key:
 
     @property
     def before_pricing(self) -> int:
-        """So many configurations are visited before crashed calls are priced."""
+        """The number of configurations to visit before crashed calls are priced."""
         return BEFORE_PRICING + PER_CALL * len(self.calls.kinds)
 
     @property
     def size(self) -> int:
-        """So many configurations are visited in a narrow history of this length."""
+        """The number of configurations allowed for a history of this length with little concurrency."""
         return FIRST + 4 * len(self.calls.kinds)
 
     def attempt(self, algorithm: str, configurations_visited: int) -> Decided | None:
-        """Let an algorithm visit so many configurations: None if it needs more, and the budget has more."""
+        """Run an algorithm with a configuration limit; None if it needs more and there is budget left."""
         from . import configuration_graph, depth_first  # noqa: PLC0415 - often the compiled search is enough
 
         decide_by = configuration_graph.decide if algorithm == WALK else depth_first.decide
@@ -145,7 +144,7 @@ class _Key:
         return self._unless_undecided(outcome, algorithm, spent_up=spent_up)
 
     def _unless_undecided(self, outcome: Outcome, algorithm: str, *, spent_up: bool) -> Decided | None:
-        """Return an answer, or what was said last if the budget is spent; else note it and return None."""
+        """Return the outcome if it is decided or the budget is spent; else record it and return None."""
         if spent_up or not isinstance(outcome, Undecided):
             return Decided(outcome, algorithm)
         self.tried.append(Tried(algorithm, outcome))
@@ -176,7 +175,7 @@ class _Key:
         return self._unless_undecided(outcome, WALK, spent_up=not kernel.wide)
 
     def greedily(self, configurations: int) -> Decided | None:
-        """Let the greedy search go on, if there is one, for as long as so many configurations take."""
+        """Continue the greedy search, if any, for work equivalent to this many configurations."""
         if self.greedy is None:
             return None
         share = self.budget.part(configurations=configurations)
@@ -190,7 +189,7 @@ class _Key:
         return self._unless_undecided(outcome, GREEDY, spent_up=self.budget.absorb(share))
 
     def by_turns(self) -> Decided:
-        """Search greedily, search depth first and walk plainly by turns, each time for twice as long."""
+        """Alternate the greedy search, the depth-first search and the plain walk, doubling the limit."""
         most, before = self.size, len(self.tried)
         while True:
             decided = self.greedily(most) or self.attempt(DEPTH_FIRST, most) or self.attempt(WALK, most)

@@ -1,38 +1,36 @@
 """Searches the configuration graph of any model, linearizing just in time.
 
 Wing & Gong (1993) search the orders of a history; Lowe (2016) linearizes just in time. A *configuration*
-is what matters of a prefix of a linearization: the state, which of the open completed calls (those that
-run now) are already in it, and which crashed calls. The walk goes over returns: when a call returns,
-every configuration without it is extended by open calls until it is in, and drops out if that can't be
-done. Linearizing later is never worse, so nothing is linearized before some return demands it. The
+summarises a prefix of a linearization: the state, which of the open calls (running now, completed later) it
+contains, and which crashed calls (its *use*). The walk advances from return to return. When a call returns,
+every configuration without it is extended by open calls until it contains the call, and is dropped if that is
+impossible. Linearizing later is never worse, so nothing is linearized before a return requires it. The
 history is linearizable exactly if a configuration survives the last return. At most 2^open x states
 configurations are alive, and memory is linear in the history.
 
-What keeps them few, each exact:
+Prunings, each exact:
 
 1. *Pure observers first.* An open call that, with its result, changes no state in which it is legal is
-   linearized as soon as it is legal: any linearization can be rearranged so. A write that finds its own
-   value is not such a call: it may be needed later.
-2. *Symmetry.* Crashed calls of one kind are interchangeable, and an older one can do what a younger one
-   can: count them. The count is kept in unary (bit i: the i-th invoked is used), all kinds side by side
-   in one integer, so "uses no more of any kind" is a subset test.
-3. *Dominance.* Crashed calls are optional. Of two configurations alike in state and open calls, the one
-   whose use is a subset of the other's can do all the other can.
-4. *Fewest crashed first.* Extensions are visited by rising number of crashed calls, so dominating
+   linearized as soon as it is legal: any linearization can be rearranged that way. A write of the current
+   value is not such a call, since it may be needed later.
+2. *Symmetry.* Crashed calls of one kind are interchangeable, and an older one can replace a younger one, so
+   they are counted. The count is unary (bit i: the i-th invoked is used), with all kinds side by side in one
+   integer, so "uses no more of any kind" is a subset test.
+3. *Dominance.* Crashed calls are optional. Of two configurations with the same state and open calls, the one
+   whose use is a subset of the other's can do everything the other can.
+4. *Fewest crashed first.* Extensions are visited by ascending number of crashed calls, so dominating
    configurations are found before those that they dominate.
 5. *Demand.* A run of crashed calls is taken only directly before a completed call x, and only if x is
-   illegal without the run or leads to another state. In a linearization look at a run whose next
-   completed call is x. If x goes to the same state without it, take the run out. A run after the last
-   completed call goes too. Then every run left is demanded. ("Only if observed" would be wrong for queues
-   and lists.) For a register this says more: a run matters by the value it leaves. Only a crashed call
-   that writes a value needed by an open call, or by a crashed cas that is itself needed, can end or
-   prepare a run.
-6. *Unnamed values.* Crashed writes of values that no completed call and no crashed cas names do the same
-   thing (hide what was there): they become one kind. They aren't dropped: a call that compared unequal
-   may need one.
+   illegal without the run or leads to another state. Proof: in a linearization, consider a run whose next
+   completed call is x. If x reaches the same state without it, remove the run. Also remove a run after the
+   last completed call. Every remaining run is demanded. ("Only if observed" would be wrong for queues and
+   lists.) For a register the rule is stronger, as only the final value of a run matters: a crashed call in a
+   run must write a value needed by an open call, or by a crashed cas that is itself needed.
+6. *Unnamed values.* Crashed writes of values that no completed call and no crashed cas mentions all have the
+   same effect (they hide the previous value), so they become one kind. They aren't dropped, because a call
+   that compared unequal may need one.
 
-The linearization is a chain of links shared between configurations, so that branches that die free
-theirs.
+Linearizations are linked lists shared between configurations, so dead branches free their links.
 """
 
 from __future__ import annotations
@@ -59,14 +57,13 @@ if TYPE_CHECKING:
 Trail: TypeAlias = "tuple[int, Trail] | None"
 """The calls linearized so far, latest first; the links are shared."""
 FEW = 64
-"""So many configurations are kept until they may be needed for an explanation; more would cost too much
-memory."""
+"""Up to this many configurations per return are kept for an explanation; more are summarised at once."""
 EXPLAINED = 60
-"""Of a key with at most so many calls, the possible states are explained return by return."""
+"""For a key with at most this many calls, the possible states are explained return by return."""
 
 
 def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Outcome:
-    """Decide one key, or say how far the walk came within the budget.
+    """Decide one key, or report how far the walk got within the budget.
 
     Raises:
         ModelError: the model contradicts itself.
@@ -116,8 +113,7 @@ class Walk:
         self._known: Known | None = None
         self.alive: dict[int, Trail] = {0: None}
         self.passed: list[tuple[int, Iterable[int]] | Passed] = []
-        """Each return of a key that is small enough to be explained; in words only once there is a
-        refutation."""
+        """Each return, if the key is small enough to explain. Most become `Passed` only on refutation."""
 
     def resume(self, configurations: Iterable[Configuration], position: int) -> None:
         """Begin with the configurations that were alive at a position."""
@@ -143,7 +139,7 @@ class Walk:
             yield Configuration(self.transitions.states[state], taken, self._crashed(used))
 
     def _invoke_until(self, position: int) -> None:
-        """Let the calls begin that were invoked before a position."""
+        """Open the calls that were invoked before a position."""
         invokes, returns, kinds = self.calls.invokes, self.calls.returns, self.calls.kinds
         upcoming, count = self._upcoming, len(kinds)
         while upcoming < count and invokes[upcoming] < position:
@@ -257,7 +253,7 @@ class Walk:
         wanted: int,
         survivors: dict[int, Trail],
     ) -> None:
-        """Do the same where useful crashed calls may go before a call, fewest of them first."""
+        """Like `_extend`, but useful crashed calls may precede a call, fewest first."""
         runs_of: dict[int, list[Run]] = {}
         visited: dict[tuple[int, int], list[int]] = {}
         levels: dict[int, list[tuple[int, Trail]]] = {}
@@ -372,7 +368,7 @@ class Walk:
         return Passed(call, self._states(alive), tuple(sorted(self._crashed(needed))))
 
     def _crashed(self, used: int) -> list[int]:
-        """Return the crashed calls that a use has the bits of."""
+        """Return the crashed calls whose bits are set in `used`."""
         if not used:
             return []
         return [

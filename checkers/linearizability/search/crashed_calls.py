@@ -1,6 +1,6 @@
 """Crashed calls, counted by kind and used only where a completed call needs them.
 
-The theory (symmetry, demand, unnamed values) stands in `search/configuration_graph.py`.
+See `search/configuration_graph.py` for the theory (symmetry, demand, unnamed values).
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ class Supply:
             self._available.append(number)
 
     def withdraw(self, kind: int) -> None:
-        """Take back the last `invoke` of that kind."""
+        """Undo the last `invoke` of that kind."""
         number = self._group_of[kind]
         self._invoked[number] -= 1
         if not self._invoked[number]:
@@ -129,10 +129,10 @@ class Supply:
 
 
 def dominated(used: int, others: Iterable[int]) -> bool:
-    """Tell whether another use takes no crashed call that `used` doesn't take."""
+    """Return whether one of the other uses is a subset of `used`."""
     return any(other & ~used == 0 for other in others)
 
 
 def demanded(alone: int, after_run: int) -> bool:
-    """Tell whether a call demands the run before it: only so it is legal, or goes there (pruning 5)."""
+    """Return whether the preceding run makes a call legal or changes its next state (pruning 5)."""
     return after_run not in (IMPOSSIBLE, alone)

@@ -1,16 +1,15 @@
-"""Searches depth first for one linearization, which is fast where there are many.
+"""Depth-first search for one linearization, which is fast if there are many.
 
-The nodes are the configurations of `search/configuration_graph.py`, with its prunings: observers as soon as
-they are legal, crashed calls counted by kind and taken only where they are demanded, nothing linearized
-before some return demands it. The walk there visits all that are alive at one return before the next; this
-search goes to the end with the first that can, and turns back where it is stuck. So it may find a
-linearization that the walk, with very many configurations alive, would not live to see. A configuration that
-led nowhere is remembered together with its return (Lowe 2016), so none is visited twice and the search ends:
-then there is no linearization, and all configurations at the furthest return are the cut.
+The nodes are the configurations of `search/configuration_graph.py`, with the same prunings: observers as soon
+as they are legal, crashed calls counted by kind and taken only on demand, nothing linearized before a return
+requires it. That walk visits all live configurations at one return before the next. This search follows one
+and backtracks when it is stuck, so it may find a linearization where the walk would run out of budget.
+Visited configurations are remembered together with their return (Lowe 2016), so the search terminates. If it
+finds no linearization, the configurations at the furthest return are the cut.
 
-*Order.* First the call that must return next, alone; then calls after which that one is legal (of 100 writes
-that run, those of the value that it read), then others, each time those that return earlier first; then runs
-of crashed calls, shorter ones first.
+*Order.* First the call that must return next, alone; then calls that make it legal (of 100 running writes,
+those of the value that it read); then the others, in each case by earliest return; then runs of crashed
+calls, shortest first.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ if TYPE_CHECKING:
 
 
 def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Outcome:
-    """Decide one key, or say how far the search came within the budget.
+    """Decide one key, or report how far the search got within the budget.
 
     Raises:
         ModelError: the model contradicts itself.
@@ -58,14 +57,14 @@ class _Node(NamedTuple):
 
 
 class _Way(NamedTuple):
-    """One way on from a node: the next node, and the calls that lead there."""
+    """An outgoing edge: the next node, and the calls that lead there."""
 
     node: _Node
     calls: tuple[int, ...]
 
 
 class _Frame(NamedTuple):
-    """A node on the way to the present one: its return, the length of the order there, the ways left."""
+    """A node on the current path: its return, the length of the order there, and its untried edges."""
 
     stage: int
     length: int
@@ -85,7 +84,7 @@ class _Search:
         self._seen: set[tuple[int, _Node]] = set()
 
     def run(self) -> Outcome:
-        """Search to the end of some order, or of all orders."""
+        """Search until a linearization is found or all orders are exhausted."""
         stages, order, frames = self.stages, self._order, list[_Frame]()
         node: _Node | None = _Node(0, 0, 0)
         stages.forward()
@@ -128,7 +127,7 @@ class _Search:
         return _Node(state, used, mask)
 
     def _look(self, node: _Node) -> None:
-        """Note what will be the cut if the search comes no further."""
+        """Record the cut to report if the search gets no further."""
         stages = self.stages
         if stages.stage > self.furthest or not self._cut[0]:
             self.furthest = stages.stage
@@ -138,7 +137,7 @@ class _Search:
             self._cut[0][node.state] = None
 
     def _ways(self, node: _Node) -> list[_Way]:
-        """Return the ways on, the most promising one last."""
+        """Return the outgoing edges, the most promising one last."""
         walk, supply, wanted = self._walk, self._walk.supply, self.stages.wanted
         useful = supply.useful(each.kind for each in walk.open.by_bit.values()) if supply.size else ()
         runs = supply.runs(node.state, node.used, useful, walk.transitions, walk.budget) if useful else ()
@@ -160,7 +159,7 @@ class _Search:
 
 
 class _Stages:
-    """Where the search stands: the returns passed, and through them which calls are open; it can go back."""
+    """A reversible cursor over the returns, which tracks the open calls."""
 
     def __init__(self, walk: Walk) -> None:
         self._walk = walk
@@ -175,7 +174,7 @@ class _Stages:
         """For each return passed, how many calls had begun before it."""
 
     def forward(self) -> None:
-        """Let the wanted call return, and all calls begin that were invoked before the next return."""
+        """Pass the wanted call's return, and open all calls invoked before the next return."""
         if self.stage >= 0:
             self._walk.open.end(self.completed[self.stage])
         self.stage += 1

@@ -1,4 +1,4 @@
-"""The completed calls that run at some moment. While it does, each has a bit of its own in configurations."""
+"""Assigns each running call (that later completes) a bit in the configuration masks."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ if TYPE_CHECKING:
 
 
 class Opening(NamedTuple):
-    """A call that runs, and its kind."""
+    """A running call and its kind."""
 
     call: int
     kind: int
 
 
 class OpenCalls:
-    """Hands out the bits. To undo the last steps in reverse gives each call the bit that it had."""
+    """Allocates the bits. Undoing steps in reverse order gives each call its previous bit."""
 
     def __init__(self, kinds: Kinds, most: int) -> None:
         self.by_bit: dict[int, Opening] = {}
         self.observers = 0
         """The bits of the calls that change no state in which they are legal."""
         self.mutators = 0
-        """Those of all others."""
+        """The bits of all other calls."""
         self._is_observer = kinds.observer
         self._free = [1 << slot for slot in reversed(range(most))]
         self._bits: dict[int, int] = {}
@@ -38,7 +38,7 @@ class OpenCalls:
             self.mutators |= bit
 
     def end(self, call: int) -> None:
-        """Take its bit back."""
+        """Release a call's bit."""
         bit = self._bits.pop(call)
         del self.by_bit[bit]
         self.observers &= ~bit
@@ -46,7 +46,6 @@ class OpenCalls:
         self._free.append(bit)
 
     def bit_of(self, call: int) -> int:
-        """Return the bit of a call that runs."""
         return self._bits[call]
 
     def calls(self) -> tuple[int, ...]:

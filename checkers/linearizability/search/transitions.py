@@ -1,11 +1,11 @@
 """Interned states and memoised transitions of a model.
 
-States are interned on first sight, and the step from a state by a kind of call is computed once. The
-tables grow with what is visited, not with what is possible: queues, counters and appends have unboundedly
-many states. States that no call of the key can tell apart are one, where the model has a lens for them.
+States are interned on first sight, and each step from a state by a kind of call is computed once. The tables
+grow only with what is visited, since queues, counters and appends have unboundedly many states. If the model
+has a lens, states that no call of the key can distinguish are merged.
 
-Before a search, calls that no linearization tells apart become one kind (`canonical`): rule 6 of
-`search/configuration_graph.py`, which the depth-first search and the pricing of crashed calls use as well.
+Before a search, `canonical` merges interchangeable calls into one kind (pruning 6 of
+`search/configuration_graph.py`). The depth-first search and pricing do the same.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class Transitions:
         self.memo: defaultdict[int, dict[int, int]] = defaultdict(dict)
         """For each kind that this key has, state number -> next state number, as far as computed."""
         self._values = [kinds.initial]
-        """Of each state the id of its value, for a model of which every call is an access and no more."""
+        """The value id of each state, for a model whose calls are all plain accesses."""
         self._numbers = {kinds.initial: 0}
         self._by_access = by_access and type(model) in (Register, CasRegister)
 
@@ -88,14 +88,14 @@ class Transitions:
         return after
 
     def _asked(self, kind: int, state: int) -> int:
-        """Return the state after a call, as the model says."""
+        """Return the state after a call, by asking the model."""
         result = self._model.step(self.states[state], self._kinds.calls[kind])
         if result is ILLEGAL:
             return IMPOSSIBLE
         return self.number(result if self._lens is None else self._lens.state(result))
 
     def number(self, state: Any) -> int:
-        """Return the number of a state, a new one if it is new; not where accesses number them."""
+        """Intern a state and return its number. Not for use when states are numbered by access."""
         frozen = freeze(state)
         number = self._ids.get(frozen)
         if number is None:
@@ -105,7 +105,7 @@ class Transitions:
 
 
 class Canonical(NamedTuple):
-    """A key as it is walked over; `flat`: all its calls are accesses to one register."""
+    """A key prepared for a search. `flat` means that all its calls are accesses to one register."""
 
     calls: Calls
     transitions: Transitions
@@ -122,10 +122,10 @@ def canonical(calls: Calls, kinds: Kinds, model: Model, initial: Any) -> Canonic
 
 
 def canonical_kinds(calls: Calls, kinds: Kinds) -> tuple[Calls, bool]:
-    """Give calls that do the same to a register one kind; tell whether all calls are accesses to one.
+    """Merge the kinds of equivalent register accesses; also return whether all calls are accesses.
 
-    Values that no call reads, compares with or excludes are one value (pruning 6); whether a call crashed is
-    no longer part of its kind.
+    Values that no call reads, compares with or excludes count as one value (pruning 6). Whether a call
+    crashed is no longer part of its kind.
     """
     if not all(map(kinds.flat.__getitem__, calls.kinds)):
         return calls, False
@@ -140,7 +140,7 @@ def canonical_kinds(calls: Calls, kinds: Kinds) -> tuple[Calls, bool]:
 
 
 def merge_crashed(calls: Calls, kinds: Kinds, lens: Lens) -> Calls:
-    """Give crashed calls that the lens doesn't tell apart one kind (pruning 6 beyond registers)."""
+    """Merge the kinds of crashed calls that the lens can't distinguish (pruning 6 beyond registers)."""
     representatives: dict[Hashable, int] = {}
     renamed = [
         representatives.setdefault(lens.call(kinds.calls[kind]), kind) if returned == FOREVER else kind

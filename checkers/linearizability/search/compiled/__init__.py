@@ -1,1 +1,1 @@
-"""The search of the configuration graph for small state spaces, as kernels."""
+"""Compiled kernels that search the configuration graph of small state spaces."""

@@ -1,14 +1,14 @@
-"""Looks for a linearization along one path, for histories with too many open calls to keep all paths.
+"""Randomised greedy search for a linearization, for histories with very many concurrent calls.
 
-Of 100 busy clients on a few values, the exact searches keep more configurations than fit into memory. But
-where so many calls are open there are many linearizations, and one path, repaired now and then, finds one.
+With 100 busy clients on a few values, the exact searches have more configurations than fit into memory. But
+such histories have many linearizations, and a single path with occasional backtracking finds one.
 
-The search goes over the returns as `walk.py` does, with one configuration, and parks calls in the same way.
-When a needed call returns, it takes the fewest open calls that lead to a state in which that call is legal.
-Calls that are about to lose their chance are taken at random. At a dead end it goes back some returns, the
-further the more often it has failed there, and chooses anew. Its random numbers are the same every time.
+The search advances over the returns and parks calls as `walk.py` does, but with one configuration. When a
+needed call returns, it takes the fewest open calls that lead to a state in which that call is legal. Calls
+that are about to become unusable are taken at random. At a dead end it backtracks some returns, further the
+more often it has failed there, and chooses again. Its random numbers are deterministic.
 
-It never refutes. Nothing rests on its being right either: `replays` checks the order that it found.
+It never refutes, and it need not be trusted: `replays` verifies the order that it finds.
 """
 
 from __future__ import annotations
@@ -29,17 +29,17 @@ if TYPE_CHECKING:
     from .memory import Problem
 
 STAGE, STATE, OPEN, INVOKED, TAKEN, RANDOM, FURTHEST, FAILURES, SEARCHES, WORK = range(10)
-"""In `Path.now`."""
+"""Indices into `Path.now`."""
 NOT_YET = 1 << 62
-"""In place of a stage."""
+"""Placeholder for a stage that has not happened."""
 SLICE = 200_000
-"""Open calls that are looked at between two looks at the budget."""
+"""The number of open calls visited between two budget checks."""
 PER_CONFIGURATION = 100
-"""To look at so many open calls counts as one configuration of the other searches."""
+"""Visiting this many open calls counts as one configuration of the other searches."""
 
 
 class Path(NamedTuple):
-    """Where the search is, and what it needs to go back."""
+    """The position of the search, and the data needed to backtrack."""
 
     now: Column
     open: Column
@@ -54,7 +54,7 @@ class Path(NamedTuple):
     seen: Column
     by: Column
     came: Column
-    """These four are by state, for the search for few calls."""
+    """These four are indexed by state, for the breadth-first search of `_lead_to`."""
 
 
 class Greedy:
@@ -80,11 +80,11 @@ class Greedy:
 
     @property
     def ordered(self) -> int:
-        """The most completed calls that were ever in order."""
+        """The largest number of completed calls ordered so far."""
         return self._path.now[FURTHEST]
 
     def search(self, budget: Budget) -> Linearization:
-        """Go on until there is a linearization.
+        """Continue until a linearization is found.
 
         Raises:
             BudgetExceeded: the budget ended first.
@@ -105,7 +105,7 @@ class Greedy:
 
 @kernel
 def replays(problem: Problem, core: Column, state: int, order: Column, seen: Column) -> bool:
-    """Tell whether an order is legal, respects real time, and has each completed call once."""
+    """Return whether an order is legal, respects real time, and contains each completed call once."""
     latest, completed = -1, 0
     for call in order:
         state, latest = after(core, problem.kinds[call], state), max(latest, problem.invokes[call])
@@ -118,7 +118,7 @@ def replays(problem: Problem, core: Column, state: int, order: Column, seen: Col
 
 @kernel
 def _advance(problem: Problem, core: Column, path: Path, work: int) -> bool:
-    """Go on for about so much work; tell whether all calls have returned."""
+    """Continue for about `work` units; return whether all calls have returned."""
     now = path.now
     now[WORK] = 0
     while now[STAGE] < len(problem.completed) and now[WORK] < work:
@@ -144,7 +144,7 @@ def _random(path: Path, below: int) -> int:
 
 @part
 def _invoke(problem: Problem, core: Column, path: Path, until: int) -> None:
-    """Begin a stage: note how things are, and open the calls that begin before its return."""
+    """Begin a stage: save a checkpoint, and open the calls that begin before its return."""
     now, row = path.now, 3 * path.now[STAGE]
     path.before[row], path.before[row + 1], path.before[row + 2] = now[STATE], now[INVOKED], now[TAKEN]
     while now[INVOKED] < len(problem.kinds) and problem.invokes[now[INVOKED]] < until:
@@ -193,7 +193,7 @@ def _go_back(problem: Problem, path: Path, stage: int) -> None:
 
 @part
 def _settle(problem: Problem, core: Column, path: Path, call: int) -> bool:
-    """Make sure that a call which returns is parked or taken; tell whether that was possible."""
+    """Park or take a returning call; return whether that was possible."""
     now, kind = path.now, problem.kinds[call]
     if (
         path.settled[call] == NOT_YET

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.columns import Column
 
 SLOTS = 62
-"""So many completed calls may be open at one time, and so many crashed ones in all: bits of a word."""
+"""The limit on concurrently open completed calls, and on crashed calls in total: the bits of a word."""
 NIL = -1
 OBSERVER, BLIND, OTHER = range(3)
 """Classes of kinds."""
@@ -50,7 +50,7 @@ STEP = 3
 CALL, PARENT, WHEN = range(STEP)
 
 ROOM = 2 * SLOTS
-"""Extending one configuration makes at most so many steps, and twice as many entries."""
+"""Extending one configuration adds at most this many steps, and twice as many entries."""
 
 
 class Problem(NamedTuple):
@@ -77,7 +77,7 @@ def slot_of(bit: int) -> int:
 
 @part
 def after(core: Column, kind: int, state: int) -> int:
-    """Return the state after a call of that kind, or `NIL`: from the table, or if there is none an access."""
+    """Return the state after a call of that kind, or `NIL`. Without a table, the call is an access."""
     if core[TABLE]:
         return core[core[TABLE] + kind * core[STATES] + state]
     rule = kind * RULE
@@ -89,7 +89,7 @@ def after(core: Column, kind: int, state: int) -> int:
 
 @part
 def invoke(problem: Problem, core: Column) -> bool:
-    """Give slots to the calls that begin before the next return; tell whether there were enough."""
+    """Give slots to the calls that begin before the next return; return whether there were enough."""
     until = problem.returns[problem.completed[core[RETURNED]]]
     call = core[INVOKED]
     while call < len(problem.kinds) and problem.invokes[call] < until:
@@ -107,7 +107,7 @@ def invoke(problem: Problem, core: Column) -> bool:
 
 @part
 def crash(core: Column, call: int, kind: int) -> None:
-    """Let a crashed call hold a slot, for ever."""
+    """Give a crashed call a slot, which it keeps to the end."""
     rule = kind * RULE
     bit = (core[CRASHED] + 1) & ~core[CRASHED]
     slot = CRASHED_SLOTS + slot_of(bit) * SLOT
@@ -120,7 +120,7 @@ def crash(core: Column, call: int, kind: int) -> None:
 
 @part
 def begin(problem: Problem, core: Column, call: int, kind: int) -> None:
-    """Let a completed call hold a slot."""
+    """Give a completed call a slot."""
     bit = core[FREE] & -core[FREE]
     rule, slot = kind * RULE, slot_of(bit) * SLOT
     first, todo = 0, core[rule + OPEN_SAME]
@@ -143,7 +143,7 @@ def begin(problem: Problem, core: Column, call: int, kind: int) -> None:
 
 @part
 def end(core: Column, bit: int) -> None:
-    """Take the slot from a call that returns."""
+    """Release the slot of a returning call."""
     rule = core[slot_of(bit) * SLOT + KIND] * RULE
     core[rule + OPEN_SAME] &= ~bit
     todo = core[rule + OPEN_SAME]
@@ -158,7 +158,7 @@ def end(core: Column, bit: int) -> None:
 
 @part
 def start_stage(core: Column, call: int) -> None:
-    """Turn to the call that returns next."""
+    """Start the stage of the call that returns next."""
     todo = core[OPEN]
     while todo:
         bit = todo & -todo

@@ -1,7 +1,7 @@
 """Records the path to each configuration, and writes out the linearization at its end.
 
-A *trail* is a chain of calls that were taken for their effect, latest first; chains share their links. Most
-configurations die, and with them what only they held: `collect` gives their links back.
+A *trail* is a linked list of the calls that were taken for their effect, latest first. Trails share links.
+Most configurations die, and `collect` reclaims the links that only they used.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 @kernel
 def collect(core: Column, entries: Column, front: Column, trail: Column, marks: Column) -> None:
-    """Drop the steps that lead to no configuration, and number the others anew; `marks` holds zeros."""
+    """Drop the steps that lead to no configuration, and renumber the rest; `marks` must be zeroed."""
     _mark(front, core[FRONT], marks)
     _mark(entries, core[ENTRIES], marks)
     for step in range(core[TRAILS] - 1, -1, -1):
@@ -82,10 +82,10 @@ def write_out(
     pending: Column,
     order: Column,
 ) -> int:
-    """Write the linearization into `order` and return its length, or -1 if some call finds no place.
+    """Write the linearization into `order` and return its length, or -1 if some call has no place.
 
-    The calls of the trail that ends with `last` were taken; all others are parked at the first place that the
-    walk passed while they were open. `taken` holds zeros; it marks those.
+    The calls of the trail that ends with `last` were taken. All others are parked at the first suitable place
+    that the walk passed while they were open. `taken` must be zeroed, and is used to mark the taken calls.
     """
     step = _turn_round(trail, last, taken)
     written = waiting = upcoming = 0
@@ -118,7 +118,7 @@ def write_out(
 
 @part
 def _turn_round(trail: Column, step: int, taken: Column) -> int:
-    """Let each step of a trail name the next instead of the one before; return the first."""
+    """Reverse the links of a trail and return its first step."""
     following = NIL
     while step != NIL:
         link = step * STEP

@@ -28,14 +28,14 @@ if TYPE_CHECKING:
 
 __all__ = ["Run", "core_of", "decide", "prepare"]
 SLICE = 100_000
-"""Steps between two looks at the budget: a millisecond, or a tenth of a second uncompiled."""
+"""Steps between two budget checks: a millisecond, or a tenth of a second uncompiled."""
 _CONFIGURATIONS = 4 * memory.ROOM
 _STEPS = 1 << 11
-"""Room at first; it grows."""
+"""Initial capacities; they grow on demand."""
 
 
 def prepare(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Run | Undecided:
-    """Lay out one key for the compiled search, or say why it doesn't fit.
+    """Lay out one key for the compiled search, or report why it doesn't fit.
 
     Raises:
         ModelError: the model contradicts itself.
@@ -50,7 +50,7 @@ def prepare(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budg
 
 
 def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Outcome:
-    """Decide one key by the compiled search alone, or say why it doesn't.
+    """Decide one key by the compiled search alone, or report why that failed.
 
     Raises:
         ModelError: the model contradicts itself.
@@ -64,7 +64,7 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
 
 
 class Run:
-    """One walk of the compiled search and the memory that it has: the core, and three columns that grow."""
+    """One walk of the compiled search and its memory: the core, and three growing columns."""
 
     def __init__(self, calls: Calls, tables: Tables) -> None:
         self._crashed = calls.returns.count(FOREVER) - tables.kinds.count(memory.NIL)
@@ -82,7 +82,7 @@ class Run:
         self.trail = zeros(_STEPS * memory.STEP)
 
     def decide(self, budget: Budget, alive: int | None = None, steps: float = inf) -> Outcome | None:
-        """Walk on to the end, or that of the budget; None after `steps`, or if more than `alive` live."""
+        """Continue until decided or out of budget; None after `steps` or above `alive` configurations."""
         if self._crashed > memory.SLOTS:
             return Undecided(f"{self._crashed} crashed operations are too many for the compiled search")
         try:
@@ -119,7 +119,7 @@ class Run:
         return None
 
     def _make_room(self) -> None:
-        """Give back steps that lead nowhere, and double what is more than half full all the same."""
+        """Reclaim dead steps, and double the columns that are still too full."""
         core = self.core
         if (core[memory.TRAILS] + memory.ROOM) * memory.STEP > len(self.trail):
             collect(core, self.entries, self.front, self.trail, zeros(core[memory.TRAILS]))
@@ -147,7 +147,7 @@ class Run:
         return plain(order)[:written]
 
     def _refutation(self) -> Refutation:
-        """Describe the cut: no living configuration lets the wanted call return."""
+        """Describe the cut: no live configuration lets the wanted call return."""
         core, front = self.core, self.front
         places = range(memory.STATE, core[memory.FRONT] * memory.ENTRY, memory.ENTRY)
         alive = dict.fromkeys(front[place] for place in places)

@@ -1,8 +1,8 @@
-"""The states of a key of a store to which strings are appended, and where each append leads.
+"""Transition table of a key-value key with string appends.
 
-Strings with which no string that is read or compared begins are one state, *hidden* (`PrefixLens` proves that
-no call tells them apart). Nearly every append leads there from nearly every state. So the model is not asked
-about each pair: the few other transitions are read off the strings that were observed.
+All strings that are not a prefix of a string that is read or compared form one *hidden* state (`PrefixLens`
+proves that no call distinguishes them). Nearly every append leads there from nearly every state. So instead
+of querying the model for each pair, the few other transitions are derived from the observed strings.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class Strings:
         """The states by number. The hidden one is longer than any string that is named."""
 
     def number(self, value: Any) -> int:
-        """Return the number of a state, a new one if it is new."""
+        """Intern a state and return its number."""
         if isinstance(value, str) and value not in self._numbers:
             place = bisect_left(self._named, value)
             if place == len(self._named) or not self._named[place].startswith(value):
@@ -50,11 +50,7 @@ class Strings:
         return number
 
     def rows(self, most: int, budget: Budget) -> dict[str, array[int]] | None:
-        """Number all that appends lead to; return the next states by piece, or None beyond `most` states.
-
-        Raises:
-            BudgetExceeded: the time or the memory is spent.
-        """
+        """Number all states that appends reach; return the next states by piece, or None beyond `most`."""
         lengths = sorted(set(map(len, self._pieces)))
         visible: list[tuple[str, int, int]] = []
         others: list[int] = []
@@ -77,7 +73,7 @@ class Strings:
         return rows
 
     def _continuing(self, text: str, lengths: Iterable[int]) -> Iterable[str]:
-        """Return the pieces with which some named string goes on behind a text."""
+        """Return the pieces that extend `text` to a prefix of some named string."""
         size = len(text)
         first = bisect_left(self._named, text)
         names = self._named[first : bisect_right(self._named, text, first, key=lambda name: name[:size])]

@@ -1,7 +1,7 @@
-"""Tells whether some calls of a key are refuted, seen through a window, by the compiled search.
+"""Compiled test of whether a subset of a key's calls, restricted to a window, is non-linearizable.
 
-The search for a witness asks that hundreds of times, about a few dozen calls each. So the key is tabulated
-once, all questions share one memory, and an answer is only yes or no.
+Witness minimisation makes hundreds of such queries, each about a few dozen calls. So the key is tabulated
+once, all queries share their memory, and the answer is only yes or no.
 """
 
 from __future__ import annotations
@@ -65,9 +65,9 @@ if TYPE_CHECKING:
     from .tables import Tables
 
 KINDS = 5_000
-"""A key of more kinds takes longer to tabulate than its few questions take without."""
+"""With more kinds than this, tabulating a key takes longer than its few queries take without a table."""
 _CONFIGURATIONS = 16 * ROOM
-"""A question that needs more at one return is not answered."""
+"""A query that needs more configurations at one return is not answered."""
 
 
 class _Key(NamedTuple):
@@ -84,7 +84,7 @@ class _Key(NamedTuple):
 
 
 def subsets_of(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Subsets | None:
-    """Prepare a key for questions; None if its model isn't one of `OF_ONE_VALUE`, or if it is too large."""
+    """Prepare a key for queries; None if its model isn't in `OF_ONE_VALUE`, or if it is too large."""
     if type(model) not in OF_ONE_VALUE or len(set(calls.kinds)) > KINDS:
         return None
     try:
@@ -95,7 +95,7 @@ def subsets_of(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: B
 
 
 class Subsets:
-    """Answers questions about the calls of one key."""
+    """Answers queries about subsets of the calls of one key."""
 
     def __init__(self, calls: Calls, tables: Tables) -> None:
         count = len(calls.kinds)
@@ -112,7 +112,7 @@ class Subsets:
         )
 
     def refuted(self, chosen: Iterable[int], window: Window, most: int) -> tuple[bool | None, int]:
-        """Return the answer, or None if it takes more than `most` steps or too much room; and the steps."""
+        """Return whether the calls are refuted (None beyond `most` steps or the memory), and the steps."""
         state = self._states.get(window.initial)
         if state is None:
             return None, 0
@@ -146,7 +146,7 @@ def _decide(
 
 @part
 def _choose(key: _Key, chosen: Column, invoked: int, returned: int, end: int) -> int:
-    """Make a problem of what a window shows, as `Window` says; return how many of its calls are optional.
+    """Fill the problem with the calls visible in a `Window`; return how many of them are optional.
 
     The completed calls fill their column from its end, and the walk begins at the first of them.
     """

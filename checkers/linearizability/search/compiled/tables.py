@@ -27,15 +27,15 @@ if TYPE_CHECKING:
     from ...calls import Calls, Kinds
 
 TRANSITIONS = 100_000
-"""A model is asked for at most so many transitions in advance."""
+"""The maximum number of transitions that a model is queried for in advance."""
 CELLS = 1 << 20
-"""A table that is filled without asking has at most so many transitions."""
+"""The maximum number of transitions in a table that is filled without querying the model."""
 OF_ONE_VALUE = (Register, CasRegister, Kv)
-"""Models whose tables are cheap, and in which a call that is made optional does what it did."""
+"""Models whose tables are cheap, and in which making a call optional doesn't change its effect."""
 
 
 class Tables(NamedTuple):
-    """A key's kinds in columns; `kinds` has one entry a call (`NIL`: crashed, and nobody could need it)."""
+    """A key's kinds in columns. `kinds` has one entry per call (`NIL`: crashed, and never needed)."""
 
     kinds: list[int]
     rules: list[int]
@@ -152,10 +152,10 @@ def _class_of_access(reads: int, writes: int, differs: int) -> int:
 
 
 def _useful(calls: Calls, rules: dict[int, _Rule]) -> set[int]:
-    """Return the kinds whose effect some completed call of a register may need, if they crashed.
+    """Return the kinds of crashed register calls whose effect a completed call may need.
 
-    They write a value that it reads, or that a crashed cas among them reads; beside a call that excludes a
-    value every kind may be needed.
+    They write a value that a completed call or another useful cas reads. If any completed call excludes a
+    value, every kind may be needed.
     """
     if FOREVER not in calls.returns:
         return set(rules)

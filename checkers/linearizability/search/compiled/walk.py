@@ -1,45 +1,46 @@
-"""The inner loop of the compiled search, in which calls that nobody observes cause no branching.
+"""The inner loop of the compiled search, which avoids branching on unobserved calls.
 
-The walk of `search/configuration_graph.py` decides for each open call whether it is linearized by now, so
-that there can be 2^open configurations in each state. Most of these decisions don't matter, because most
-calls could be put where nobody sees them:
+The walk of `search/configuration_graph.py` decides for each open call whether it is linearized yet, so there
+can be 2^open configurations per state. Most of these decisions don't matter, because most calls can be placed
+where no other call observes them:
 
-- *in a state that they don't change*: a read of the value that is there, a write that finds its own value;
+- *in a state that they don't change*: a read or a write of the current value;
 - *directly before a blind call*, one that leads from every state to the same one (a write, a delete), if
-  they are blind as well: what they leave is overwritten at once.
+  they are blind as well: their effect is overwritten at once.
 
-Such a place, once the walk has passed it while the call was open, stays good for as long as the call is
-open: it is *parked*. A parked call may still be taken for its effect later. So a configuration is the
-state and, for each open call, whether it is *needed* (must still be linearized), and whether it is *used*
-(its effect was taken). Neither: parked. Crashed calls are never needed; used ones are *spent*.
+Once the walk has passed such a place while the call was open, the place remains usable and the call is
+*parked*. A parked call may still be taken for its effect later. So a configuration is the state and, for each
+open call, whether it is *needed* (must still be linearized) and whether it is *used* (its effect was taken).
+A call that is neither is parked. Crashed calls are never needed; used ones are *spent*.
 
-*Soundness.* A configuration stands for partial linearizations of the used calls and any subset of the
-parked ones: each can be inserted at its place, or left out, without any other noticing. Several may share
-a place: first those that don't change the state there, then the blind ones, then the blind call.
+*Soundness.* A configuration stands for partial linearizations of the used calls and any subset of the parked
+ones: each can be inserted at its place, or left out, without affecting any other. Several may share a place:
+first those that don't change the state there, then the blind ones, then the blind call.
 
-*The walk* goes over returns. When x returns, a configuration that doesn't need x goes on without it. It is
-also extended by taking open or crashed calls in every order until x is taken (this was the last chance
-to use its effect), or until x, if it was needed, is parked. That nothing else is taken before some return
-demands it loses nothing: taken later, a call finds every place that it finds now.
+*The walk* advances over returns. When x returns, a configuration that doesn't need x continues without it. It
+is also extended by taking open or crashed calls in every order until x is taken (the last chance to use its
+effect), or until x, if it was needed, is parked. Nothing else is taken before a return requires it. That
+loses nothing, since a call taken later still has every place that it has now.
 
 *Prunings*, each exact:
 
-1. *Parking at once.* Needing less is never worse, so whatever can be parked is.
-2. *Dominance.* Of two configurations in one state, one that needs, used and spent subsets of what the
-   other did can do all that the other can. Only minimal ones are kept. Those that still wait for x are
-   compared among each other only, since a kept one may have lost the effect of x.
-3. *Symmetry.* Let calls m and m' do the same, and m' return earlier, or be the one that returns at all, or
-   the older of two crashed ones. If m' is needed or m isn't, taking m' is at least as good as taking m:
-   whatever m' could do afterwards m can do in its place. So m is not taken.
-4. *Purpose.* A blind call (not x itself) is taken only if in its state an observer is parked or a call that
-   isn't blind can be taken. In the second case no blind call is taken next: taken directly it leads to
-   the same state, with more parked. Otherwise nothing would follow but blind calls: the same.
-5. An observer, which changes no state in which it is legal, is never taken: only parked. Nor is a call in
-   a state that it doesn't change, unless it is blind, for then it parks others.
+1. *Parking at once.* Needing less is never worse, so every call that can be parked is parked.
+2. *Dominance.* Of two configurations in one state, one whose needed, used and spent sets are subsets of the
+   other's can do everything the other can. Only minimal ones are kept. Those that still wait for x are
+   compared only with each other, since a kept one may have lost the effect of x.
+3. *Symmetry.* Let calls m and m' have the same effect, and let m' return earlier, or be the only one that
+   returns, or be the older of two crashed calls. If m' is needed or m isn't, taking m' is at least as good as
+   taking m, because m can replace m' afterwards. So m is not taken.
+4. *Purpose.* A blind call (other than x) is taken only if, in the resulting state, an observer is parked or a
+   non-blind call can be taken. In the second case no blind call is taken next, since taking that one directly
+   leads to the same state with more calls parked. The same argument covers a state in which only blind calls
+   could follow.
+5. An observer, which changes no state in which it is legal, is only ever parked. No call is taken in a state
+   that it doesn't change, unless it is blind and so parks others.
 
-States are dense integers; the step is a table, or for registers an access to a value. What is open is a
-set of bits: a slot is held from invocation to return. Nothing here allocates; the walk returns with all
-its state in `Memory` when its steps are used up or room is short, and goes on when called again.
+States are dense integers; a step is a table lookup, or for registers an access to a value. The open calls are
+a bit set, in which a call holds a slot from invocation to return. Nothing here allocates. When steps or space
+run out, the walk returns with all its state in the columns of `memory.py`, and resumes when called again.
 """
 
 from __future__ import annotations
@@ -220,7 +221,7 @@ def carry(core: Column, entries: Column, front: Column, base: int) -> None:
 
 @part
 def extend(core: Column, entries: Column, trail: Column, base: int) -> None:
-    """Take each open or crashed call that may be next in a configuration that waits."""
+    """Take each open or crashed call that may come next in a waiting configuration."""
     place = core[PLACES] + entries[base + STATE] * PLACE
     needed, used, spent = entries[base + NEEDED], entries[base + USED], entries[base + SPENT]
     todo, crashed = core[place + LEGAL], core[place + LEGAL_CRASHED]
@@ -257,7 +258,7 @@ def take(
     spent: int,
     bit: int,
 ) -> None:
-    """Go to the configuration behind a call, whose slot and bit (if it isn't crashed) are given."""
+    """Add the configuration reached by a call, given its slot and its bit (0 if it crashed)."""
     wanted, kind = core[WANTED], core[slot + KIND]
     state = after(core, kind, entries[base + STATE])
     place = look(core, state)
@@ -286,7 +287,7 @@ def take(
 
 @part
 def settle(core: Column, entries: Column, front: Column) -> bool:
-    """Make the survivors the front and let the wanted call return; tell whether there are any."""
+    """Make the survivors the front and end the wanted call; return whether there are any survivors."""
     count = 0
     for number in range(core[ENTRIES]):
         entry = number * ENTRY
@@ -306,7 +307,7 @@ def settle(core: Column, entries: Column, front: Column) -> bool:
 
 @kernel
 def advance(problem: Problem, core: Column, entries: Column, front: Column, trail: Column, steps: int) -> int:  # noqa: C901, PLR0912 - the phases of a stage, one branch each
-    """Walk until the end or for about so many steps, and say why the walk stopped."""
+    """Walk until the end or for about `steps` steps, and return why the walk stopped."""
     core[STEPS] = 0
     while core[STEPS] <= steps:
         phase = core[PHASE]

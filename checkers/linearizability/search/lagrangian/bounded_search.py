@@ -1,12 +1,12 @@
-"""Searches the relaxed graph exactly: counts crashed calls, guided and bounded by their prices.
+"""Exact search of the relaxed graph that counts crashed calls, guided and bounded by their prices.
 
-A *label* is a node and how many calls of each kind were used on the way to it. No real path through a
-label costs more than all there is is worth (`lagrangian/pricing.py`). So a label goes if what was paid, and
-the cheapest way from its node to the end, exceed that: most labels that the plain walk would keep go early.
-The others are visited depth first, the cheapest way on first, and so most often straight to the end.
+A *label* is a node and the number of calls of each kind used to reach it. No feasible path costs more than
+the worth of all crashed calls (`lagrangian/pricing.py`). So a label is pruned if its cost so far plus the
+cheapest cost to the end exceeds the worth, which removes most labels that the plain walk would keep. The
+others are visited depth first, cheapest continuation first, which usually leads straight to the end.
 
-A label also goes if one was met at its node that used no more of any kind: whatever it can do, that one
-can. Runs differ in what they use, so each label is extended by all runs of which none uses a subset.
+A label is also pruned if it is dominated: an earlier label at its node used no more of any kind. Runs differ
+in the calls that they use, so each label is extended by all undominated runs.
 
 If the search ends without a path, there is no linearization.
 """
@@ -37,7 +37,7 @@ class FeasiblePath(NamedTuple):
 
 
 class Exhausted(NamedTuple):
-    """Every label was visited or went for a reason: there is no such path."""
+    """Every label was visited or pruned: there is no feasible path."""
 
 
 class Stopped(NamedTuple):
@@ -45,7 +45,7 @@ class Stopped(NamedTuple):
 
 
 class Way(NamedTuple):
-    """A run by what it uses, packed like a label's uses; its groups, and what it costs."""
+    """A run: its uses (packed like a label's), its groups, and its cost."""
 
     uses: int
     run: Run
@@ -53,7 +53,7 @@ class Way(NamedTuple):
 
 
 class Label(NamedTuple):
-    """A node, how much of each kind was used on the way (packed), what that cost, and the way."""
+    """A node, the packed uses of each kind on the path to it, their cost, and the path."""
 
     node: int
     used: int
@@ -62,10 +62,10 @@ class Label(NamedTuple):
 
 
 class GuidedSearch:
-    """Searches one graph, under one set of prices after the other. What doesn't depend on prices is kept.
+    """Searches one graph under successive sets of prices, caching what doesn't depend on them.
 
-    Uses of all kinds stand side by side in one integer, with a spare bit above each count: after
-    subtracting from a number with the spare bits set, a spare bit is gone where the result is negative.
+    The use counts of all kinds are packed into one integer, with a spare bit above each count. After
+    subtracting from a number with the spare bits set, a spare bit is clear where the result is negative.
     """
 
     def __init__(self, relaxed: Relaxation, budget: Budget) -> None:
@@ -84,11 +84,7 @@ class GuidedSearch:
             self._last[source] = edge + 1
 
     def search(self, rates: Costs, limit: int) -> FeasiblePath | Exhausted | Stopped:
-        """Look for a path, visiting at most so many labels.
-
-        Raises:
-            BudgetExceeded: the budget ran out.
-        """
+        """Look for a feasible path, visiting at most `limit` labels."""
         relaxed, spare = self._relaxed, self._spare
         to_go, goals = costs_to_go(relaxed, rates, self._budget), set(relaxed.ends)
         ways: dict[int, Sequence[Way]] = {}
@@ -115,7 +111,7 @@ class GuidedSearch:
     def _onward(
         self, label: Label, rates: Costs, to_go: Sequence[int], ways: dict[int, Sequence[Way]]
     ) -> list[tuple[int, Label]]:
-        """Return the labels behind one that may still lead to the end, with what each can still spend."""
+        """Return the successor labels that may still reach the end, with the remaining worth of each."""
         relaxed, spare, onward = self._relaxed, self._spare, []
         node, used, paid, trail = label
         for edge in range(self._first[node], self._last[node]):
@@ -148,7 +144,7 @@ class GuidedSearch:
         ]
 
     def _runs_of(self, change: int) -> Sequence[Run]:
-        """Return the runs from a state to another of which none uses a subset, shortest first."""
+        """Return the undominated runs of a change, shortest first."""
         epoch, start, goal = self._relaxed.changes[change]
         step, spare = self._relaxed.transitions.step, self._spare
         available = self._limits[epoch]

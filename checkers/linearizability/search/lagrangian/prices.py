@@ -1,7 +1,7 @@
-"""Prices on crashed calls, and what runs and whole paths cost under them.
+"""Prices on crashed calls, and the resulting costs of runs and paths.
 
-The theory stands in `lagrangian/pricing.py`. Prices are whole numbers, so that sums are exact and a
-comparison of two can stand in a certificate.
+See `lagrangian/pricing.py` for the theory. Prices are integers, so sums are exact and a certificate can
+compare them.
 """
 
 from __future__ import annotations
@@ -20,22 +20,22 @@ if TYPE_CHECKING:
     from .relaxed_graph import Relaxation
 
 Prices: TypeAlias = "Sequence[Sequence[int]]"
-"""For each group and each i: what each use pays that is made before the call behind its i-th is invoked."""
+"""For each group and each i: the price of every use made before its (i+1)-th call is invoked."""
 FAR = 1 << 60
-"""The cost of what can't be done."""
+"""The cost of an impossible step or path."""
 CHUNK = 100_000
-"""After so many edges a pass looks at its budget."""
+"""The number of edges between two budget checks."""
 WORTH = 64
-"""So many edges of a pass count as one configuration."""
+"""This many edges of a pass count as one configuration."""
 Run: TypeAlias = "tuple[int, ...]"
 """The groups whose crashed calls take effect, one after the other."""
 
 
 class Costs(NamedTuple):
-    """What things cost under some prices.
+    """The costs under one set of prices.
 
-    `units` are the costs of one use, for each group by how many of its calls were invoked; `costs` and
-    `runs` the cheapest run of each change; `worth` is the sum of each price times what it allows.
+    `units` are the costs of one use, by group and by how many of its calls were invoked. `costs` and `runs`
+    describe the cheapest run of each change. `worth` is the sum of each price times its limit.
     """
 
     units: Sequence[Sequence[int]]
@@ -70,7 +70,7 @@ def costs_under(relaxed: Relaxation, prices: Prices) -> Costs:
 
 
 def unit_costs(row: Sequence[int]) -> list[int]:
-    """Return the cost of one use by how many calls of the group were invoked: the earlier, the dearer."""
+    """Return the cost of one use by how many calls of the group were invoked; earlier uses cost more."""
     later = list(accumulate(reversed(row)))
     later.reverse()
     return [FAR, *later]
@@ -134,7 +134,7 @@ def costs_to_go(relaxed: Relaxation, rates: Costs, budget: Budget) -> Sequence[i
 
 
 def _chunks(count: int) -> Iterable[int]:
-    """Yield the sizes of the parts in which a pass over so many edges is made."""
+    """Yield the chunk sizes for a pass over `count` edges."""
     for begin in range(0, count, CHUNK):
         yield min(CHUNK, count - begin)
 
@@ -151,7 +151,7 @@ def cheapest_path(relaxed: Relaxation, found: Distances) -> tuple[int, list[int]
 
 
 def violation(relaxed: Relaxation, path: Iterable[int], runs: Sequence[Run]) -> list[list[int]]:
-    """Return by how much a path exceeds what each price allows (at most zero everywhere: it is real)."""
+    """Return by how much a path exceeds each limit. It is feasible if no excess is positive."""
     uses = [[0] * (len(group.calls) + 1) for group in relaxed.groups]
     for edge in path:
         change = relaxed.change_of[edge]
@@ -162,7 +162,7 @@ def violation(relaxed: Relaxation, path: Iterable[int], runs: Sequence[Run]) -> 
 
 
 def write_out(relaxed: Relaxation, path: Iterable[tuple[int, Run]]) -> list[int]:
-    """Return the linearization that a path (edges and their runs) stands for, which keeps all limits.
+    """Return the linearization of a feasible path, given as edges and their runs.
 
     The i-th use of a kind is its i-th invoked call.
     """

@@ -1,50 +1,49 @@
-"""Decides keys with many crashed calls: prices on them refute the key or lead to a linearization.
+"""Decides keys with many crashed calls by pricing those calls (Lagrangian relaxation).
 
-What makes the exact walk explode is counting: which crashed calls were used so far. So let crashed calls be
-used without limit (`lagrangian/relaxed_graph.py`), but for a price.
+The exact walk explodes because it tracks which crashed calls were used. Here they may be used any number of
+times (`lagrangian/relaxed_graph.py`), but each use has a price.
 
-*Supply.* Let k be a kind of which m crashed calls were invoked. In a linearization the calls of kind k that
-take effect before the (j+1)-th of them is invoked are among the first j: at most j uses are so early, for
-j = 1, ..., m (where j = m counts all uses). Time here is the step in which a walk that linearizes as late as
-possible takes a call in: the step of the first return, of this call or of one behind it in the
-linearization. The calls from there on return in that step or later, so a crashed call among them was
-invoked before that return. Hence in a step by which a calls of kind k were invoked, a use of k counts
-towards the limits j = a, ..., m, and there is none if a = 0. These limits are all that distinguishes a path
-of the relaxed graph from a linearization: give the i-th use of k its i-th invoked call.
+*Supply.* Let k be a kind of which m crashed calls were invoked. In a linearization, the calls of kind k that
+take effect before the (j+1)-th of them is invoked are among the first j. So there are at most j such early
+uses, for j = 1, ..., m (where j = m counts all uses). The time of a use is the step in which a walk that
+linearizes as late as possible takes the call: the step of the first return of this call or of a later one in
+the linearization. The calls from there on return in that step or later, so a crashed call among them was
+invoked before that return. Hence in a step by which a calls of kind k were invoked, a use of k counts towards
+the limits j = a, ..., m, and there is no use if a = 0. A path of the relaxed graph that keeps these limits is
+a linearization: assign the i-th use of k to its i-th invoked call.
 
-*Prices.* Put a price p(k, j) >= 0 on each limit. A use of k in a step by which a were invoked costs
-c(k, a) = p(k, a) + ... + p(k, m). Sum over the uses of a linearization: each limit j is paid by at most j
-uses, so the whole costs at most the *worth* W, the sum of all j * p(k, j) (weak duality). So **if the
-cheapest path costs more than W, there is no linearization**, and the prices prove it.
+*Prices.* Put a price p(k, j) >= 0 on each limit. A use of k in a step by which a were invoked costs c(k, a) =
+p(k, a) + ... + p(k, m). In a linearization at most j uses pay for limit j, so its total cost is at most the
+*worth* W, the sum of all j * p(k, j) (weak duality). So **if the cheapest path costs more than W, there is no
+linearization**, and the prices prove it.
 
-*One price a call.* The proof can be put more simply. Let the i-th call of kind k cost c(k, i), which falls
-with i, as an older call can stand wherever a younger one can. A use costs as much as the cheapest call of its
-kind that was invoked; a linearization takes each call once at most, and so pays at most the sum of all
-prices, which is W again. Certificates and `Refutation.prices` hold these.
+*One price per call.* The proof has a simpler form. Let the i-th call of kind k cost c(k, i), which falls with
+i, as an older call can replace a younger one. A use costs as much as the cheapest invoked call of its kind. A
+linearization takes each call at most once, and so pays at most the sum of all prices, which is W again.
+Certificates and `Refutation.prices` hold these prices.
 
-*Cheapest paths are found in the relaxed graph*, since each of its prunings leads from a linearization to a
-path that costs no more:
+*The relaxed graph contains a cheapest path*, since each of its prunings turns a linearization into a path
+that costs no more:
 
-- Taking a call in later never costs more, as c(k, a) falls with a. So the walk may linearize as late as
+- Taking a call later never costs more, as c(k, a) falls with a. So the walk may linearize as late as
   possible.
-- An observer moved forward, to where it is open and legal, leaves the state as it is for all others. Calls
-  between there and its old place now have one call less behind them, so their step is the same or later.
+- Moving an observer forward, to where it is open and legal, changes no state. Calls between there and its old
+  place now have one call less after them, so their step is the same or later.
 - A run of crashed calls goes directly before a completed call that is illegal without it, or leads to
-  another state. A run that isn't demanded can be taken out, which saves what it cost.
-- Of the runs from a state to another the cheapest is enough: the path behind them is the same.
-- Two ways to one configuration: what follows is the same, and costs the same.
-- Kinds are merged (`canonical_kinds`) only where calls do the same for all that anyone observes.
+  another state. A run that isn't demanded can be removed, which saves its cost.
+- Of the runs between two states the cheapest is enough: the rest of the path is the same.
+- Two paths to one configuration have the same continuations at the same cost.
+- Kinds are merged (`canonical_kinds`) only if no call can observe a difference.
 
-*The prefix.* All this holds for the history up to any return, with the calls that were invoked by then. The
-first return up to which the cheapest path costs too much is the cut.
+*Prefixes.* All this holds for the history up to any return, with the calls invoked by then. The cut is the
+first return up to which the cheapest path costs too much.
 
-*Updating prices.* If the cheapest path keeps all limits, it is a linearization. If not, prices rise where it
-exceeded them and fall where it left something over (`lagrangian/subgradient.py`: Lagrangian relaxation, Held
-& Karp 1971). Paths that keep the limits only on average can leave a gap, where no prices refute and no
-cheapest path fits. So every few rounds an exact search looks for a path, guided and bounded by prices
-(`lagrangian/bounded_search.py`, the classic way to find constrained shortest paths: Handler & Zang 1980). Its
-limit grows, so that it ends by itself: the algorithm decides every key for which the relaxed graph can be
-built.
+*Updating prices.* If the cheapest path keeps all limits, it is a linearization. If not, prices rise on the
+limits that it exceeded and fall on those with slack (`lagrangian/subgradient.py`; Held & Karp 1971). Paths
+that keep the limits only on average can leave a duality gap, where no prices refute and no cheapest path is
+feasible. So every few rounds an exact search looks for a path, guided and bounded by prices
+(`lagrangian/bounded_search.py`, the classic method for constrained shortest paths: Handler & Zang 1980). Its
+limit grows until it finishes, so the algorithm decides every key whose relaxed graph can be built.
 """
 
 from __future__ import annotations
@@ -79,17 +78,17 @@ if TYPE_CHECKING:
     from .relaxed_graph import Layer
 
 SEARCH_EVERY = 6
-"""A guided search after so many rounds."""
+"""The number of rounds between guided searches."""
 FIRST_LIMIT = 4
-"""The first guided search may visit so many labels for each return."""
+"""The first guided search may visit this many labels per return."""
 LAST_ROUNDS = 60
-"""So many rounds more to find prices as the proof, where a guided search has refuted the key."""
+"""Extra rounds spent looking for prices as a proof after a guided search has refuted the key."""
 COARSE = (1, 2, 3, 5, 10, 20, 50, 100, 1000, RESOLUTION)
-"""The largest price becomes the first of these that still proves enough: small numbers are easier to read."""
+"""For readability, the largest price is scaled to the first of these that still refutes the key."""
 
 
 def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Outcome:
-    """Decide one key, or say how far the prices came within the budget.
+    """Decide one key, or report how far pricing got within the budget.
 
     Raises:
         ModelError: the model contradicts itself.
@@ -119,11 +118,7 @@ class Pricing:
         self.rounds = 0
 
     def decide(self, relaxed: Relaxation) -> Outcome:
-        """Raise and lower prices until the key is decided.
-
-        Raises:
-            BudgetExceeded: the budget ran out.
-        """
+        """Raise and lower prices until the key is decided."""
         if relaxed.stuck is not None:
             return _unlimited(relaxed, relaxed.stuck)
         updates = PriceUpdates([len(group.calls) for group in relaxed.groups])
@@ -183,7 +178,7 @@ def _rounded(prices: Prices, largest: int) -> Prices:
 
 
 def _first_return_refuted(relaxed: Relaxation, prices: Prices) -> Refutation:
-    """Return the refutation at the first return up to which the cheapest path costs more than there is."""
+    """Return the refutation at the first return up to which the cheapest path exceeds the worth."""
     rates = costs_under(relaxed, prices)
     best = [FAR] * len(relaxed.state_of)
     best[0] = 0

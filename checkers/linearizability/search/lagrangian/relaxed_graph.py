@@ -1,17 +1,17 @@
 """The configuration graph of a key whose crashed calls may take effect any number of times.
 
-Without counts of crashed calls a configuration is small: the state, and which open completed calls are in.
-So the whole graph fits into memory where the exact walk, which has a configuration for every way to have
-used crashed calls, explodes. It is a relaxation: each linearization of the key is a path through it (the
-argument is that of `search/configuration_graph.py`, prunings 1, 5 and 6, which count nothing). If no path
-passes some return, the key is refuted, however often each crashed call took effect. Otherwise the graph is
-built once and walked many times, under ever other prices (`lagrangian/pricing.py`).
+Without counts of crashed calls, a configuration is just the state and the open calls that are linearized. So
+the whole graph fits into memory where the exact walk, which has a configuration for every combination of used
+crashed calls, explodes. It is a relaxation: each linearization of the key is a path through it (by prunings
+1, 5 and 6 of `search/configuration_graph.py`, which don't depend on counts). If no path passes some return,
+the key is refuted, however often each crashed call took effect. Otherwise the graph is built once and walked
+many times under changing prices (`lagrangian/pricing.py`).
 
-A *step* is what happens up to one return: the calls invoked before it are open. An edge linearizes open
-calls: either the pure observers that its state allows, or one call, perhaps behind a run of crashed calls
-that leads to another state. What the run costs depends on where it leads from and to and on which crashed
-calls had been invoked: its *change*, of which there are few. Edges stand in the order in which any walk needs
-them: all edges into a node stand before all edges out of it, and those out of it stand together.
+A *step* covers the time up to one return; the calls invoked before that are open. An edge linearizes open
+calls: either the pure observers that its state allows, or one call, optionally after a run of crashed calls
+that leads to another state. The cost of the run depends only on its *change*: its start and end states and
+the crashed calls invoked so far. There are few changes. Edges are stored in topological order: all edges into
+a node precede all edges out of it, and those out of it are contiguous.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ if TYPE_CHECKING:
 MOST_STATES = 64
 """A key with more states is left to the exact walk: runs between all of them would cost too much."""
 MOST_EDGES = 4_000_000
-"""So many edges take about 150 MB; 10,000 operations of 10 clients have 1.5 to 3 million."""
+"""This many edges take about 150 MB; 10,000 operations of 10 clients have 1.5 to 3 million."""
 MOST_OPEN = 60
-"""So many calls may be open at a time: which of them an edge linearizes has to fit into 64 bits."""
+"""The maximum number of open calls: the set that an edge linearizes must fit into 64 bits."""
 NO_RUN = 0
 """The change of an edge without crashed calls."""
 
@@ -44,7 +44,7 @@ STAYS = (1 << 31) - 1
 
 
 class TooLargeError(Exception):
-    """The graph is not to be built; the message says what there is too much of."""
+    """The graph would be too large; the message names the exceeded quantity."""
 
 
 class Group(NamedTuple):
@@ -78,10 +78,10 @@ class Layer(NamedTuple):
 
 @dataclass(slots=True)
 class Relaxation:
-    """The graph. Node 0 is the beginning; `ends` are the nodes behind the last return (or before `stuck`).
+    """The relaxed graph. Node 0 is the start; `ends` are the nodes after the last return passed.
 
-    `epochs` tell how many calls of each group had been invoked, in the steps that have their number. A node
-    has a state, and a step in which it is left (`STAYS`: none), whether or not any edge leads on.
+    `epochs` holds, for each epoch, how many calls of each group had been invoked. Each node has a state and
+    the step in which it is left (`STAYS`: none), whether or not it has outgoing edges.
     """
 
     groups: Sequence[Group]
@@ -194,7 +194,7 @@ class _Builder:
             self._reach.clear()
 
     def _pass(self, alive: Mapping[int, int], wanted: int) -> dict[int, int]:
-        """Extend the living configurations until the wanted call is in; return those that have it."""
+        """Extend the live configurations until they contain the wanted call; return those that do."""
         width, full = self._width, (1 << self._width) - 1
         number, left = len(self._relaxed.steps), self._relaxed.left
         survivors: dict[int, int] = {}

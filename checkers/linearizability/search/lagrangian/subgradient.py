@@ -1,17 +1,16 @@
-"""Updates prices by two subgradient rules, from paths that used more crashed calls than there are.
+"""Updates prices by two subgradient rules, from paths that used more crashed calls than exist.
 
-Each path gives a *cut*: by how much it exceeds what each price allows. Prices that refute the key make
-every cut, weighted with them, positive; by scaling them, at least 1. So sought is a point with no negative
-coordinate on the right side of all cuts, of which one learns by falling on the wrong side.
+Each path yields a *cut*: the vector of its excess over each limit. Prices that refute the key have a positive
+dot product with every cut, and after scaling, at least 1. So the goal is a non-negative point that satisfies
+all cuts, and cuts are discovered by violating them.
 
-- *Projection* goes to the nearest point on the right side of one cut after the other, through all cuts met
-  so far (Agmon 1954; Motzkin & Schoenberg 1954). Where refuting prices exist, it finds some in few walks.
-- *Polyak's rule* (1969) does so with the newest cut only. Where none exist it roams about good prices, and
-  its running mean is a good guide for a search (`lagrangian/bounded_search.py`).
+- *Projection* projects the point onto each known cut in turn (Agmon 1954; Motzkin & Schoenberg 1954). If
+  refuting prices exist, it finds some in few walks.
+- *Polyak's rule* (1969) projects onto the newest cut only. If no refuting prices exist, it oscillates around
+  good ones, and its running mean is a good guide for a search (`lagrangian/bounded_search.py`).
 
-Both begin with a small price on everything, so that the first path uses few crashed calls, and early ones
-fewest. Coordinates are scaled by the number of calls allowed, since a price that allows j is exceeded by
-numbers of about the order of j.
+Both start with a small price on everything, so that the first path uses few crashed calls, especially early
+on. Coordinates are scaled by their limit, since the excess over a limit j is of the order of j.
 """
 
 from __future__ import annotations
@@ -25,14 +24,14 @@ if TYPE_CHECKING:
     from .prices import Prices
 
 MARGIN = 1.0
-"""How far on its right side a cut wants the prices to be."""
+"""The dot product with the prices that satisfies a cut."""
 CLOSE = 1e-3
 SWEEPS = 4
-"""So many times a projection goes through all cuts before the next walk."""
+"""The number of projection sweeps over all cuts between two walks."""
 KEPT = 60
-"""So many cuts are remembered."""
+"""The number of cuts remembered."""
 MEMORY = 0.9
-"""How much of the running mean stays as one more point is added."""
+"""The weight of the old running mean when a point is added."""
 SMALL = 1e-3
 RESOLUTION = 10_000
 """The largest price, as a whole number."""
@@ -54,7 +53,7 @@ class PriceUpdates:
         self.mean = list(self.projected)
 
     def learn(self, exceeded: Sequence[Sequence[int]]) -> None:
-        """Take in a path by how much it exceeds, and move both points."""
+        """Add the cut of a path, given its excess over each limit, and move both points."""
         flat = [float(excess) for row in exceeded for excess in row]
         cut = _Cut(list(map(mul, flat, self._scale)))
         self._cuts = [cut, *self._cuts[: KEPT - 1]]
@@ -78,7 +77,7 @@ class PriceUpdates:
 
 
 def _project(point: list[float], cut: _Cut) -> list[float]:
-    """Return the point moved to the right side of a cut, or the point itself if it is there."""
+    """Return the point projected onto a cut, or the point itself if it satisfies the cut."""
     missing = MARGIN - sum(map(mul, cut.excess, point))
     if missing <= CLOSE:
         return point
