@@ -1,1 +1,1 @@
-"""Which commit of a system brought a failure that a replay file shows, even if it shows only sometimes."""
+"""Probabilistic bisection: finds the commit that introduced a replay file's failure, even a flaky one."""

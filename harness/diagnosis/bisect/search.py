@@ -1,7 +1,7 @@
-"""The search for the commit that brought a failure: run the revision that tells most, and think again.
+"""The bisection loop: runs the most informative revision, updates the probabilities, and repeats.
 
-It begins with the bad revision, where it learns how often runs fail. In each other revision, runs that failed
-elsewhere come first: where the code in between changed nothing that matters, one of them settles it at once.
+It begins with the bad revision, to measure the failure rate. In every other revision, runs that failed
+elsewhere come first. If nothing relevant changed in between, one of them fails at once.
 """
 
 from __future__ import annotations
@@ -28,25 +28,25 @@ if TYPE_CHECKING:
 
 DEFAULT_TIME = 600.0
 SURE = 0.99
-"""How likely a commit has to be before it is named."""
+"""Probability that a commit must reach before it is named."""
 FAILURES = 5
 """Failures of the bad revision from which the rate is learnt."""
 PATIENCE = 0.25
-"""The share of the time that they may take."""
+"""Share of the time limit for measuring that rate."""
 NEAR = 8
 """Runs near the replay, before drawn ones."""
 LEAST_RUNS = 50
-"""Runs of a revision at a time, at least: to start with one takes as long."""
+"""Minimum runs of a revision at a time. Switching to a revision takes about as long."""
 UNLIKELY = 0.001
-"""Commits that are less likely than this to have brought it aren't told of."""
+"""Commits with a lower probability are not reported."""
 KNOWN = 6
-"""Runs that failed elsewhere, of those that are tried first."""
+"""Maximum number of runs that failed elsewhere and are tried first."""
 REFUSED = 3
-"""Runs that could not be carried out before a revision counts as one that can't be run."""
+"""Number of runs that could not be carried out, after which a revision counts as broken."""
 
 
 class Tested(NamedTuple):
-    """What runs of a revision showed; `reason` says why there were none."""
+    """The results for one revision. `reason` explains why it could not be run."""
 
     commit: str
     runs: int = 0
@@ -56,25 +56,25 @@ class Tested(NamedTuple):
 
 @dataclass(frozen=True)
 class Answer:
-    """What a search came to."""
+    """The result of a bisection."""
 
     suspects: tuple[tuple[str, float], ...]
-    """The commits that may have brought it, with how likely that is; the most likely first."""
+    """The commits that may have introduced the failure, with their probabilities, most likely first."""
     good: str
-    """Among the suspects, it stands for all that is older."""
+    """The good revision. As a suspect, it represents all older commits."""
     of: int
     """How many commits there were."""
     tested: tuple[Tested, ...]
     """The revisions that were run, the oldest first."""
     rate: float
-    """How often runs fail where the failure is."""
+    """The failure rate in revisions that have the bug."""
     seconds: float
     replay: Replay | None
-    """A run that fails with the commit and not before it; None is the given one."""
+    """A run that fails with the commit and not before it. None means the given replay."""
 
     @property
     def commit(self) -> str | None:
-        """The commit that brought it, if that is sure enough."""
+        """The commit that introduced the failure, if its probability is high enough."""
         first, chance = self.suspects[0]
         return first if chance >= SURE and first != self.good else None
 
@@ -89,14 +89,14 @@ def find_commit(
     interrupted: Callable[[], bool] = lambda: False,
     progress: Callable[[int, int, float], object] = lambda _runs, _left, _seconds: None,
 ) -> Answer:
-    """Find the commit that brought a failure, within so many seconds.
+    """Find the commit that introduced a failure, within `seconds`.
 
     `wanted` are IDs of findings or kinds of violations. If the replay itself shows one of these kinds in the
-    bad revision, what is looked for is that very finding.
-    `progress` is told the number of runs, how many commits are still likely, and the seconds.
+    bad revision, only that finding counts. `progress` gets the number of runs, the number of commits that
+    are still likely, and the elapsed seconds.
 
     Raises:
-        UsageError: the last of the suspects doesn't show it, or it came more than once.
+        UsageError: the bad revision doesn't show the failure, or it was introduced more than once.
     """
     search = _Search(
         trials,
@@ -112,7 +112,7 @@ def find_commit(
 
 
 class _Search:
-    """What was seen, and the runs that are made to see more. Revisions go by their places in `suspects`."""
+    """The state of a bisection. Revisions are identified by their index in `suspects`."""
 
     def __init__(
         self,
@@ -167,10 +167,10 @@ class _Search:
             )
 
     def narrow_down(self) -> int:
-        """Run revisions until one commit is sure enough or the time is over; return the most likely one.
+        """Run revisions until one commit is likely enough or time is up, and return the likeliest.
 
         Raises:
-            UsageError: no single commit can have brought it.
+            UsageError: no single commit can have introduced the failure.
         """
         while True:
             chances = self._suspects.chances()
@@ -191,7 +191,7 @@ class _Search:
             self._run(place, partial(self._enough, place, runs))
 
     def _enough(self, place: int, runs: int, _failed: int, passed: int) -> bool:
-        """Tell whether to leave a revision: not for itself, since processes take seconds to start."""
+        """Return whether to switch to another revision. Switching is slow: processes must start."""
         if self._over():
             return True
         if passed < runs or (passed - runs) % LEAST_RUNS:
@@ -200,7 +200,6 @@ class _Search:
         return max(suspects.chances()) >= SURE or suspects.telling(runs, without=self._broken) != place
 
     def answer(self, best: int) -> Answer:
-        """Return what is known by now."""
         chances, ids = self._suspects.chances(), self._suspects.ids
         likely = sorted(
             (place for place in range(len(ids)) if chances[place] >= UNLIKELY),
@@ -228,9 +227,9 @@ class _Search:
         return min((number for number, failed in self._seen[place].items() if failed), default=None)
 
     def _unconfirmed(self, best: int) -> int | None:
-        """Return what to run before a commit is named: itself, or the one before it; None if that was done.
+        """Return the commit or its parent if it must still be run before the commit is named.
 
-        One and the same run has to fail with the commit and to pass without it, for people to see.
+        As evidence for the user, the same run has to fail with the commit and pass without it.
         """
         before, number = self._suspects.before[best], self._failing(best)
         if best == 0 or best in self._broken:

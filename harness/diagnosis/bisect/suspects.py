@@ -1,14 +1,13 @@
-"""Which commit brought a failure, by what runs of some revisions showed: Bayes' rule.
+"""The Bayesian model of bisection: the probability that each commit introduced a failure.
 
-A run that fails is proof: the failure is in that revision, so one of the commits that it contains brought it.
-A run that passes is a hint, and how strong a one depends on how often the failure shows where it is. Nobody
-knows that rate, so it is learnt from the same runs: all revisions that have the failure are taken to share
-it, whatever it is (a Beta prior), which leaves for each commit
+A failing run proves that its revision contains the culprit. A passing run is only evidence, whose strength
+depends on the failure rate. That rate is unknown, so it is learnt from the same runs: all revisions with the
+bug are assumed to share one rate, with a Beta prior. For each commit this gives
 
-    P(what was seen | this one brought it) = B(failed + 1/2, passed + 1/2)
+    P(observations | this commit is the culprit) = B(failed + 1/2, passed + 1/2)
 
-where `passed` counts the runs of revisions that contain the commit; or 0, if one without it failed. Commits
-need not lie in a line: what counts is which revision contains which.
+where `passed` counts the runs of revisions that contain the commit, or 0 if a revision without it failed.
+The history need not be linear, since only containment matters.
 """
 
 from __future__ import annotations
@@ -20,11 +19,11 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
 OLDER = 0.02
-"""How likely it is beforehand that the good revision has the failure as well, and nobody noticed."""
+"""Prior probability that the good revision has the failure too."""
 HALF = 0.5
 """Jeffreys' prior of a rate."""
 DOUBT = 0.5
-"""What a run that passes counts in another than the bad revision: the failure may be rarer in older code."""
+"""Weight of a passing run outside the bad revision, since the failure may be rarer in older code."""
 
 
 class Commit(NamedTuple):
@@ -35,9 +34,9 @@ class Commit(NamedTuple):
 
 
 class Suspects:
-    """The commits between a good revision and a bad one. Revisions go by their place in the list.
+    """The commits between a good revision and a bad one, identified by their index (place).
 
-    Place 0 is the good revision, which stands for all that is older.
+    Place 0 is the good revision, which represents all older commits.
     """
 
     def __init__(self, good: str, commits: Sequence[Commit]) -> None:
@@ -59,7 +58,7 @@ class Suspects:
         """The place of the first parent of each."""
 
     def saw(self, place: int, *, fails: bool, by_chance: bool) -> None:
-        """Take in a run of a revision. Only one that was chosen by chance says something about the rate."""
+        """Record a run of a revision. Only randomly drawn runs inform the failure rate."""
         if fails:
             self._possible &= self._contains[place]
             self._failed += by_chance
@@ -69,14 +68,14 @@ class Suspects:
 
     @property
     def rate(self) -> float:
-        """How often runs fail where the failure is, as far as is known."""
+        """The estimated failure rate in revisions that have the bug."""
         likely = sum(passed * chance for passed, chance in zip(self._passed, self.chances(), strict=True))
         return (self._failed + HALF) / (self._failed + likely + 2 * HALF)
 
     def chances(self) -> list[float]:
-        """Return how likely each is to have brought the failure; they add up to 1.
+        """Return each commit's probability of being the culprit. They add up to 1.
 
-        All are 0 if what was seen contradicts itself: it came more than once.
+        All are 0 if the observations are contradictory, which means that the failure was introduced twice.
         """
         logs = {
             place: lgamma(self._passed[place] + HALF) - lgamma(self._failed + self._passed[place] + 2 * HALF)
@@ -88,9 +87,9 @@ class Suspects:
         return [weights.get(place, 0.0) / total for place in range(len(self.ids))]
 
     def telling(self, runs: int, without: Collection[int] = ()) -> int | None:
-        """Return the revision of which so many runs tell most; None if none tells anything.
+        """Return the revision for which `runs` runs are most informative, or None if none is.
 
-        That is the information that "one of them fails" has about the commit, in expectation.
+        This maximises the mutual information between the culprit and the event that one of the runs fails.
         """
         shows = 1 - (1 - self.rate) ** runs
         chances = self.chances()

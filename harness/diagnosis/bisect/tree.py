@@ -1,8 +1,8 @@
-"""The code of other revisions: a working tree of its own, in a temporary folder, and a case that runs in it.
+"""A temporary Git worktree in which a case runs against other revisions.
 
-The user's files stay as they are. What a case names by file is looked for in the tree, and so is what its
-code imports from the same repository. A module that comes from the user's own files all the same would be the
-same in all revisions, and is refused.
+The user's files are not touched. Files that a case references, and their imports from the same repository,
+are loaded from the worktree. A module that still comes from the user's own checkout would be the same in all
+revisions, so it is refused.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     from ...runner.spec import RunSpec
 
 MOST = 3_000
-"""Commits that can be told apart."""
+"""Maximum number of commits in a bisection."""
 CHECKOUT = ("-c", "core.hooksPath=/dev/null", "-c", "advice.detachedHead=false")
-"""Options of Git for a tree that nobody works in."""
+"""Git options that turn off hooks and advice in the temporary worktree."""
 
 
 @dataclass(frozen=True)
@@ -46,11 +46,7 @@ class Tree:
     """Where its code imports from: `sys.path`, with what belongs to the repository moved into the tree."""
 
     def check_out(self, commit: str) -> None:
-        """Have the files of a commit in the tree, and no others.
-
-        Raises:
-            UsageError: Git refuses; the sentence has its words.
-        """
+        """Check out a commit, and remove all other files."""
         git(self.path, *CHECKOUT, "checkout", "--quiet", "--force", "--detach", commit)
         git(self.path, "clean", "--quiet", "--force", "--force", "-d", "-x")
 
@@ -61,7 +57,7 @@ class Tree:
     def use(self) -> None:
         """Let this process import from the tree what it would import from the repository."""
         sys.path[:] = self.imports
-        # Revisions follow each other within a second, and a compiled file is told from another by seconds.
+        # Checkouts follow each other within a second, and cached bytecode has timestamps in seconds.
         sys.dont_write_bytecode = True
 
     def check(self, resolved: Resolved) -> None:
@@ -86,10 +82,10 @@ class Tree:
 
 @contextmanager
 def other_revisions(case: RunSpec) -> Iterator[tuple[Tree, RunSpec]]:
-    """Have a working tree of the repository that a case's system lies in, and the case moved into it.
+    """Yield a worktree of the repository of a case's system, and the case with references into it.
 
     Raises:
-        UsageError: the system is part of splitbrain, or lies in no repository; or nobody allowed its code.
+        UsageError: the system is part of splitbrain or of no repository, or its code is not allowed.
     """
     top = repository_of(case)
     with tempfile.TemporaryDirectory(prefix="splitbrain-bisect-") as folder:
@@ -104,16 +100,16 @@ def other_revisions(case: RunSpec) -> Iterator[tuple[Tree, RunSpec]]:
 
 
 def _moved(path: Path, top: Path, tree: Path) -> Path:
-    """Return where a file or folder of a repository is in its other tree; what isn't there stays."""
+    """Return the corresponding path in the other tree, or the path itself if none exists."""
     there = tree / path.relative_to(top) if path.is_relative_to(top) else path
     return there if there.exists() else path
 
 
 def repository_of(case: RunSpec) -> Path:
-    """Return the top folder of the repository with the code of a case's system, which is not loaded.
+    """Return the root of the repository of a case's system, without loading the system.
 
     Raises:
-        UsageError: the system is part of splitbrain, or lies in no repository; or nobody allowed its code.
+        UsageError: the system is part of splitbrain or of no repository, or its code is not allowed.
     """
     file = _file_of(case.system)
     if file is None or file.is_relative_to(Path(__file__).parents[2]):
@@ -143,11 +139,7 @@ def _file_of(system: str) -> Path | None:
 
 
 def commit_of(top: Path, revision: str) -> str:
-    """Return the whole name of a revision's commit.
-
-    Raises:
-        UsageError: there is none.
-    """
+    """Return the full hash of a revision's commit, or raise `UsageError`."""
     try:
         return git(top, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{revision}^{{commit}}")
     except UsageError as error:

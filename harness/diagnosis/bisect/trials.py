@@ -1,11 +1,11 @@
-"""Runs of one revision that may show what a replay file shows.
+"""The numbered runs that test one revision for a replay file's failure.
 
-Number 0 is the very same. Even numbers are *near* it: operations and faults move a little, network, disks and
-nodes draw anew. They fail often where the code is nearly the same, and may never fail where another change
-made the run take another course. So a failure of them is proof, and that they pass says nothing.
+Number 0 is the replay itself. Even numbers are *near* it: operations and faults move a little, and network,
+disks and nodes get new randomness. They fail often if the code is nearly the same, but may never fail after
+an unrelated change alters the run. So their failure is proof, while their passing is no evidence.
 
-Odd numbers are *drawn* as `explore` draws them. How often these fail depends little on what else was changed:
-where enough of them pass, the failure isn't.
+Odd numbers are *drawn* as `explore` draws them. Their failure rate depends little on unrelated changes, so
+enough passes show that the bug is absent.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ EXTRA_SECONDS = 1.0
 
 
 class Shown(NamedTuple):
-    """What a run showed: its finding, and its kinds of violation; or why there was no run."""
+    """The finding and kinds of violation of a run, or the reason why it could not be run."""
 
     finding: str = ""
     kinds: tuple[str, ...] = ()
@@ -73,7 +73,7 @@ class Trials:
                 else:
                     check_case(case, needed)
                 outcome = simulate(case, needed)
-            except UsageError:  # one that is near the replay, and that the cluster can't have
+            except UsageError:  # a neighbour of the replay that is invalid for the cluster
                 return Shown()
             except HarnessError as error:
                 return Shown(reason=str(error))
@@ -96,14 +96,14 @@ class Trials:
         return near(case, number)
 
     def space(self) -> Space:
-        """Return what is drawn from: all runs of the system under the workload of the replay."""
+        """Return the search space of the system under the replay's workload."""
         limits = Limits(workload=self.case.workload, promises=self.case.promises)
         return surveyed(self.case.system, self.case.bugs, limits)
 
 
 @dataclass(frozen=True)
 class Recording:
-    """The same runs, to be kept."""
+    """The worker task that records the same runs as replays."""
 
     trials: Trials
 
@@ -114,5 +114,5 @@ class Recording:
 
 
 def is_drawn(number: int) -> bool:
-    """Tell whether the run of a number has nothing to do with the replay."""
+    """Return whether the run with this number is drawn independently of the replay."""
     return number % 2 == 1

@@ -1,1 +1,1 @@
-"""When a simulated run's failure became inevitable: the same beginning, with other luck from there on."""
+"""Causality analysis: finds when a failure became inevitable by rerunning prefixes with new randomness."""

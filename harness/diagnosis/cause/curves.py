@@ -1,8 +1,8 @@
-"""Which share of a run's futures fails, by the step after which they differ, and where that rises for good.
+"""The share of a run's futures that fail, by branching step, and the lasting rises of that curve.
 
-A share may fall again: a client that asks while a leader is cut off is in danger until it is answered. What
-decided the run is a rise that lasts. So the measured shares are fitted by the nearest curve that never falls
-(isotonic regression), which at the same time smooths the chance in few tries, and its largest steps count.
+A share may fall again: a client that asks while a leader is cut off is at risk only until it is answered.
+Only a lasting rise decides the run. So the measured shares are fitted by the nearest non-decreasing curve
+(isotonic regression), which also smooths sampling noise, and its largest steps are reported.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 COARSE = 16
-"""Into so many stretches a run is divided at first."""
+"""Number of intervals into which a run is first divided."""
 TRIES = 4
 """Futures from a step at a time."""
 MOST = 4 * TRIES
-"""Futures from a step at most: the share is known to within a fifth or so then."""
+"""Maximum futures from one step, which gives the share to within about a fifth."""
 LEAST_RISE = 0.1
-"""A smaller rise is chance."""
+"""A smaller rise is noise."""
 
 
 class Share(NamedTuple):
@@ -38,7 +38,7 @@ class Share(NamedTuple):
 
 
 class Rise(NamedTuple):
-    """Between two steps the share rises by so much, and doesn't fall back."""
+    """A lasting rise of the share between two steps."""
 
     before: int
     after: int
@@ -55,7 +55,7 @@ class Curve:
     _asked: dict[int, int] = field(default_factory=dict)
 
     def add(self, step: int, *, fails: bool) -> None:
-        """Take in how a future ended."""
+        """Record the result of a future."""
         self._tried[step] = self._tried.get(step, 0) + 1
         self._failed[step] = self._failed.get(step, 0) + fails
 
@@ -75,9 +75,9 @@ class Curve:
         return sorted(found, key=lambda rise: (-rise.by, rise.before))
 
     def ask(self, rises: int) -> int | None:
-        """Return the step from which `TRIES` more futures tell most; None if so many rises are placed.
+        """Return the step to try `TRIES` more futures from, or None once `rises` rises are located.
 
-        First the whole run coarsely, then the middles of the largest rises, then their ends again.
+        It samples the whole run coarsely, then the middles of the largest rises, then their ends again.
         """
         for part in range(COARSE + 1):
             step = round(part * self.last / COARSE)

@@ -1,4 +1,4 @@
-"""Which lines of a system's own code each step of a simulated run executed."""
+"""Traces the lines of a system's own code that each step of a simulated run executes."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ class HandledEvent(NamedTuple):
 
 @cache
 def is_own(module: str) -> bool:
-    """Tell whether a module belongs to the system under test."""
+    """Return whether a module belongs to the system under test."""
     return module.partition(".")[0] not in sys.stdlib_module_names and not FRAMEWORK.match(module)
 
 

@@ -1,13 +1,13 @@
-"""Other futures for a run: the same up to a moment, and other luck from there on.
+"""Alternative futures of a run: identical up to a moment, with new randomness from there on.
 
-What is luck in a run is all that its system did not decide: how long messages and syncs take, which numbers
-nodes draw, when clients ask, when faults strike and whether they do. Values, keys and targets stay: a future
-holds the same things in another order, which is what makes it comparable. "Inevitable" can mean three
-things, so there are three kinds of luck:
+The randomness is everything that the system does not decide: message and sync latencies, the nodes' random
+numbers, the times of client requests, and whether and when faults strike. Values, keys and targets are kept,
+so that a future has the same events in another order and is comparable. "Inevitable" can mean three things,
+so there are three continuations:
 
-    same      it goes on like this: what had not begun comes at other times, or not at all
-    good      nothing more breaks: faults that are on end, and none begins; operations come at other times
-    silence   as good, but nodes get only what is under way from each other: what fails is done already
+    same      events that had not begun happen at other times, or not at all
+    good      active faults end and no new one begins; operations happen at other times
+    silence   as good, but only messages already in flight reach other nodes, so a failure is already decided
 """
 
 from __future__ import annotations
@@ -36,11 +36,11 @@ Continuation: TypeAlias = Literal["same", "good", "silence"]
 KINDS: tuple[Continuation, ...] = ("same", "good", "silence")
 
 COMES = 0.5
-"""How often something that had not begun comes at all, where luck is the same."""
+"""Probability that an event that had not begun happens at all, in a "same" future."""
 SHORTEST = 0.5
-"""Seconds that a future has at least: an election takes that long."""
+"""Minimum length of a future in seconds, enough for an election."""
 LATER = 3
-"""A crash point or a trigger moves by fewer than so many effects of its name."""
+"""A crash point or trigger is postponed by fewer than this many matching effects."""
 
 
 def future(case: RunSpec, outcome: Outcome, moment: int, continuation: Continuation, number: int) -> RunSpec:
@@ -100,7 +100,7 @@ def _moved(fault: PlannedFault, these: Draws, instant: float) -> PlannedFault:
 def another_chance(
     case: RunSpec, step: int, continuation: Continuation, number: int
 ) -> Callable[[SimulatedCluster], None]:
-    """Return what prepares a cluster so that luck is another one once it has taken so many steps."""
+    """Return a `prepare` callback that switches a cluster to new randomness after `step` steps."""
     environment = natural(case.environment)
 
     def turn(world: SimulatedCluster) -> None:
@@ -112,7 +112,7 @@ def another_chance(
 
 
 def natural(environment: Environment) -> Environment:
-    """Return the environment, or, where it has no chance in it, one of the sort that a rack has."""
+    """Return the environment, with the usual network and disks if it has no jitter."""
     if environment.network.spread or environment.disk.spread:
         return environment
     return replace(environment, network=USUAL.network, disk=USUAL.disk)

@@ -22,12 +22,12 @@ class Horizon:
         return 0 if self.world is None else self.world.processes.steps
 
     def prepare(self, world: SimulatedCluster) -> None:
-        """Learn the run's cluster."""
+        """Attach to the run's cluster."""
         self.world = world
         if self._until is not None:  # even an interrupted run waits for its faults to end, maybe for long
             world.halt_at(self._until + 1)
 
     def is_over(self) -> bool:
-        """Tell whether the run has got there."""
+        """Return whether the run has reached the limit."""
         assert self.world is not None
         return self.step > self._most_steps or (self._until is not None and self.world.now() > self._until)

@@ -1,4 +1,4 @@
-"""Fault localisation: ranks functions by the lines that tell a failing run from nearby passing ones."""
+"""Fault localisation: ranks functions by the lines that distinguish failing from nearby passing runs."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ HORIZON_FACTOR, HORIZON_NANOSECONDS, HORIZON_STEPS = 1.3, 200_000_000, 50
 
 
 class Place(NamedTuple):
-    """A suspicious function, with its most telling line."""
+    """A suspicious function, with its most suspicious line."""
 
     code: CodeType
     contrast: Contrast
@@ -88,7 +88,7 @@ class _Search:
         for other in islice(_neighbours(self._case), MAX_NEIGHBOURS):
             if process_time() >= deadline:
                 break
-            with suppress(UsageError, HarnessError):  # the cluster can't have that variation
+            with suppress(UsageError, HarnessError):  # the variation is invalid for the cluster
                 check_case(other, self._resolved)
                 outcome, steps = execute(other, self._resolved, until=self._until)
                 assessment = assess(self._resolved, outcome)

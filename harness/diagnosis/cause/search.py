@@ -1,8 +1,8 @@
-"""When did a failing run become inevitable? Its futures from many moments are tried, and tell.
+"""Finds the steps at which a run's failure became inevitable, by trying futures from many steps.
 
-Each future is a run of its own: it repeats everything up to a step of the cluster and has other luck from
-there on (`futures.py`). For each kind of luck the share that still fails makes a curve (`curves.py`); where
-it rises for good, something was decided. The curves are measured coarsely at first and then where they rise.
+Each future is a separate run that repeats everything up to a step of the cluster and has new randomness from
+there on (`futures.py`). For each continuation, the share that still fails forms a curve (`curves.py`). A
+lasting rise marks a turning point. The curves are sampled coarsely at first, and then where they rise.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 STEPS = frozenset({"start", "receive", "timer", "synced"})
 """The entries of a trace with which a step of a node begins."""
 NUMBERS = 1 << 16
-"""Futures that one step may have: the number of a task is made of both."""
+"""Maximum futures per step. A task's number is `step * NUMBERS + draw`."""
 AFTER = 10_000_000
 """Nanoseconds of the run that are kept after the violation was complete."""
 NAMED = 3
@@ -45,7 +45,7 @@ DEFAULT_TIME = 50.0
 
 
 class TurningPoint(NamedTuple):
-    """Between two steps the share of futures with that luck that fail rose for good, by so much."""
+    """Two steps between which the share of failing futures of one continuation rose for good."""
 
     before: int
     after: int
@@ -55,7 +55,7 @@ class TurningPoint(NamedTuple):
 
 @dataclass(frozen=True)
 class Cause:
-    """What a search came to: the run with its trace, the curves, and the turning points, largest first."""
+    """The result of a search: the run with its trace, the curves, and the turning points."""
 
     case: RunSpec
     outcome: Outcome
@@ -74,7 +74,7 @@ class Cause:
 
     @property
     def turning_points(self) -> list[TurningPoint]:
-        """Where it was decided: the largest rise for each kind of luck first, then the others."""
+        """The largest rise of each continuation first, then the other rises."""
         ranked = [
             (place, TurningPoint(rise.before, rise.after, continuation, rise.by))
             for continuation, curve in self.curves.items()
@@ -110,7 +110,7 @@ class Futures:
             except (
                 UsageError,
                 HarnessError,
-            ):  # no run: it can't have that fault, or no node came up
+            ):  # the future has an invalid fault, or no node came up
                 return False
             return self.kind in assess(resolved, seen).kinds
 
@@ -125,10 +125,10 @@ def find_cause(
     jobs: int | None = None,
     progress: Callable[[int, float], object] = lambda _futures, _seconds: None,
 ) -> Cause:
-    """Find when a failing case became inevitable, within so many seconds.
+    """Find when a case's failure became inevitable, within `seconds`.
 
-    `kind` is the violation, the case's first if none is given. `progress` is told the number of futures so
-    far and the seconds.
+    `kind` is the violation, by default the case's first. `progress` gets the number of futures so far and the
+    elapsed seconds.
 
     Raises:
         UsageError: the case can't be run, or shows no violation (of that kind).
@@ -154,7 +154,7 @@ def find_cause(
 
 
 def _numbers(curves: Mapping[Continuation, Curve]) -> Iterator[int]:
-    """Yield the futures to try, chosen by what is known when they are asked for."""
+    """Yield the futures to try, each chosen lazily from the results so far."""
     drawn: dict[tuple[int, int], int] = {}
     rises, idle = 1, 0
     while rises <= NAMED:
@@ -193,7 +193,7 @@ def failing_case(case: RunSpec, kind: str | None) -> tuple[RunSpec, Outcome, Ass
 
 
 def completed_at(violation: Violation, outcome: Outcome) -> int | None:
-    """Return when all had happened that a violation rests on; None if it names nothing."""
+    """Return the time of a violation's last piece of evidence, or None if it cites none."""
     lines = [
         at
         for each in violation.evidence.get("operations", ())

@@ -18,11 +18,11 @@ if TYPE_CHECKING:
     from .executed import HandledEvent, Visit
 
 TIMES = (1, 2, 3, 4, 6, 8, 16)
-"""The numbers of steps that are told apart."""
+"""The thresholds N for "ran in at least N steps"."""
 
 
 class Contrast(NamedTuple):
-    """A line that ran in at least `times` steps (returning `result`) of so many failing and passing runs."""
+    """A line that ran in at least `times` steps (returning `result`), with its failing and passing runs."""
 
     line: int
     result: str
@@ -34,7 +34,7 @@ class Contrast(NamedTuple):
 
 
 class Spectrum:
-    """Counts in how many failing and passing runs each thing happened that happened in one failure."""
+    """Counts the failing and passing runs that share each observation of one failure."""
 
     def __init__(self, failure: Sequence[HandledEvent]) -> None:
         self._observed = _observations(failure)
@@ -48,7 +48,7 @@ class Spectrum:
         self.passing += not failed
 
     def contrasts(self) -> dict[CodeType, Contrast]:
-        """Return the most telling line of each function; of equals, the one that ran first.
+        """Return the most suspicious line of each function. Ties go to the line that ran first.
 
         A line that passing runs execute as often as failing ones is left out.
         """
