@@ -1,10 +1,9 @@
-"""Does a replay file still speak the language of the code?
+"""Checks that the effects named in a replay file still exist in the system's code.
 
-A deviation, a crash point or a trigger names what a node does, such as `send vote`. Once the code does that
-no more, it addresses nothing, and a replay file that was kept as a regression test would pass without
-testing anything. So what is addressed is compared with what occurred, and what did not occur with what the
-code can say at all: a word that stands nowhere in it is a mistake, one that merely was not said this time
-is a remark.
+An override, crash point or trigger names an effect, such as `send vote`. If the code no longer has that
+effect, a replay file kept as a regression test would pass without testing anything. So the named effects are
+compared with those that occurred, and the missing ones are looked up in the source. A name that appears
+nowhere in the source is an error. One that merely did not occur in this run gets a remark.
 """
 
 from __future__ import annotations
@@ -27,11 +26,11 @@ if TYPE_CHECKING:
     from ..simulation.simulate import Outcome
 
 WORDLESS = ("sync", "refuse", "replace log")
-"""Effects whose names have no word of the system's own."""
+"""Effects whose names contain no message or record type."""
 
 
 class Addressed(NamedTuple):
-    """An effect that part of a case names; `by` says which part."""
+    """An effect that a case names. `by` describes the part of the case that names it."""
 
     effect: str
     by: str
@@ -43,7 +42,7 @@ class Addressed(NamedTuple):
 
 
 class Mismatch(NamedTuple):
-    """What a case addresses and a run did not have: `unknown` stands nowhere in the code, `unused` does."""
+    """Named effects that did not occur: `unknown` ones are absent from the source, `unused` ones are not."""
 
     unknown: tuple[Addressed, ...]
     unused: tuple[Addressed, ...]
@@ -72,7 +71,7 @@ def addressed(case: RunSpec) -> Iterator[Addressed]:
 
 
 def compare(case: RunSpec, resolved: Resolved, occurred: tuple[str, ...]) -> Mismatch:
-    """Return what a case addresses beyond the effects of its run, each once."""
+    """Return the effects that a case names but its run did not have, each once."""
     missing = {
         each.effect: each
         for each in addressed(case)
@@ -81,7 +80,7 @@ def compare(case: RunSpec, resolved: Resolved, occurred: tuple[str, ...]) -> Mis
     if not missing:
         return Mismatch((), ())
     if any(issubclass(each, External) for each in resolved.classes.values()):
-        # The words of a library or a program are in no source that could be searched.
+        # The source of a library or program can't be searched.
         return Mismatch((), tuple(missing.values()))
     known = literals(resolved.system).union(*map(literals, resolved.classes.values()))
     return Mismatch(

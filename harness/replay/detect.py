@@ -1,4 +1,4 @@
-"""Tell a replay file from a history, without the imports that reading either takes."""
+"""Distinguishes a replay file from a history, without the imports needed to read either."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ HEAD = 1 << 20
 
 
 def is_replay_file(path: Path) -> bool:
-    """Tell whether a file declares itself a replay file, even one that is cut off. Pipes are not read."""
+    """Return whether a file, even a truncated one, declares itself a replay file. Pipes are not read."""
     try:
         if not path.is_file():
             return False

@@ -1,4 +1,4 @@
-"""The replay file: a case with what it showed, to be kept as a regression test. Our own JSON, for good.
+"""The replay file format: a case and its result as stable JSON, to be kept as a regression test.
 
     {"format": "splitbrain-replay", "version": 3, "splitbrain": "0.2.0",
      "title": "n1 answered a read after it had lost the lead.",
@@ -7,12 +7,13 @@
      "case": {"system": "raft", ...},
      "scenario": [[413691655, "start", "n1: send request_vote to n2"], ...]}
 
-`case` decides the run (`runner/spec.py`). `expect` is what the run showed when the file was written:
-the kinds of violation, one sentence, and the digest of the trace, which tells whether the code still
-does the same, step by step. `effects` lists what the nodes did, by kind, and `scenario` who sent what to
-whom between which faults (`scenario.py`).
-References to files ("../mine.py:Class") are relative to the replay file's folder, so that both
-can be committed together. One operation, fault or deviation stands on a line, so that changes read well.
+`case` determines the run (`runner/spec.py`). `expect` is the result when the file was written: the kinds of
+violation, a summary, and the digest of the trace, which shows whether the code still takes the same steps.
+`effects` lists the kinds of effects that nodes performed, and `scenario` the messages between the faults
+(`scenario.py`).
+
+File references ("../mine.py:Class") are relative to the replay file's folder, so that both can be committed
+together. Each operation, fault and override is on its own line, for readable diffs.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ class Expectation(Struct, frozen=True, forbid_unknown_fields=True):
     summary: str
     trace: str
     checks: tuple[str, ...] = ()
-    """Those that failed."""
+    """The checks that failed."""
 
 
 class Replay(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -66,7 +67,7 @@ class Replay(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
 
 def write_replay(path: Path, replayed: Replay) -> None:
-    """Write a replay file, replacing it whole.
+    """Write a replay file atomically.
 
     Raises:
         UsageError: it can't be written.
@@ -96,7 +97,7 @@ def read_replay(path: Path) -> Replay:
 
 
 def is_replay(document: Any) -> bool:
-    """Tell whether a JSON document means to be a replay file, of whatever version."""
+    """Return whether a JSON document declares itself a replay file, of any version."""
     return isinstance(document, dict) and document.get("format") == FORMAT
 
 
@@ -121,7 +122,7 @@ def _find(file: str, folder: Path) -> Path:
 
 
 def with_references(case: RunSpec, moved: Callable[[str], str]) -> RunSpec:
-    """Return a case with each file that it names replaced by what `moved` makes of it."""
+    """Return the case with `moved` applied to each file that it references."""
 
     def reference(name: str) -> str:
         file, _, attribute = name.rpartition(":")
@@ -140,7 +141,7 @@ def with_references(case: RunSpec, moved: Callable[[str], str]) -> RunSpec:
 
 
 def _is_file(place: str) -> bool:
-    """Tell whether the place in a reference is a path, and not the name of a module."""
+    """Return whether the location in a reference is a path rather than a module name."""
     return place.endswith(".py") or "/" in place
 
 

@@ -54,7 +54,7 @@ class Variation(NamedTuple):
     shifts: tuple[int, ...]
     """Added to the ordinal by which each of these names its effect or message."""
     seed_offset: int = 0
-    """Added to all other seeds: of latencies, of whom faults hit, of what a power cut keeps of a write."""
+    """Added to all other seeds: those of latencies, fault targets and torn writes."""
 
 
 class Neighbourhood:
@@ -72,7 +72,7 @@ class Neighbourhood:
             *((f"{crash_name(at)} hits", each.lasts) for at, each in enumerate(case.crash_points)),
             *((f"{override_name(at)} leaves", each.delay or 0) for at, each in enumerate(case.overrides)),
         ]
-        """What begins when the system does something: the step that it begins with, and how long it takes."""
+        """The first step and the duration of each triggered fault, crash and override."""
         counted, draws = len(self._spans), case.environment.draws or {}
         self.recorded = Variation(
             tuple(draws.get(name, case.seed) for name in case.names),
@@ -82,7 +82,7 @@ class Neighbourhood:
         )
 
     def case(self, variation: Variation) -> RunSpec:
-        """Return the case that a variation stands for."""
+        """Return the case that a variation describes."""
         case, moved = self._case, dict(zip(self._instants, variation.times, strict=True))
         changes = zip(variation.lengths, variation.shifts, strict=True)
         faults = []

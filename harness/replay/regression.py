@@ -32,22 +32,22 @@ if TYPE_CHECKING:
     from .scenario import Following
 
 SECONDS, RUNS = 25.0, 2_000
-"""The most that a search takes. Seconds are the processor's, so a busy machine gives the same answer."""
+"""Limits of a search. Seconds are CPU time, so a busy machine gives the same answer."""
 PATIENCE = 6
-"""Unless the caller sets a time, long runs get so many times as long while an eighth reach the scenario."""
+"""Factor on the default time limit, applied while more than an eighth of the runs reach the scenario."""
 ENOUGH, ENOUGH_SEEDS = 300, 100
-"""It ends sooner if so many runs since the closest one reached the scenario, with so many seeds in all."""
+"""Stop early once this many runs since the closest one reached the scenario, with this many seeds."""
 LEAST, LEAST_SEEDS = 100, 30
-"""What it takes for the failure to count as gone. A seed decides the nodes' own random draws."""
+"""Runs and seeds needed to declare the failure gone. A seed decides the nodes' own random draws."""
 FOLLOWED = 0.6
-"""The share of the recorded steps that reaches the scenario. Not all: a fix changes what comes after it."""
+"""Share of recorded steps that counts as reaching the scenario. A fix changes the steps after it."""
 BEST = 8
-"""So many runs are varied further."""
+"""Number of best runs that are varied further."""
 
 
 @dataclass(frozen=True)
 class Regression:
-    """What became of a recorded failure. `shown` is the run that reproduced it, or else the recorded case."""
+    """The result of retesting a failure. `shown` is the run that reproduced it, or the recorded case."""
 
     result: Literal["reproduced", "gone", "not reached"]
     shown: Repetition
@@ -59,13 +59,13 @@ class Regression:
     followed: float = 1.0
     """The share of the recorded steps in the run that had most."""
     missing: Sequence[str] = ()
-    """What that run lacked."""
+    """The faults and steps missing from that run."""
     seeded: Sequence[str] = ()
     """The seeded bugs of the recording, if all of them are still in the system."""
 
     @property
     def sentence(self) -> str:
-        """What the search found; nothing if none was needed."""
+        """A sentence about the search's result, or "" if no search was needed."""
         if self.shown.same or (self.runs == 1 and self.result == "reproduced"):
             return ""
         if self.result == "reproduced":
@@ -135,7 +135,7 @@ def retest(
 
 
 def _holds(replayed: Replay, assessment: Assessment) -> bool:
-    """Tell whether the checks that failed have passed. Others may have nothing to judge in a shrunk run."""
+    """Return whether the checks that once failed now pass. Others may be undecided in a shrunk run."""
     passed = {each.checker for each in assessment.checks if each.valid is True}
     if replayed.expect.checks:
         return passed.issuperset(replayed.expect.checks)
@@ -158,7 +158,7 @@ class _Search:
         self.best = [self._last]
         self.reached = 0
         self.seeds: set[tuple[int, ...]] = set()
-        """Those of the runs that reached the scenario."""
+        """The seeds of the runs that reached the scenario."""
 
     @property
     def runs(self) -> int:

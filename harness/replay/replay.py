@@ -1,4 +1,4 @@
-"""Doing a case again: write down what it shows as a replay file, and tell later whether it still does."""
+"""Records a case as a replay, and repeats a replay to see whether it still fails."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ if TYPE_CHECKING:
 NOTHING = "Nothing broke."
 MOST_THREADS = 10_000
 LONGEST = 3_600
-"""Seconds of virtual time: minutes of work, where a mistyped number would mean days."""
+"""Maximum virtual seconds of a case, which take minutes. A mistyped number could take days."""
 
 
 @dataclass(frozen=True)
 class Repetition:
-    """A case done again. `same` tells whether its trace is the recorded one, None where none is recorded."""
+    """A repeated run. `same` is whether its trace equals the recorded one, None if none is recorded."""
 
     case: RunSpec
     outcome: Outcome
@@ -49,11 +49,10 @@ class Repetition:
 
 
 def check_case(case: RunSpec, resolved: Resolved) -> None:
-    """Check that what a case names fits its cluster.
+    """Check that a case fits its cluster.
 
     Raises:
-        UsageError: the system is larger than the case, or a fault, deviation or crash point names what there
-            is not.
+        UsageError: the case is too large, or a fault, override, crash point or operation is invalid.
     """
     seconds = case.plan.duration + case.plan.recovery + case.patience
     if seconds > LONGEST:
@@ -84,7 +83,7 @@ def check_case(case: RunSpec, resolved: Resolved) -> None:
 
 
 def _check_operations(case: RunSpec, resolved: Resolved) -> None:
-    """Check that the data type knows what a script asks for, and that the client can ask for it."""
+    """Check that the workload supports each scripted operation."""
     for number, each in enumerate(case.operations or ()):
         known = (*resolved.workload.functions, *resolved.workload.other_functions)
         if each.f not in known:
@@ -95,17 +94,12 @@ def _check_operations(case: RunSpec, resolved: Resolved) -> None:
 
 
 def record(case: RunSpec, title: str = "") -> Replay:
-    """Run a case and return it as a replay, with what it showed.
-
-    Raises:
-        UsageError: the case does not fit its system.
-        HarnessError: a node raised before it was first ready.
-    """
+    """Run a case and return it as a replay, with its result."""
     return recorded(case, title)[0]
 
 
 def recorded(case: RunSpec, title: str = "") -> tuple[Replay, Outcome]:
-    """Run a case; return it as a replay, and all that happened.
+    """Run a case, and return it as a replay together with the outcome.
 
     Raises:
         UsageError: the case does not fit its system.
@@ -131,7 +125,7 @@ def recorded(case: RunSpec, title: str = "") -> tuple[Replay, Outcome]:
 
 
 def entitle(case: RunSpec, assessment: Assessment) -> str:
-    """Return one sentence that says what a case shows, short enough for a list."""
+    """Return a one-sentence title for a case and its result."""
     name = case.system.rpartition("/")[2]
     bugs = f" with {' and '.join(case.bugs)}" if case.bugs else ""
     return f"{name}{bugs}: {next((each.summary for each in assessment.violations), NOTHING)}"
@@ -183,7 +177,7 @@ def _differing(replayed: Replay, case: RunSpec, digest: str) -> str:
 
 
 def verdict_of(repetition: Repetition) -> Verdict:
-    """Return the verdict of this one run, with what became of the trace."""
+    """Return the verdict of this one run, including whether its trace matched."""
     outcome = repetition.outcome
     assert outcome.trace is not None
     return conclude(

@@ -1,10 +1,10 @@
-"""The scenario of a run: who sent what to whom between which faults. And how far another run follows it.
+"""The scenario of a run (its messages between faults), and how closely another run follows it.
 
-A harmless change of the code, such as one more random draw, gives a replay another schedule, so its digest
-says only that something differs. The scenario says what: it names steps by their content, never by their
+A harmless code change, such as one more random draw, gives a replay another schedule, and the digest shows
+only that something differs. The scenario shows what differs. It names steps by their content, never by their
 position in the run or in a random stream. A run is cut into phases wherever a fault begins or ends. A step is
-that a node sends a type of message to a peer, or writes a type of record; or that an operation, a fault or a
-delayed message begins or ends. Of steady traffic, such as heartbeats, only the start is a step.
+a node sending a message type to a peer or writing a record type, or the start or end of an operation, fault
+or delayed message. For steady traffic, such as heartbeats, only the start is a step.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ if TYPE_CHECKING:
 
 START = "start"
 NODE = ": "
-"""Stands behind the name of the node in what a node does. Any other step happens once in a run."""
+"""Separator after the node's name in a node's step. Any other step happens once in a run."""
 AGAIN, OFTEN = " #", 4
-"""The second time is "n1: send vote to n2 #2". What happens so often in one phase is steady traffic."""
+"""A repetition reads "n1: send vote to n2 #2". `OFTEN` occurrences in one phase are steady traffic."""
 MOST_STEPS = 200
-"""Of a longer run the first so many are kept. A shrunk one has a few dozen."""
+"""Later steps are dropped. A shrunk run has a few dozen."""
 
 
 class ScenarioEvent(Struct, frozen=True, array_like=True):
@@ -49,7 +49,7 @@ class Following(NamedTuple):
     times: Mapping[ScenarioEvent, int]
     """When each recorded step happened in this run, of those that did."""
     share: float
-    """Of the recorded steps, in their order; of the recorded kinds of effects where a file has no steps."""
+    """Share of the recorded steps that happened in order, or of the effects if the file has no steps."""
     missing: Sequence[str]
     """The faults and crash points that did not strike, and then the first step that did not happen."""
     struck: bool
@@ -85,7 +85,7 @@ def following(
     if scenario:
         share = _in_order(times) / len(scenario)
         absent = [f'"{each.what}" after {each.phase}' for each in scenario if each not in times]
-        # What did not strike in the recorded run either is not asked of this one.
+        # Faults that did not strike in the recorded run are not required.
         wanted = {each.phase for each in scenario}
     else:
         occurred = {name for _, name, _ in performed(outcome.trace.entries, outcome.notes)}
@@ -111,7 +111,7 @@ def crash_name(number: int) -> str:
 
 
 def override_name(number: int) -> str:
-    """Name the message that the deviation at that index of a case is about."""
+    """Name the message of the override at that index of a case."""
     return f"message {number + 1} with a deviation"
 
 
@@ -137,7 +137,7 @@ def _happened(case: RunSpec, outcome: Outcome) -> dict[str, dict[str, int]]:
     starts = [at for at, _, _ in edges]
     counts: Counter[tuple[str, str]] = Counter()
     for time, what in sorted([*_of_nodes(case, outcome), *_of_clients(outcome)], key=lambda each: each[0]):
-        # What sets a fault off happens in the fault's instant, and belongs to the phase before it.
+        # A fault's trigger happens at the same instant as the fault, and belongs to the previous phase.
         phase = edges[max(0, bisect_right(starts, time - 1) - 1)][1]
         counts[phase, what] = number = counts[phase, what] + 1
         if number <= OFTEN:
@@ -146,7 +146,7 @@ def _happened(case: RunSpec, outcome: Outcome) -> dict[str, dict[str, int]]:
 
 
 def _of_nodes(case: RunSpec, outcome: Outcome) -> Iterator[tuple[int, str]]:
-    """Yield what nodes sent and wrote, and when the messages with a deviation left and arrived."""
+    """Yield the nodes' sends and writes, and when overridden messages left and arrived."""
     assert outcome.trace is not None
     overridden = {each.message: override_name(number) for number, each in enumerate(case.overrides)}
     sent: Counter[tuple[str, str, str]] = Counter()
