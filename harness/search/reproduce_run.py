@@ -42,7 +42,7 @@ MOST_THREADS = 12
 
 @dataclass(frozen=True)
 class Reproduction:
-    """What a search came to: a failing case, or None; the runs it took, and the other kinds it saw."""
+    """A search result: a failing case or None, the number of runs, and other violations seen."""
 
     case: RunSpec | None
     runs: int

@@ -50,8 +50,7 @@ SHARES = {
     "membership": 3.0,
     "move-shards": 12.0,
 }
-"""How often a recipe is for these faults; all others 1. What only makes a network or a disk worse is
-also drawn for the whole run, with its environment."""
+"""Weights of faults in recipes, 1 for others. The environment degrades network and disks too."""
 
 FAVOURED_SHAPES = {"leader-alone": 3.0, "one-way": 3.0}
 """How often partitions have these shapes; all others 1."""

@@ -93,7 +93,7 @@ class CaseGenerator:
         return case
 
     def mutate(self, parent: Case, seconds: float = float("inf"), *, may_be_heavy: bool = True) -> Case:
-        """Return a case that keeps one episode of its parent, with another load, company or neighbour."""
+        """Return a case that keeps one episode of its parent and varies its load, length or context."""
         random, case = self._random, replace(parent, seed=next(self._seeds))
         fitting = [each for each in parent.episodes if each.seconds <= seconds]
         if not fitting or (parent.is_heavy and not may_be_heavy):
