@@ -1,1 +1,1 @@
-"""Making a failing case small."""
+"""Shrinking: reduces a failing case to a minimal one."""

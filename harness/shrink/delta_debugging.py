@@ -1,10 +1,10 @@
-"""Making lists smaller while something stays true: delta debugging, as a dialogue.
+"""Delta debugging of lists, written as generators.
 
 A pass of the shrinker is a generator. It yields candidates, simplest first, and is sent the index of the
-first one that still fails, or None; whoever runs the candidates is somebody else, who may try several
-at a time. The order in which a list is thinned is that of Zeller and Hildebrandt's ddmin (Simplifying
-and Isolating Failure-Inducing Input, 2002) without its tests of subsets: everything at once, then halves,
-quarters and so on, and each part from the end, since what comes after a failure didn't cause it.
+first one that still fails, or None. The caller runs the candidates, possibly in parallel. Items are removed
+in the order of Zeller and Hildebrandt's ddmin (Simplifying and Isolating Failure-Inducing Input, 2002),
+without its tests of subsets: everything at once, then halves, quarters and so on. Each round starts from the
+end, since what comes after a failure did not cause it.
 """
 
 from __future__ import annotations
@@ -75,10 +75,9 @@ def under_seeds(
 
 
 def with_other_seeds(steps: Steps, reseeded: Callable[[RunSpec, int], RunSpec], seeds: int) -> Steps:
-    """Let a pass try each of its candidates under other seeds too, if its own seed loses the failure.
+    """Wrap a pass so that it also tries each candidate under other seeds.
 
-    What is taken out of a run may have been what made two messages cross; under another seed
-    others do.
+    A removed item may have been what made two messages race. Another seed can restore such a race.
     """
     try:
         batch = next(steps)

@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
 
 def keeps_names(case: RunSpec, resolved: Resolved) -> bool:
-    """Tell whether a Maelstrom program's nodes are n0, n1 and so on, which it may rely on."""
+    """Return whether a Maelstrom program's nodes are n0, n1 and so on, which it may rely on."""
     expected = tuple(f"n{number}" for number in range(len(case.names)))
     return case.names == expected or not issubclass(resolved.system, Executable)
 
 
 def had_time_to_converge(case: RunSpec, resolved: Resolved, outcome: Outcome) -> bool:
-    """Tell whether the final reads began `settle` seconds after the last update and the last fault."""
+    """Return whether the final reads began `settle` seconds after the last update and the last fault."""
     if not issubclass(resolved.workload, Converging):
         return True
     invoked = [each for each in outcome.lines if each["type"] == "invoke"]

@@ -1,9 +1,9 @@
-"""Shrinks the fault plan of a run that can't be simulated, by running it again and again.
+"""Shrinks the fault plan of a run that can't be simulated, by running it repeatedly.
 
-A real run doesn't repeat exactly, so one pass proves little and one failure may be luck. The search therefore
-has two halves. First it takes any smaller plan that fails: fewer faults, then fewer nodes hit, then shorter
-faults. Then it measures the result on fresh runs, and goes back to a larger plan if fewer than half of them
-fail. Only those fresh runs are reported: the runs that chose a plan would flatter it.
+A real run doesn't repeat exactly, so one pass proves little and one failure may be chance. The search
+therefore has two phases. First it accepts any smaller plan that fails: fewer faults, then fewer nodes hit,
+then shorter faults. Then it measures the result on fresh runs, and returns to a larger plan if fewer than
+half of them fail. Only the fresh runs are reported, since the runs that selected a plan are biased.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ if TYPE_CHECKING:
     from ..faults.plan import Plan, PlannedFault
 
 DEFAULT_TIME = 300.0
-"""Seconds: some thirty runs of a plan with one fault."""
+"""Seconds, enough for about thirty runs of a plan with one fault."""
 MEASURED = 5
-"""Runs that tell how often a plan fails."""
+"""Number of runs that measure a plan's failure rate."""
 TRIES = 2
-"""Runs that a plan with fewer faults gets to fail in."""
+"""Number of attempts that a plan with fewer faults gets to fail."""
 LEAD_IN, TAIL, SHORTEST = 1.0, 0.5, 0.2
 """Seconds before the first fault, after the last one, and that a fault lasts at least."""
 WITHOUT_FAULTS = 5.0
@@ -37,9 +37,9 @@ WITHOUT_FAULTS = 5.0
 
 @dataclasses.dataclass(frozen=True)
 class ShrunkPlan:
-    """The smallest plan found, which `failed` in so many `of` the runs that measured it.
+    """The smallest plan found. It failed in `failed` out of `of` measuring runs.
 
-    `runs` counts all runs. It is `complete` if every smaller plan was tried.
+    `runs` counts all runs. `complete` means that every smaller plan was tried.
     """
 
     plan: Plan
@@ -52,9 +52,9 @@ class ShrunkPlan:
 class PlanShrinker:
     """One search, within `seconds` or `runs`.
 
-    `fails(plan)` runs a plan and tells whether it showed the violation. `suspects` are the ids of the faults,
-    the likeliest cause first. `points` are series at one crash point each, in the same order, to replace
-    series at any point. `recovery` is how long the system may need after a fault, in seconds.
+    `fails(plan)` runs a plan and returns whether it showed the violation. `suspects` are the ids of the
+    faults, the likeliest cause first. `points` are series at one crash point each, in the same order, to
+    replace series at any point. `recovery` is how long the system may need after a fault, in seconds.
     """
 
     def __init__(
@@ -93,12 +93,12 @@ class PlanShrinker:
                 results.append(ShrunkPlan(smallest, failed, runs, 0, complete))
             if 2 * failed >= runs:
                 break
-            self._passes[repr(smallest)] = TRIES  # it failed by luck: go on without it
+            self._passes[repr(smallest)] = TRIES  # it failed by chance, so don't try it again
         best = max(results, key=lambda each: min(0.5, each.failed / (each.of or 1)))
         return dataclasses.replace(best, runs=self._runs)
 
     def _search(self, found: list[Plan]) -> bool:
-        """Add ever smaller plans that fail; tell whether nothing is left to try."""
+        """Append ever smaller failing plans to `found`, and return whether all candidates were tried."""
         while True:
             for candidate, tries, confirmations in self._candidates(found[-1]):
                 if self._passes[repr(candidate)] >= tries or candidate in found:
@@ -113,12 +113,12 @@ class PlanShrinker:
                 return True
 
     def _measure(self, plan: Plan) -> tuple[int, int]:
-        """Return in how many of how many runs a plan fails. It stops once most of them can't any more."""
+        """Return the failures and the runs of a plan. Stops once a majority of failures is impossible."""
         failed = runs = 0
         while runs < MEASURED and 2 * (runs - failed) < MEASURED and self._has_room(plan):
             outcome = self._run(plan)
             if self._interrupted() and not outcome:
-                break  # a run that was cut short says nothing
+                break  # an interrupted run is no evidence
             failed, runs = failed + outcome, runs + 1
         return failed, runs
 
@@ -152,7 +152,7 @@ class PlanShrinker:
         return failed
 
     def _has_room(self, plan: Plan, then: Plan | None = None) -> bool:
-        """Tell whether the budget has room for a run of a plan, and for measuring another one afterwards."""
+        """Return whether the budget allows a run of `plan`, and measuring `then` afterwards."""
         if self._interrupted():
             return False
         if self._most_runs is not None:
@@ -173,7 +173,7 @@ def compact(plan: Plan, kept: Sequence[PlannedFault], gap: float) -> Plan:
     if not kept:
         return replace(plan, faults=(), duration=min(plan.duration, WITHOUT_FAULTS), recovery=0.0)
     if any(each.at is None and _until(each) is None for each in kept):
-        return replace(plan, faults=tuple(kept))  # nobody knows when a trigger will fire
+        return replace(plan, faults=tuple(kept))  # the time at which a trigger fires is unknown
     moved: list[PlannedFault] = []
     saved = end = 0.0
     for fault in sorted(kept, key=lambda each: each.instant):

@@ -1,7 +1,7 @@
-"""The passes of the shrinker: each yields simpler versions of a failing case.
+"""Shrinker passes that remove parts of a failing case.
 
-A pass sees the case and what is known of its run (`Facts`), yields candidates, and is told which one
-still fails (`reduction.Steps`); it goes on from there.
+A pass gets the case and the results of its run (`Facts`). It yields candidates, and is sent the one that
+still fails (`delta_debugging.Steps`).
 """
 
 from __future__ import annotations
@@ -35,16 +35,16 @@ if TYPE_CHECKING:
     from ..simulation.simulate import Outcome
 
 LIVE = "LIVE"
-"""The kind whose violation is that nothing happens: its run can't end before the time in which it might."""
+"""The kind of liveness violations. Their runs must stay long enough for progress to be expected."""
 SEEDS = 4
-"""Under how many other seeds a large simplification is tried if it loses the failure."""
+"""Number of other seeds tried when a large simplification loses the failure."""
 MANY_SEEDS = 12
-"""The same where the cluster itself changes."""
+"""Number of other seeds tried when the cluster itself changes."""
 
 
 @dataclass(frozen=True)
 class Facts:
-    """What is known of a failing case: the kind to keep, and its run."""
+    """The run of a failing case, and the kind of violation to preserve."""
 
     kind: str
     outcome: Outcome
@@ -74,7 +74,7 @@ class Facts:
 
 
 def reseeded(case: RunSpec, number: int) -> RunSpec:
-    """Return the case under another seed: small ones, so that they end small."""
+    """Return the case under another seed. Seeds are small, so that the shrunk case has a small one."""
     return replace(case, seed=number if number < case.seed else number + 1)
 
 
@@ -119,7 +119,7 @@ def _without(rates: Mapping[str, float], gone: str) -> dict[str, float]:
 
 
 def tail(case: RunSpec, facts: Facts) -> Steps:
-    """End the run when the violation is complete, or as soon after it as it takes."""
+    """End the run as soon as possible after the violation is complete."""
     patient = facts.patient
     whole = round(case.plan.duration * SECOND)
     if patient:
@@ -144,7 +144,7 @@ def evidence(case: RunSpec, facts: Facts) -> Steps:
     lines = facts.outcome.lines
     starts = {(lines[at]["time"], lines[at]["process"] % case.concurrency) for at in positions}
     proof = [each for each in case.operations if (each.at, each.thread) in starts]
-    # An operation that waited for its thread began later than it was to: look by its contents too.
+    # An operation that waited for its thread began later than scheduled, so match by contents too.
     contents = [(lines[at]["f"], lines[at].get("key"), lines[at]["value"]) for at in positions]
     proof += [
         each for each in case.operations if (each.f, each.key, each.value) in contents and each not in proof
@@ -198,7 +198,7 @@ def nodes(case: RunSpec, facts: Facts) -> Steps:
 
     pairs = smaller(2) if len(case.members) > 3 else []
     singles = smaller(1)
-    # Every shape under its own seed first: another seed is only worth its run if none of them does.
+    # Try every shape under the case's own seed first, and other seeds only if none fails.
     if (yield [*pairs, *singles]) is not None:
         return
     yield (reseeded(each, seed) for seed in range(MANY_SEEDS) for each in (*pairs, *singles))
@@ -224,7 +224,7 @@ def threads(case: RunSpec, facts: Facts) -> Steps:
 
 
 def smaller_threads(one: RunSpec, other: RunSpec) -> bool:
-    """Tell whether a case has fewer threads than another, or smaller numbers for as many."""
+    """Return whether a case has fewer threads than another, or as many with smaller numbers."""
 
     def size(case: RunSpec) -> tuple[int, int]:
         used = used_threads(case)

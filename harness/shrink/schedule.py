@@ -1,4 +1,4 @@
-"""Passes for a case that needs its network conditions: spell them out, and keep what of them matters."""
+"""Shrinker passes that turn random network conditions into explicit overrides, and minimise those."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ MILLISECOND = 1_000_000
 
 
 def spell_out(case: RunSpec, facts: Facts) -> Steps:
-    """Make deviations from even conditions of all that the schedule did."""
+    """Replace the random schedule by even conditions and explicit overrides."""
     recorded = facts.outcome.recorded
     if recorded is None or (case.environment.network == Network() and case.environment.disk == Disk()):
         return
@@ -28,7 +28,7 @@ def spell_out(case: RunSpec, facts: Facts) -> Steps:
     environment = Environment(rates=case.environment.rates, boot=case.environment.boot)
     yield [
         with_overrides(replace(case, environment=replace(environment, boot=boot, disk=disk)), usual)
-        # A spread of syncs is what makes boots uneven too: without it they may be another length.
+        # Sync jitter also varies boot times, so boots may take another time without it.
         for boot, disk in (
             (EVEN.boot, Disk()),
             (environment.boot, Disk()),
@@ -38,13 +38,13 @@ def spell_out(case: RunSpec, facts: Facts) -> Steps:
 
 
 def is_even(override: Override) -> bool:
-    """Tell whether a deviation says what `EVEN` does anyway."""
+    """Return whether an override only repeats the behaviour of `EVEN`."""
     usual = EVEN.disk.sync if override.message.destination == DISK else EVEN.network.latency
     return override.delay == usual and override.copy is None
 
 
 def by_link(case: RunSpec, facts: Facts) -> Steps:
-    """Take out all deviations of a link."""
+    """Remove all overrides of a link."""
     del facts
     yield from thin_groups(
         case.overrides, lambda kept: with_overrides(case, kept), lambda each: each.message[:2]
@@ -52,7 +52,7 @@ def by_link(case: RunSpec, facts: Facts) -> Steps:
 
 
 def by_type(case: RunSpec, facts: Facts) -> Steps:
-    """Take out all deviations of a type of message."""
+    """Remove all overrides of a message type."""
     del facts
     yield from thin_groups(
         case.overrides, lambda kept: with_overrides(case, kept), lambda each: each.message.type
@@ -60,13 +60,13 @@ def by_type(case: RunSpec, facts: Facts) -> Steps:
 
 
 def one_by_one(case: RunSpec, facts: Facts) -> Steps:
-    """Take out deviations in ever smaller stretches of time."""
+    """Remove overrides in ever smaller chunks."""
     del facts
     yield from thin(case.overrides, lambda kept: with_overrides(case, kept))
 
 
 def round_delays(case: RunSpec, facts: Facts) -> Steps:
-    """Lose what is merely late, forget copies, and round delays to whole milliseconds."""
+    """Turn delays into losses, remove duplicates, and round delays to whole milliseconds."""
     del facts
     for number in range(len(case.overrides)):
         each = case.overrides[number]

@@ -1,15 +1,15 @@
-"""Shrinking: from a case that fails to the smallest run that still shows the same kind of violation.
+"""The shrinker: reduces a failing case to the smallest one with the same kind of violation.
 
-Nothing here understands a protocol. A candidate is a case; it is kept if its run shows a violation of
-the same kind, whatever the evidence. Three things make that work well on schedules:
+The shrinker knows no protocol. A candidate is kept if its run shows a violation of the same kind, whatever
+the evidence. Three things make that work well on schedules:
 
-- What is left out leaves the rest as it was, since all randomness is addressed and not consumed.
-- The schedule goes first. Most failures don't need the network conditions in which they were found; under
-  `EVEN` a run has no chance in it, so that taking an operation out reshuffles nothing.
-- Where the conditions matter, they stay drawn until the run is short, and are only then spelled out as
-  deviations, of which a handful matters.
+- Removing one part leaves the rest unchanged, since random values are addressed by name, not consumed.
+- The schedule is simplified first. Most failures don't need the network conditions in which they were found.
+  `EVEN` has no randomness, so removing an operation reshuffles nothing.
+- If the conditions matter, they stay random until the run is short. Only then do they become explicit
+  overrides, of which a handful matter.
 
-The passes come in the order in which they pay: first what makes all later runs shorter.
+Passes that make all later runs shorter come first.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from .delta_debugging import Steps
 
 DEFAULT_TIME = 60.0
-"""Seconds that shrinking may take when nothing is said."""
+"""Default time limit in seconds."""
 
 
 class Pass(NamedTuple):
@@ -59,7 +59,7 @@ PASSES = (
     Pass("nodes", remove.nodes),
     Pass("threads", remove.threads),
 )
-"""Those that take something out."""
+"""Passes that remove something."""
 
 TIDYING = (
     Pass("settings", simplify.settings),
@@ -72,7 +72,7 @@ TIDYING = (
     Pass("round times", simplify.round_times),
     Pass("seed", remove.seeds),
 )
-"""Those that make what is left plainer."""
+"""Passes that simplify what remains."""
 
 SCHEDULE = (
     Pass("spell the schedule out", schedule.spell_out),
@@ -81,12 +81,12 @@ SCHEDULE = (
     Pass("deviations", schedule.one_by_one),
     Pass("deviations' details", schedule.round_delays),
 )
-"""Those for a case that needs its network conditions."""
+"""Passes for a case that needs its network conditions."""
 
 
 @dataclass(frozen=True)
 class Size:
-    """How much there is to a case: client operations, faults (crash points too), deviations, nodes."""
+    """The size of a case: client operations, faults (including crash points), overrides and nodes."""
 
     operations: int
     faults: int
@@ -100,9 +100,9 @@ class Size:
 
 @dataclass(frozen=True)
 class Shrunk:
-    """What shrinking came to: the case, its size before and after, how many runs it took.
+    """The result of shrinking: the case, its size before and after, and the number of runs.
 
-    `complete` tells whether no pass knew anything simpler; otherwise the budget was spent first.
+    `complete` is true if no pass could simplify it further, and false if the budget ran out first.
     """
 
     case: RunSpec
@@ -125,12 +125,12 @@ def shrink(
     interrupted: Callable[[], bool] = lambda: False,
     progress: Callable[[str, Size, int], None] | None = None,
 ) -> Shrunk:
-    """Return the smallest case that was found to show the same kind of violation, `alike` the same finding.
+    """Return the smallest case found with the same kind of violation, or with `alike` the same finding.
 
-    `kind` defaults to the first that the case shows. The search ends when nothing simpler fails, or after
-    `seconds` of `clock`, after `runs` runs, or when it is `interrupted`; for a given number of runs its
-    result is always the same, however many `workers` (processes that try candidates ahead) there are.
-    `progress` is told the pass, the size of the best case and the number of runs.
+    `kind` defaults to the first that the case shows. The search ends when nothing simpler fails, after
+    `seconds` of `clock`, after `runs` runs, or when it is `interrupted`. For a given number of runs the
+    result does not depend on the number of `workers` (processes that try candidates ahead). `progress` gets
+    the pass, the size of the best case and the number of runs.
 
     Raises:
         UsageError: the case can't be run, or shows no violation (of that kind).
@@ -157,12 +157,12 @@ def shrink(
 
 
 def processors() -> int:
-    """Return how many processes are worth having here."""
+    """Return the default number of worker processes."""
     return min(2, os.cpu_count() or 1)
 
 
 def size_of(case: RunSpec, facts: Facts | None = None) -> Size:
-    """Return the size of a case; with `facts`, its deviations are all departures from an even schedule."""
+    """Return the size of a case. With `facts`, every departure from an even schedule is an override."""
     overrides = len(case.overrides)
     if facts is not None and facts.outcome.recorded is not None:
         overrides = sum(not is_even(each) for each in facts.outcome.recorded)
@@ -199,7 +199,7 @@ class _Search:
         self._been = {repr(case)}
 
     def to_the_end(self) -> None:
-        """Run all passes until none knows anything simpler."""
+        """Run all passes until none makes progress."""
         if self.best.operations is None:
             self._say("operations")
             found = self._trier.first([spelled_out(self.best, self._facts.outcome)])
@@ -229,7 +229,7 @@ class _Search:
                 if found is not None:
                     key = repr(found[1])
                     if key in self._been:
-                        # What one pass takes for plainer, another one undid: they must not take turns.
+                        # One pass undid the change of another. Stop, or they would alternate forever.
                         break
                     self._been.add(key)
                     self.best = found[1]
@@ -241,13 +241,13 @@ class _Search:
             self._accept(self.best)
 
     def _accept(self, case: RunSpec) -> None:
-        """Take a case for the best, and look at its run once more, to know more of it."""
+        """Make a case the best one, and run it again to update the facts."""
         self.best = case
         outcome = simulate(case, self._resolved, record=True)
         self._facts = replace(self._facts, outcome=outcome, assessment=assess(self._resolved, outcome))
 
     def _say(self, name: str) -> None:
-        # Before its first run has listed them, nobody knows how many operations a case has.
+        # The number of operations is unknown until the first run has listed them.
         if self._progress is not None and self.best.operations is not None:
             self._progress(name, size_of(self.best), self._trier.runs)
 

@@ -1,4 +1,4 @@
-"""Passes that don't take anything out, but make what is left plainer and the run shorter."""
+"""Shrinker passes that simplify the remaining parts of a case and shorten its run."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def settings(case: RunSpec, facts: Facts) -> Steps:
 
 
 def numbers(case: RunSpec, facts: Facts) -> Steps:
-    """Put the numbers that explicit operations don't need back to plain ones."""
+    """Reset the workload options, rate and timeout to plain values."""
     del facts
     changes: list[dict[str, Any]] = [{"workload_options": {}}] if case.workload_options else []
     if case.operations is not None and case.rate != 0:
@@ -67,7 +67,7 @@ def numbers(case: RunSpec, facts: Facts) -> Steps:
 
 
 def gaps(case: RunSpec, facts: Facts) -> Steps:
-    """Let everything happen earlier: close the gaps between what happens, the longest first."""
+    """Close the gaps between operations and faults, the longest first."""
     del facts
     while True:
         times = [0, *moments(case)]
@@ -124,7 +124,7 @@ def _plainer(fault: PlannedFault) -> Iterator[PlannedFault]:
 
 
 def plain_crash_points(case: RunSpec, facts: Facts) -> Steps:
-    """Make crash points earlier and shorter, and kills of power cuts."""
+    """Make crash points earlier and shorter, and replace power cuts by kills."""
     del facts
     for number in range(len(case.crash_points)):
         progress = True
@@ -158,10 +158,9 @@ def _plainer_point(point: CrashPoint) -> Iterator[CrashPoint]:
 
 
 def counted(case: RunSpec, facts: Facts) -> Steps:
-    """Take out an operation together with what counted it.
+    """Remove an operation and decrement an ordinal that counted it.
 
-    The third write to a disk is the second one without an operation before it: neither the operation nor
-    the count can go alone.
+    Without an earlier operation, the third disk write becomes the second, so both must change together.
     """
     del facts
     while True:
@@ -198,7 +197,7 @@ def _counting_less(case: RunSpec) -> Iterator[RunSpec]:
 
 
 def plain_operations(case: RunSpec, facts: Facts) -> Steps:
-    """Renumber keys and values, and make writes of what is more than a write."""
+    """Renumber keys and values, and replace `cas` operations by writes."""
     del facts
     plain = plain_values(case)
     if plain != case and (yield [plain]) is not None:

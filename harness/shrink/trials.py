@@ -1,7 +1,7 @@
-"""Trying cases: does this one still show the same kind of violation? In one process or in several.
+"""Runs the shrinker's candidates, in one process or several, to see which still fail.
 
-Candidates are tried in order and the first that fails counts. Several processes try the next ones ahead of
-time; what is accepted, and how many runs are counted, is the same however many there are.
+Candidates are tried in order, and the first that fails is accepted. Workers try the next ones speculatively.
+The accepted case and the number of counted runs don't depend on the number of workers.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class BudgetSpentError(Exception):
 
 
 def fails(case: RunSpec, resolved: Resolved, kind: str, finding: str = "") -> bool:
-    """Tell whether a case shows a violation of that kind (and finding); one that can't be run does not."""
+    """Return whether a case shows that kind of violation (and finding). False if it can't be run."""
     try:
         check_case(case, resolved)
         if not keeps_names(case, resolved):
@@ -46,15 +46,15 @@ def fails(case: RunSpec, resolved: Resolved, kind: str, finding: str = "") -> bo
 
 
 class Trier:
-    """Tries cases that name the same things as `origin`.
+    """Runs candidates that use the same system, workload and faults as `origin`.
 
     Args:
-        origin: whose names are resolved; candidates name no others.
+        origin: the case whose names are resolved.
         kind: the violation to look for.
-        finding: the ID that it has to have, if that matters.
-        limit: after how many runs `BudgetSpentError` is raised; None is never.
-        spent: tells whether the time is used up.
-        workers: how many processes try ahead; with 0 this one does it all.
+        finding: the required finding ID, if any.
+        limit: the number of runs after which `BudgetSpentError` is raised, or None.
+        spent: returns whether the time is used up.
+        workers: the number of speculative processes. With 0, this process runs everything.
     """
 
     def __init__(
@@ -110,7 +110,7 @@ class Trier:
         waiting: deque[tuple[RunSpec, str]] = deque()
         source = iter(cases)
         while True:
-            # One more than there are processes: none is idle while an answer is looked at.
+            # Queue one more than there are workers, so that none is idle while a result is handled.
             while len(waiting) <= self._workers:
                 case = next(source, None)
                 if case is None:
@@ -136,11 +136,7 @@ class Trier:
         return self._known[key]
 
     def _collect(self, *, wait: bool) -> None:
-        """Take in the answers that are there; wait for one if there is none.
-
-        Raises:
-            HarnessError: a process died.
-        """
+        """Collect the available results. With `wait`, block until there is one."""
         try:
             for case, failed in self._pool.collect(None if wait else 0):
                 key = repr(case)
@@ -153,7 +149,7 @@ class Trier:
 
 
 class _Trials(NamedTuple):
-    """The job of the processes that try ahead."""
+    """The worker task that runs candidates."""
 
     origin: RunSpec
     kind: str
