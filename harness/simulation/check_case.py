@@ -1,4 +1,4 @@
-"""From what happened to what it proves: the checkers of a real run over a simulated one, in memory."""
+"""Checks a simulated run in memory, with the same checkers as a real run."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from .simulate import Outcome
 
 CHECK_TIMEOUT = 5.0
-"""Seconds that deciding a simulated run may take: most take milliseconds, and another one is soon run."""
+"""Time limit in seconds for checking a simulated run. Most take milliseconds, and runs are cheap."""
 
 
 @dataclass(frozen=True)
 class Assessment:
-    """What the checkers said about a simulated run."""
+    """The checkers' results for a simulated run."""
 
     checks: Sequence[CheckResult]
 
@@ -46,7 +46,7 @@ class Assessment:
         return tuple(dict.fromkeys(violation.kind for violation in self.violations))
 
     def finding(self, system: str) -> str:
-        """Return the ID of the finding that it belongs to by its looks, nothing if nothing broke."""
+        """Return the ID of the run's finding, by its fingerprint, or "" if there is no violation."""
         violations = [each.to_json() for each in self.violations]
         return fingerprint(system, violations).id if violations else ""
 

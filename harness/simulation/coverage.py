@@ -1,10 +1,9 @@
-"""What ran under which workload while which fault was on: rules of the protocol, notes and milestones.
+"""Coverage of simulated runs: protocol rules, notes and milestones, by workload and active fault.
 
 A rule is a public method of the node's class, or of its bases below the contract. A sample of the runs is
-simulated with a generated subclass whose rules count their calls; the faults that are on at that
-moment, by the nemesis's own journal, are what a call is counted under, or `NO_FAULT` when none is. A
-campaign that finds nothing has shown something only about the rules that it reached, so the report
-begins with those that nothing reached.
+simulated with a generated subclass whose rules count their calls. Each call is counted under the faults that
+are active according to the nemesis's journal, or under `NO_FAULT`. A search without findings says nothing
+about rules that it never reached, so the report lists those first.
 """
 
 from __future__ import annotations
@@ -38,11 +37,11 @@ if TYPE_CHECKING:
     from .simulate import Outcome
 
 NO_FAULT = "no fault"
-"""What is counted under this happened while no planned fault was on."""
+"""The label for counts made while no planned fault was active."""
 
 
 class Under(NamedTuple):
-    """What a run was doing when something was counted."""
+    """The workload and fault that were active when something was counted."""
 
     workload: str
     fault: str
@@ -54,10 +53,10 @@ Table = Mapping[str, Mapping[Under, int]]
 
 @dataclass(frozen=True)
 class Coverage:
-    """Calls of rules, and notes, by name and by what was going on, over `runs` runs.
+    """Counts of rule calls, notes and milestones over `runs` runs, by name, workload and fault.
 
-    What happened while several faults were on is counted under each. Every rule and every milestone stands
-    in its table, with nothing if it was never reached.
+    An event during several faults is counted under each. Rules and milestones that were never reached have
+    an empty entry.
     """
 
     runs: int = 0
@@ -76,9 +75,9 @@ class Coverage:
         )
 
     def to_json(self, seen: Collection[str] = ()) -> dict[str, Any]:
-        """Return it as plain data, what nothing reached first; counts are by workload, then by fault.
+        """Return plain data, with unreached names first and counts by workload, then by fault.
 
-        `seen` are milestones that any run reached, whether or not it was one of those that were counted.
+        `seen` are the milestones that any run reached, including runs that were not sampled.
         """
         return {
             "runs": self.runs,
@@ -113,12 +112,12 @@ def merge(parts: Iterable[Coverage]) -> Coverage:
 
 
 def milestones_of(system: type[System]) -> Mapping[str, NotePattern]:
-    """Return what a campaign ought to have seen: what the system says, or else its signs of progress."""
+    """Return the milestones that a search should reach. The default is the system's progress notes."""
     return system.milestones or {pattern.kind: pattern for pattern in system.progress}
 
 
 def is_initial(note: NodeNote, series: Sequence[NodeNote]) -> bool:
-    """Tell whether a note only states a node's initial state, at its first start or again at a restart.
+    """Return whether a note only states a node's initial state, at its first start or a restart.
 
     Such a note reaches no milestone. `series` are all notes of its node.
     """
@@ -156,7 +155,7 @@ def measure(
 
 
 class Meter:
-    """Counts one run. `classes` are those to simulate, `said` takes the nemesis's journal."""
+    """Measures the coverage of one run. Simulate `classes`, and pass nemesis journal lines to `said`."""
 
     def __init__(self, classes: Mapping[str, type[BaseNode]], workload: str) -> None:
         self._workload = workload
@@ -174,7 +173,7 @@ class Meter:
         return type(node.__name__, (node,), counted)
 
     def said(self, line: Mapping[str, Any]) -> None:
-        """Learn that a fault begins or is off."""
+        """Record that a fault began or ended."""
         fault = (line["id"], line["fault"])
         if line["phase"] == "begin":
             self._on = (*self._on, fault)

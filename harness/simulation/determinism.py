@@ -1,16 +1,15 @@
-"""Is a case's run a function of the case? Run it here and in fresh processes, and compare the traces.
+"""The determinism check: runs a case here and in fresh processes, and compares the traces.
 
-A node that reads the clock, global randomness or an address, iterates over a set when it decides, or keeps
-something in a module or class runs differently elsewhere: then nothing that is found can be repeated or
-shrunk. The other processes have other hash seeds, and run the case twice: the second run has the trace of the
-first only if nothing outlives a run. Digests are compared first; only where they differ are the traces
-themselves, and then the first entry that differs is told, with the line that is likely behind it
-(`nondeterminism.py`, `global_state.py`). State outside the nodes is told even if the traces are equal:
-another case may read what this one only wrote.
+A node runs differently in another process if it reads the clock, global randomness or an address, iterates
+over a set to make a decision, or keeps state in a module or class. Its failures then can't be replayed or
+shrunk. The other processes use other hash seeds and run the case twice, which exposes state that outlives a
+run. Digests are compared first. If they differ, the first differing trace entry is reported with the source
+line that is the likely cause (`nondeterminism.py`, `global_state.py`). State outside the nodes is reported
+even if the traces are equal, since another case may read what this one only wrote.
 
     python -m splitbrain.simulation.determinism
 
-is the other process: it reads a case, and then what is asked of it.
+is the other process. It reads a case, and then requests about it.
 """
 
 from __future__ import annotations
@@ -49,17 +48,17 @@ if TYPE_CHECKING:
     from ..runner.resolve import Resolved
 
 HASH_SEEDS = ("1", "2")
-"""The hash seeds of the other processes: two, since a small set may come in the same order under one."""
+"""Hash seeds of the other processes. There are two, since a small set may keep its order under one."""
 NOTHING = "(the trace ended)"
 
 
 @dataclass(frozen=True)
 class Divergence:
-    """Where a run first went another way.
+    """The first difference between two runs of a case.
 
-    `step` counts the entries of the trace from 0, `time` is virtual nanoseconds, `here` and `there` are
-    the entries, `hint` says what is likely behind it. The entries are equal if nodes keep state outside
-    themselves and this run didn't show it.
+    `step` is the index in the trace, `time` is in virtual nanoseconds, `here` and `there` are the entries,
+    and `hint` is the likely cause. The entries are equal if nodes keep global state that did not affect
+    this run.
     """
 
     step: int
@@ -87,14 +86,10 @@ def compare_traces(
     hash_seeds: Sequence[str] = HASH_SEEDS,
     here: Callable[[], Trace | None] | None = None,
 ) -> Divergence | None:
-    """Return the first step in which a case runs differently in another process, None if in none.
+    """Return the first step in which a case runs differently in another process, or None.
 
-    `here` runs it in this process, meanwhile, and returns its trace, which keeps "lines"; None from it ends
-    the comparison.
-
-    Raises:
-        UsageError: the case names what there is not.
-        HarnessError: a node raised before it was first ready, or the other process failed.
+    `here` runs the case in this process meanwhile, and returns its trace, which must keep "lines". If it
+    returns None, nothing is compared.
     """
     resolved = resolved or resolve(case)
     if has_python_programs(resolved.system):
@@ -153,7 +148,6 @@ def compare_here(case: RunSpec, resolved: Resolved) -> Divergence | None:
 
 
 def has_programs(resolved: Resolved) -> bool:
-    """Tell whether any node of a run is a lockstep program."""
     return any(issubclass(each, Lockstep) for each in resolved.classes.values())
 
 
@@ -176,7 +170,7 @@ def _program_hint(*_about: object) -> str:
 
 
 def _hint(case: RunSpec, other: _Other) -> str:
-    """Say what is likely behind a difference."""
+    """Return the likely cause of a difference."""
     with _Other(case, other.hash_seed, "digests") as again:
         repeats = again.digests == other.digests
     suspects = other.ask("suspects")
@@ -200,7 +194,7 @@ def _hint(case: RunSpec, other: _Other) -> str:
 
 
 def outside(case: RunSpec, hash_seed: str = HASH_SEEDS[0]) -> list[str]:
-    """Say of each place outside its nodes that a run changes which line does so."""
+    """Describe each global that a run changes, with the source line that changes it."""
     with _Other(case, hash_seed, "places") as fresh:
         places = fresh.hear()
     if not places:
@@ -210,7 +204,7 @@ def outside(case: RunSpec, hash_seed: str = HASH_SEEDS[0]) -> list[str]:
 
 
 def explain_outside(kept: Sequence[str]) -> str:
-    """Say what is wrong with state outside the nodes."""
+    """Return the explanation of why global state is a problem."""
     return (
         f"State is kept outside the node: {'; '.join(kept)}. Simulated nodes share it and keep it through "
         "crashes, real ones do neither: keep it in `self`."
@@ -218,7 +212,7 @@ def explain_outside(kept: Sequence[str]) -> str:
 
 
 class _Other:
-    """A fresh process that is asked about a case, under a hash seed of its own."""
+    """A fresh process with its own hash seed that answers requests about a case."""
 
     def __init__(self, case: RunSpec, hash_seed: str, *request: Any) -> None:
         self.hash_seed = hash_seed
@@ -245,20 +239,12 @@ class _Other:
 
     @property
     def digests(self) -> list[str]:
-        """The digests of its first run of the case and of its second one, if it was asked for them.
-
-        Raises:
-            HarnessError: it could not run the case.
-        """
+        """The digests of its two runs of the case, if "digests" was requested."""
         return self._runs()[0]
 
     @property
     def places(self) -> list[Any]:
-        """The places outside the nodes that the first run changed.
-
-        Raises:
-            HarnessError: it could not run the case.
-        """
+        """The globals that the first run changed."""
         return self._runs()[1]
 
     def _runs(self) -> tuple[list[str], list[Any]]:
@@ -268,11 +254,7 @@ class _Other:
         return self._ran
 
     def ask(self, *request: Any) -> list[str]:
-        """Return its answer to a further request.
-
-        Raises:
-            HarnessError: it died.
-        """
+        """Send another request and return the answer."""
         self._say(request)
         return list(self.hear())
 
@@ -292,7 +274,6 @@ class _Other:
         return answer["answer"]
 
     def close(self) -> None:
-        """End it."""
         self._process.terminate()  # unlike a kill, it lets the nodes of a run clean up
         self._process.communicate()
 

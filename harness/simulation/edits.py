@@ -1,4 +1,4 @@
-"""Smaller and plainer versions of a case: pure functions that know what its parts refer to."""
+"""Pure functions that edit a case while keeping the references between its parts valid."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def spelled_out(case: RunSpec, outcome: Outcome) -> RunSpec:
-    """Return the case with the operations that a run of it had, instead of a stream of them."""
+    """Return the case with the explicit operations of a run, in place of its workload generator."""
     return replace(
         case,
         operations=tuple(
@@ -33,7 +33,6 @@ def spelled_out(case: RunSpec, outcome: Outcome) -> RunSpec:
 
 
 def with_operations(case: RunSpec, operations: Sequence[Operation]) -> RunSpec:
-    """Return the case with these operations."""
     return replace(case, operations=tuple(operations))
 
 
@@ -51,19 +50,18 @@ def with_incidents(case: RunSpec, incidents: Sequence[PlannedFault | CrashPoint]
 
 
 def incidents(case: RunSpec) -> tuple[PlannedFault | CrashPoint, ...]:
-    """Return everything in a case that breaks something: planned faults and crash points."""
+    """Return the planned faults and crash points of a case."""
     return (*case.plan.faults, *case.crash_points)
 
 
 def with_overrides(case: RunSpec, overrides: Iterable[Override]) -> RunSpec:
-    """Return the case with these deviations."""
     return replace(case, overrides=tuple(overrides))
 
 
 def cut_off(case: RunSpec, end: int, *, patient: bool) -> RunSpec:
     """Return the case without what begins at `end` nanoseconds or later.
 
-    Unless `patient`, nobody waits for the system to serve again either.
+    Unless `patient`, the run does not wait for the system to recover either.
     """
     seconds = -(-end // 1_000_000) / 1_000
     plan = replace(
@@ -134,9 +132,9 @@ def _without(fault: PlannedFault, gone: Sequence[str]) -> PlannedFault | None:
 
 
 def plain_values(case: RunSpec) -> RunSpec:
-    """Return the case with its keys and written values renumbered in the order of their appearance.
+    """Return the case with its keys and written values renumbered in order of appearance.
 
-    Only plain values are: what is inside a transaction or an object means something to the system.
+    Only scalars are renumbered, since the contents of a transaction or object have meaning to the system.
     """
     keys: dict[str, Any] = {}
     values: dict[str, Any] = {}
@@ -167,7 +165,7 @@ def moments(case: RunSpec) -> list[int]:
 
 
 def moved_up(case: RunSpec, start: int, by: int) -> RunSpec:
-    """Return the case with everything from `start` on (nanoseconds) entry `by` earlier."""
+    """Return the case with everything from `start` on moved `by` nanoseconds earlier."""
 
     def moved(time: int) -> int:
         return time - by if time >= start else time

@@ -1,10 +1,10 @@
-"""State that nodes keep outside themselves: in a module, a class or a default argument.
+"""Detects global state of nodes: in a module, a class or a default argument.
 
-All nodes of a simulated run live in one process, so they share such state, and it outlives their crashes. Of
-real nodes each has its own, and loses it. So what simulation shows of such a node holds nowhere else.
+Simulated nodes run in one process, so they share such state and it survives their crashes. Real nodes each
+have their own copy and lose it. Simulation results for such a node therefore don't carry over.
 
-It is found by comparing what the nodes' modules hold before and after a run, and the line by running once
-more, in a process in which nothing has happened yet, and looking after each line.
+The state is found by comparing the contents of the nodes' modules before and after a run. The source line is
+found by running again in a fresh process and comparing after each line.
 """
 
 from __future__ import annotations
@@ -22,18 +22,18 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import BaseNode
 
 OURS = "splitbrain."
-"""The modules of the harness, and of the layer under the systems, are not looked at."""
+"""Prefix of the modules that are ignored: the harness and the runtime under the systems."""
 
 
 class Place(NamedTuple):
-    """Where something is kept: the module, and its name there ("Store.seen", "Store.add()" for defaults)."""
+    """A global: its module and its name there ("Store.seen", or "Store.add()" for default arguments)."""
 
     module: str
     name: str
 
 
 def changed_by(run: Callable[[], object], classes: Iterable[type[BaseNode]]) -> list[Place]:
-    """Run something; return the places outside the nodes that hold something else afterwards."""
+    """Call `run`, and return the globals of the nodes' modules that it changed."""
     modules = modules_of(classes)
     before = {place: _print_of(value) for place, value in _held(modules)}
     run()
@@ -41,7 +41,7 @@ def changed_by(run: Callable[[], object], classes: Iterable[type[BaseNode]]) -> 
 
 
 def changing_lines(run: Callable[[], object], places: Sequence[Place]) -> dict[Place, str]:
-    """Run something; return for each place the line that was the first to change it, as "file.py line 7"."""
+    """Call `run`, and return the line that first changed each place, as "file.py line 7"."""
     modules = sorted({place.module for place in places})
     files = {getattr(sys.modules[name], "__file__", None) for name in modules}
     prints = {place: _print_of(value) for place, value in _held(modules) if place in places}
@@ -75,7 +75,7 @@ def changing_lines(run: Callable[[], object], places: Sequence[Place]) -> dict[P
 
 
 def modules_of(classes: Iterable[type[BaseNode]]) -> list[str]:
-    """Return the modules in which node classes and their bases stand, and those beside them in a package."""
+    """Return the modules that define the node classes and their bases, and their sibling modules."""
     own = {base.__module__ for each in classes for base in each.__mro__}
     own = {name for name in own if name in sys.modules and name not in {"abc", "builtins"}}
     packages = {name.rpartition(".")[0] for name in own if "." in name}
@@ -84,7 +84,7 @@ def modules_of(classes: Iterable[type[BaseNode]]) -> list[str]:
 
 
 def _held(modules: Iterable[str]) -> Iterator[tuple[Place, Any]]:
-    """Yield what modules hold that is no code."""
+    """Yield the data, as opposed to code, that modules hold."""
     for module in modules:
         names = vars(sys.modules[module])
         yield from _values(module, "", dict(names))
@@ -104,8 +104,8 @@ def _values(module: str, prefix: str, names: Mapping[str, Any]) -> Iterator[tupl
 
 
 def _print_of(value: Any) -> bytes:
-    """Return bytes that are others once the value has changed; of what can't be told only its type."""
+    """Return a fingerprint of a value, or of its type if it can't be pickled."""
     try:
         return pickle.dumps(value, pickle.HIGHEST_PROTOCOL)
-    except Exception:  # noqa: BLE001  anyone's object may refuse in its own way
+    except Exception:  # noqa: BLE001  pickling a user's object may raise anything
         return repr(type(value)).encode()

@@ -1,8 +1,8 @@
-"""Who asks for what no two runs share: clocks, global randomness, addresses.
+"""Finds calls of nondeterministic functions: clocks, global randomness and object addresses.
 
-A run is watched: each call of a function that reads such a thing is traced back to the innermost line that
-belongs neither to the standard library nor to the harness. That is the line to mend. Watching costs about
-three times the run, so it is done only once two traces were seen to differ.
+A run is profiled, and each such call is traced to the innermost line outside the standard library and the
+harness. That is the line to fix. Profiling makes a run about three times as slow, so it is done only after
+two traces have differed.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ UNREPEATABLE = frozenset(
 """C functions whose answers differ from process to process."""
 
 MOST_SUSPECTS = 5
-"""How many places are told."""
+"""Maximum number of call sites reported."""
 
 
 class Suspect(NamedTuple):
-    """A place in somebody's code that calls such a function."""
+    """A call site of a nondeterministic function in the user's code."""
 
     function: str
     file: str
@@ -43,7 +43,7 @@ class Suspect(NamedTuple):
 
 
 def watched(run: Callable[[], object]) -> list[Suspect]:
-    """Run something and return the suspicious places that it passed, in the order of their first calls."""
+    """Call `run`, and return the suspect call sites in the order of their first calls."""
     found: dict[Suspect, None] = {}
     library = tuple(
         {sysconfig.get_path("stdlib"), sysconfig.get_path("platstdlib"), str(Path(random.__file__).parent)}
@@ -70,7 +70,7 @@ def watched(run: Callable[[], object]) -> list[Suspect]:
 
 
 def _name_of_call(called: Any, shared: object) -> str | None:
-    """Return the name of a function that no two runs share, None for any other one."""
+    """Return the name of a function if it is nondeterministic, otherwise None."""
     owner = getattr(called, "__self__", None)
     if owner is shared:
         return f"random.{called.__name__}"

@@ -1,4 +1,4 @@
-"""What simulating a whole Python program takes, beyond an ordinary node."""
+"""Setup for simulating whole Python programs, such as Maelstrom programs, as nodes."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def _python_script(command: Sequence[object]) -> tuple[Path, tuple[str, ...], bo
 
 
 def has_python_programs(system: type[System]) -> bool:
-    """Tell whether some nodes are services, or Maelstrom programs in Python."""
+    """Return whether any node is a service or a Maelstrom program in Python."""
     return any(issubclass(role.node, Service) or _script_of(role.node) for role in system.roles.values())
 
 

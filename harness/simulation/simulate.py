@@ -1,4 +1,4 @@
-"""From a case to what happened: the runner's own interpreter, nemesis and loop over a simulated world."""
+"""Runs a case on a simulated cluster, with the same interpreter, nemesis and loop as a real run."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Outcome:
-    """What happened in a simulated run; lines and notes as the files of a run directory have them."""
+    """The record of a simulated run. Lines and notes have the format of a run directory's files."""
 
     system: type[System]
     members: Sequence[Member]
@@ -64,12 +64,12 @@ class Outcome:
     recorded: Sequence[Override] | None = None
     census: Mapping[tuple[str, str], int] | None = None
     struck: Mapping[CrashPoint, int] = field(default_factory=dict)
-    """When each crash point was met, of those that were."""
+    """When each crash point was hit, for those that were."""
     waits: Sequence[str] = ()
     quick: bool = True
-    """Whether network and disks, faults apart, were too quick and sound to excuse a silence."""
+    """Whether network and disks, apart from faults, were too fast and reliable to explain unavailability."""
     settled: int | None = None
-    """If they were not: from when on they were, if ever."""
+    """If not `quick`, the time from which they were, if ever."""
 
 
 class Lines:
@@ -101,10 +101,10 @@ def simulate(
 ) -> Outcome:
     """Run a case.
 
-    With `trace` the trace is kept (`keep` says how much), with `record` the schedule as deviations, with
-    `census` the number of effects by label. `prepare` gets the cluster before its nodes start, and `said`
-    each line of the nemesis's journal when it is written. With `enough` the run ends at a node's first crash,
-    or when that says so of the history and the notes so far; it is asked a few times a virtual second.
+    `trace` keeps the trace (`keep` sets how much), `record` keeps the schedule as overrides, and `census`
+    counts effects by label. `prepare` gets the cluster before its nodes start. `said` gets each line of the
+    nemesis's journal as it is written. With `enough`, the run ends at a node's first crash, or when `enough`
+    returns true for the history and notes so far. It is called a few times per virtual second.
 
     Raises:
         HarnessError: a node raised before it was first ready, or the harness failed.
@@ -205,7 +205,7 @@ def _supervised(world: SimulatedCluster, classes: Collection[type[BaseNode]]) ->
 
 
 class Served:
-    """Tells whether an operation that began after the heal was ok."""
+    """Detects whether an operation that began after the heal has succeeded."""
 
     def __init__(self, lines: Sequence[Mapping[str, Any]]) -> None:
         self._lines = lines
@@ -214,7 +214,7 @@ class Served:
         self.since = 0
 
     def __call__(self, now: int) -> bool:
-        """Look at the lines since the last look; the first look is the heal."""
+        """Scan the lines since the previous call. The first call marks the heal."""
         if self._position < 0:
             self._position, self.since = len(self._lines), now
         for line in self._lines[self._position :]:
@@ -245,9 +245,9 @@ def _final(case: RunSpec, resolved: Resolved) -> Liftable:
 
 
 def _rest_of(case: RunSpec) -> Liftable:
-    """Return the operations of a script that begin when all is quiet, as a workload's last ones do."""
+    """Return the scripted operations that run in the final phase, after the faults."""
     if all(each.at <= case.plan.duration * SECOND for each in case.operations or ()):
-        return None  # nobody waits for what can't come
+        return None  # there are none, so skip the final phase
 
     def rest(context: Context) -> Liftable:
         later = [each for each in case.operations or () if each.at > context.time]
@@ -273,7 +273,7 @@ def _until(
     interrupted: Callable[[], bool],
     watch: Watcher,
 ) -> tuple[Callable[[], bool], Watcher]:
-    """Return what to ask and whom to tell, so that the run ends when there was enough."""
+    """Wrap `interrupted` and `watch` so that the run ends once `enough` returns true."""
     stopped = False
 
     def seen(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
@@ -289,13 +289,13 @@ def _never() -> bool:
 
 
 def _unwatched(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
-    """Nobody watches a run that takes milliseconds."""
+    """Ignore progress, since a simulated run takes milliseconds."""
     del phase, now, interpreter, nemesis
 
 
 @dataclass(frozen=True, slots=True)
 class Script(Generator):
-    """What each thread still has to do, in order; each begins at its time, or when its thread is free."""
+    """A generator of fixed operations by thread. Each begins at its time, or when its thread is free."""
 
     threads: tuple[tuple[Operation, ...], ...]
 
@@ -318,13 +318,11 @@ class Script(Generator):
         return (Pending(soonest), self) if left else (None, self)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Learn nothing."""
         del context, event
         return self
 
 
 def script(operations: Iterable[Operation], concurrency: int) -> Script:
-    """Return the generator of these operations."""
     ordered = sorted(operations, key=lambda each: each.at)
     return Script(
         tuple(tuple(each for each in ordered if each.thread == thread) for thread in range(concurrency))

@@ -50,16 +50,16 @@ USUAL = Environment(
     Network(latency=300_000, spread=1_200_000, tail=0.01, tail_latency=8_000_000),
     Disk(sync=200_000, spread=800_000),
 )
-"""A network and disks of the sort that a rack has: a round trip takes some two milliseconds."""
+"""A network and disks typical of one rack, with a round trip of about two milliseconds."""
 
 
 @collection_rare()
 def execute_simulated(
     prepared: Prepared, store: Path, started: datetime, watch: Watcher, *, fail_fast: bool = False
 ) -> tuple[Verdict, RunDirectory]:
-    """Simulate a prepared run in a new run directory under `store` and judge it.
+    """Simulate a prepared run in a new run directory under `store`, and judge it.
 
-    With `fail_fast` the first violation ends it; its trace is then compared with no other's.
+    With `fail_fast` the first violation ends the run, and the determinism check is then skipped.
 
     Raises:
         UsageError: the store can't be written.
@@ -114,7 +114,7 @@ def keep_case(case: RunSpec, store: Path, started: datetime) -> tuple[Verdict, R
 
 
 def _violation_detected(prepared: Prepared, found: list[str]) -> Callable[[Lines, Mapping[str, Any]], bool]:
-    """Return what looks for a violation in what has happened so far, and puts its summary into `found`."""
+    """Return a callback that checks the run so far, and appends a violation's summary to `found`."""
     resolved = prepared.resolved
     examiner, taken = Examiner(resolved, resolved.members(prepared.spec), timeout=CHECK_TIMEOUT), 0
 
@@ -130,7 +130,7 @@ def _violation_detected(prepared: Prepared, found: list[str]) -> Callable[[Lines
 
 
 def write_files(directory: RunDirectory, outcome: Outcome) -> None:
-    """Write what happened as a real run leaves it: history, faults, notes."""
+    """Write the history, faults and notes in the format of a real run."""
     for path, lines in ((directory.history, outcome.lines), (directory.faults, outcome.faults)):
         journal = Journal(path)
         try:
@@ -155,7 +155,7 @@ def _line_of(note: NodeNote) -> bytes:
 
 
 def as_recorded(outcome: Outcome, *, stopped: str | None, divergence: Divergence | None) -> RunOutcome:
-    """Return how a simulated run went, as its record has it."""
+    """Convert the outcome of a simulation to that of a run record."""
     return RunOutcome(
         ended=outcome.ended,
         interrupted=outcome.cut_short,
