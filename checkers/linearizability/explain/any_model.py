@@ -1,14 +1,14 @@
-"""Models of anyone's own: the witness begins as late as it can, and leaves out calls that change nothing.
+"""Witnesses for custom models: start as late as possible, and drop calls that make no difference.
 
-Of a register it is known which values nobody needs. Of any other model only `step` is known, and that is
-enough:
+For a register it is known which values no call needs. For any other model only `step` is known, which allows
+two relaxations:
 
-*The past goes.* Where no call was running and the object could only be in one state, the history may as well
-begin there: every order passes through that state. Calls that never returned stay optional.
+*Forget the past.* Where no call was running and only one state was possible, the history can start from that
+state, since every order passes through it. Calls that never returned stay optional.
 
-*A call goes* if without it the object can do at least what it can with it (`explain/simulation.py`).
+*Drop a call* if the object can do at least as much without it as with it (`explain/simulation.py`).
 
-None of this is checked again by `verify`, which has no such model.
+`verify` doesn't have the model, so it rechecks neither.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class AnyModel(DataType):
-    """What can be said of every data type."""
+    """The fallback that works for any model."""
 
     by_simulation: ClassVar[bool] = True
 

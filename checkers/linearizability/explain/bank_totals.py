@@ -1,4 +1,4 @@
-"""Banks of which only the total counts: a read whose total is wrong, beside one that shows the right one."""
+"""Witnesses for banks checked only by their total: a read with a wrong total and one with the right one."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
 
 class BankTotals(DataType):
-    """`bank-total`."""
+    """Explains violations of the model `bank-total`."""
 
     state_noun: ClassVar[str] = "the total"
     by_simulation: ClassVar[bool] = True
 
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
-        """Return the first read with another total than most, and one with theirs unless it was stated."""
+        """Return the first read with a wrong total and, if no total was given, one with the commonest."""
         del refutation, algorithm
         calls, kinds = reduction.calls, reduction.kinds
         totals = {
@@ -53,6 +53,6 @@ class BankTotals(DataType):
         )
 
     def sentences(self, names: Names, refutation: Refutation, origin: str) -> list[str] | None:
-        """Say what is promised."""
+        """State the invariant."""
         del names, refutation, origin
         return ["Transfers move money between accounts, so the total never changes."]

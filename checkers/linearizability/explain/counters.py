@@ -1,4 +1,4 @@
-"""Counters: the witness of a read that no number of additions explains, in sentences."""
+"""Witnesses and explanations for counters: reads that no number of additions explains."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ RULES = frozenset({"no-sum", "backwards", "count"})
 
 
 class Counters(DataType):
-    """Counters to which always the same number is added."""
+    """Counters in which every addition adds the same amount."""
 
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
-        """Return the smallest witness found: additions go only with the past and the future."""
+        """Return the smallest witness found; additions are only dropped by narrowing the window."""
         if refutation.rule not in RULES:
             return None
         best = reduction.attempt(set(range(len(reduction.calls.kinds))), reduction.everything)
@@ -41,14 +41,14 @@ class Counters(DataType):
 
 
 class _Read(NamedTuple):
-    """A read, and behind how many additions it stands."""
+    """A read, and the number of additions that it observed."""
 
     call: int
     level: int
 
 
 class _Sums:
-    """Tells what the calls of one witness say about how often a counter was added to."""
+    """Explains a witness by counting its additions."""
 
     def __init__(self, names: Names, origin: str) -> None:
         calls, kinds = names.calls, names.kinds
@@ -87,7 +87,7 @@ class _Sums:
         return f"every addition adds {show(self._amount)}" if self._additions else "nothing was added"
 
     def _counted(self) -> str:
-        """Say which read, or which two, can't be given the number of additions that they found."""
+        """Describe the read, or pair of reads, whose number of additions is impossible."""
         levels = {call: (found - self._initial) // self._amount for call, found in self._found.items()}
         reads = [_Read(call, levels[call]) for call in sorted(levels, key=levels.__getitem__)]
         for early, late in [*((None, read) for read in reads), *pairwise(reads)]:
@@ -100,7 +100,7 @@ class _Sums:
         )
 
     def _against(self, early: _Read | None, late: _Read) -> str:
-        """Say that too many or too few additions are possible between two reads, or return nothing."""
+        """Describe too many or too few possible additions between two reads; empty if neither."""
         invokes, returns, name = self._calls.invokes, self._calls.returns, self._names.name
         invoked, returned = invokes[late.call], returns[late.call]
         level = late.level - (early.level if early is not None else 0)

@@ -1,8 +1,8 @@
-"""What explaining a contradiction needs to know of a data type beyond its model.
+"""Base class for the per-data-type hooks that minimise and explain violations.
 
-A model names its subclass of `DataType` (`Model.explained_by`), one a module in this folder. It may know a
-smaller witness than the general search for one finds, and words of its own for contradictions, results and
-states. The defaults suit registers and every model that names none.
+A model names its subclass of `DataType` in `Model.explained_by`; each has a module in this folder. A subclass
+may find a smaller witness than the general reduction, and may have its own wording for contradictions,
+results and states. The defaults suit registers and every model that names no subclass.
 """
 
 from __future__ import annotations
@@ -31,30 +31,30 @@ _ANY = f"{__name__.rpartition('.')[0]}.any_model:AnyModel"
 
 
 class DataType:
-    """How contradictions of one data type are made small and put into words."""
+    """Hooks that minimise and describe the contradictions of one data type."""
 
     by_search: ClassVar[bool] = False
-    """Whether the search explains more than the near-linear algorithm does: what was possible, step by step.
+    """Whether to explain by the search, which lists the possible states, instead of the fast algorithm.
 
-    That suits types of few states. In those everything writes what a few calls need, so that calls are left
-    out by windows only, not by values.
+    That suits types with few states. There nearly every call writes a value that some other call needs, so
+    calls are dropped only by windows, not by values.
     """
     overwrites: ClassVar[bool] = True
-    """Whether a value that is no longer there was overwritten, in words."""
+    """Whether explanations call a value that is no longer there "overwritten"."""
     state_noun: ClassVar[str] = ""
     """What a sentence calls the object's state; empty: "the value" or "the state"."""
     knows_every_state: ClassVar[bool] = False
-    """Whether a state that no call looks for is known nevertheless, since there are so few."""
+    """Whether there are so few states that even one which no call observes can be named."""
     unexplained_first: ClassVar[frozenset[str]] = frozenset()
     """Rules of its algorithm whose first call is the one that no order explains."""
 
     by_simulation: ClassVar[bool] = False
-    """Whether calls are left out that `simulation.py` finds superfluous; the verifier knows no such rule."""
+    """Whether to drop the calls that `simulation.py` finds superfluous. The verifier has no such rule."""
 
     def __init__(self, model: Model) -> None:
         self.model = model
 
-    # Which calls are enough to show the contradiction.
+    # Choosing the calls of a witness.
 
     def view(self, calls: Calls, kinds: Kinds) -> Kinds:
         """Return the kinds as the search for a witness should see them."""
@@ -67,21 +67,21 @@ class DataType:
         return None
 
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
-        """Return a small witness of a refutation, or None if the general way finds one."""
+        """Return a small witness of a refutation, or None to use the general reduction."""
         del reduction, refutation, algorithm
         return None
 
     def witness_within(self, reduction: Reduction, window: Window) -> Witness | None:
-        """Return a small witness of what a window shows, to compare with what the general way finds."""
+        """Return a small witness within a window, to compare with that of the general reduction."""
         del reduction, window
         return None
 
     # Words.
 
     def headline(self, names: Names, refutation: Refutation, origin: str) -> str | None:
-        """Return a contradiction that the type's algorithm names in one clause, or None.
+        """Return a one-clause summary of a contradiction specific to this type, or None.
 
-        `origin` is a clause on what was there at first.
+        `origin` is a clause that describes the initial state.
         """
         del names, refutation, origin
         return None
@@ -102,15 +102,15 @@ class DataType:
         return self.model.describe_state(state)
 
     def unsought_state(self, names: Names, state: Any) -> str | None:
-        """Return a state that no call looks for in words, or None.
+        """Describe a state that no call observes, or return None.
 
-        Of a register, the search doesn't tell such states apart.
+        For a register, the search doesn't distinguish such states.
         """
         return None if names.flat else self.model.describe_state(state)
 
 
 def data_type_of(model: Model) -> DataType:
-    """Return what is known of a model's data type."""
+    """Return the `DataType` of a model."""
     ours = type(model).__module__.startswith(BUILT_IN_PREFIX) and not isinstance(
         model, (Possibilities, Variant)
     )

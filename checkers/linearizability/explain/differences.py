@@ -1,7 +1,7 @@
-"""What a wrong answer has, and should not, where the whole of it is too long to compare by eye.
+"""Describes how a wrong result differs from the expected one when both are too long to compare by eye.
 
-Of two balances it is their total, or the accounts that differ; of two texts or lists the part that one of
-them has and the other lacks.
+For balances it reports the total, or the accounts that differ. For strings and lists it reports the part that
+only one of them has.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence
 
 _ACCOUNTS = 3
-"""So many accounts that differ are named."""
+"""The maximum number of differing accounts that are named."""
 
 
 def difference(found: Any, held: Any) -> str | None:
-    """Say what is wrong with an answer where the object held something else, or None if both say it all."""
+    """Describe how a result differs from the object's state, or return None if that adds nothing."""
     if isinstance(held, Mapping) and set(held) == {"balances"}:
         held = held["balances"]  # a bank whose opening balances nobody stated
     if _are_amounts(found) and _are_amounts(held):
@@ -53,12 +53,12 @@ def _of_amounts(found: Mapping[Any, int], held: Mapping[Any, int]) -> str | None
 
 
 def _alike(one: Sequence[Hashable], two: Sequence[Hashable]) -> int:
-    """Return how many elements are the same at the beginning."""
+    """Return the length of the common prefix."""
     return sum(1 for _ in takewhile(lambda pair: pair[0] == pair[1], zip(one, two, strict=False)))
 
 
 def _of_parts(found: Sequence[Any], held: Sequence[Any], unit: str) -> str | None:
-    """Compare what is between the beginning and the end that both have."""
+    """Describe the difference between the common prefix and the common suffix."""
     one, two = [freeze(each) for each in found], [freeze(each) for each in held]
     begin = _alike(one, two)
     end = min(_alike(one[::-1], two[::-1]), min(len(one), len(two)) - begin)

@@ -1,10 +1,10 @@
-"""Which calls can be dropped from a refuted history so that the rest is soundly refuted (see `minimize.py`).
+"""Rules for which calls may be soundly dropped from a refuted history (see `minimize.py`).
 
-*Queues and stacks* lose values with all their operations. Of what is in, some values may go without changing
-which of the others is first, youngest or largest. So whatever is known to be about a value goes at once or
-not at all, except that a peek, and a call that found nothing, changes nothing and may go alone. A crashed
-removal may go only if it can't have taken a value that stays: if others are known to have taken each of them.
-The proofs are in `verifier/relaxations/droppable_values.py`, which checks it.
+In *queues and stacks*, a value is dropped with all its operations. Removing some values doesn't change which
+of the others is oldest, youngest or largest. So all calls known to involve a value are dropped together or
+not at all, except that a peek, or a call that found nothing, changes nothing and may be dropped alone. A
+crashed removal may be dropped only if it can't have taken a remaining value, because other calls are known to
+have taken each of them. `verifier/relaxations/droppable_values.py` has the proofs and rechecks the rules.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ if TYPE_CHECKING:
 
 
 MOST_KINDS = 100
-"""Beside more kinds of calls than that, none is tried for being superfluous."""
+"""If more kinds of calls than this remain, none is tested for being superfluous."""
 
 
 class _Accesses(NamedTuple):
-    """By call, the ids of the values that it reads and writes; and the calls of which a rule must know."""
+    """The ids of the values that each call reads and writes, and the sets of calls that the rules use."""
 
     reads: list[int]
     writes: list[int]
@@ -41,7 +41,7 @@ class _Accesses(NamedTuple):
 
 
 class Dropping:
-    """The rules for the calls of one key; `elements` are those of a queue or stack, whose values go whole."""
+    """The rules for one key. `elements` is given for a queue or stack, whose values are dropped whole."""
 
     def __init__(
         self, calls: Calls, kinds: Kinds, model: Model, elements: Elements | None, *, by_simulation: bool
@@ -65,7 +65,7 @@ class Dropping:
         )
 
     def closure(self, core: Iterable[int]) -> set[int]:
-        """Return the calls, and everyone who writes a value that one of the set needs."""
+        """Return the calls and, transitively, all writers of the values that they need."""
         kinds, column = self._kinds, self._calls.kinds
         writers: dict[int, list[int]] = {}
         for call, kind in enumerate(column):
@@ -135,7 +135,7 @@ class Dropping:
         return {call for call in mutators if column[call] in gone}
 
     def flat(self, chosen: Iterable[int]) -> bool:
-        """Tell whether every call demands a value or nothing, so that values may be dropped."""
+        """Return whether every call requires one value or none, so that values may be dropped."""
         return self._accesses.not_flat.isdisjoint(chosen)
 
 
@@ -143,7 +143,7 @@ _NO_VALUE = object()
 
 
 class Elements:
-    """The calls of a queue or stack by the value that they are known to be about."""
+    """The calls of a queue or stack, grouped by the value that they are known to involve."""
 
     def __init__(self, calls: Calls, kinds: Kinds, insert: str, remove: str) -> None:
         self._insert = insert
@@ -171,7 +171,7 @@ class Elements:
         return freeze(call.result) if call.known and call.result is not None else _NO_VALUE
 
     def whole(self, calls: Iterable[int], among: Iterable[int]) -> set[int]:
-        """Return the calls, and if one of them moves a value, all others among some that are about it."""
+        """Return the calls, plus all calls of `among` that involve a value which they insert or remove."""
         chosen = set(calls)
         moved = {self._values[call] for call in chosen if self._moves[call]} - {_NO_VALUE}
         return chosen | {call for call in among if self._values[call] in moved}
@@ -194,7 +194,7 @@ class Elements:
         return dropped
 
     def initial(self, shown: set[int], forgotten: Callable[[int], bool]) -> tuple[Any, ...]:
-        """Return what is in at first where these calls are shown: without the values that were dropped."""
+        """Return the initial contents for the shown calls, without the values that were dropped."""
         return tuple(
             value
             for name, value in self._initial.items()

@@ -1,7 +1,7 @@
-"""A witness as JSON-native data: its operations, why one comes before another, and its explanation.
+"""Converts a witness to JSON-native evidence: its operations, ordering edges and explanation.
 
-`witness_graph` makes a graph of that data, for pictures. It imports networkx when it is called, so that
-deciding a small history doesn't wait for it.
+`witness_graph` turns that data into a graph for diagrams. It imports networkx lazily, so that checking a
+small history doesn't pay for the import.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ if TYPE_CHECKING:
 
 
 _UNEXPLAINED_FIRST = frozenset({"never-written", "read-from-the-future"})
-"""Rules of which the first call is the one that no order explains; data types have more."""
+"""Rules whose first call is the one that no order explains. Data types add more."""
 SHOWN = 60
 """A witness of more calls than this is explained by its cut; the calls around it are listed."""
 STATES_SHOWN = 20
-"""Of the states at a cut so many are listed."""
+"""The maximum number of states listed at a cut."""
 ORDER_SHOWN = 200
-"""Of the order that came furthest, so many calls are listed: the last."""
+"""This many calls from the end of the furthest order are listed."""
 
 
 class Evidence:
@@ -58,16 +58,17 @@ class Evidence:
         return f"{where} not linearizable{self._seen_by()}: {self._explanation.headline()}."
 
     def _seen_by(self) -> str:
-        """Say what the witness is about, if operations do more than it looks at."""
+        """Return a clause naming the keys that the witness is restricted to, if any."""
         keys = self._witness.keys
         return "" if keys is None else f", judging by key {', '.join(map(show, keys))} alone"
 
     def to_json(self) -> dict[str, Any]:
         """Return the witness as JSON-native data: operations, edges, explanation, cut.
 
-        `start` is the position of the operation whose outcome the others begin with, if they don't begin
-        with the history. `cycle` are those of the edges that run in a circle, if some do. `elements` are
-        what the witness is about of a set: a read's result shows these alone, of as many as it `found`.
+        `start` is the position of the operation whose outcome is the initial state of the witness, if the
+        past was cut off. `circle` holds the edges of a cycle, if there is one. `elements` are the elements of
+        a set that the witness is restricted to: a read's result then shows only these, and `found` is its
+        full size.
         """
         order = self._explanation.order
         start, stuck = self._explanation.start, self._stuck()

@@ -1,21 +1,20 @@
-"""Finds the order that a witness forces on its calls, and where that order is circular.
+"""Derives the ordering constraints among the calls of a witness, and finds a cycle in them.
 
-Suppose there were a linearization. Then these come one before the other in it:
+Any linearization would have to respect these edges:
 
-- *real-time*: a call that had returned before another was invoked;
-- *reads*, *overwrites*: the only writer of a value, before whoever read or replaced that value;
-- *value*: let w be the only writer of a value (or let the value be there from the start, with no writer) and
-  r a call that found it. A value that is written once is there once, without a gap. So no other mutator x
-  lies between w and r: if w comes before x, so does r; and if x comes before r, it comes before w.
+- *real-time*: a call that returned before another was invoked precedes it;
+- *reads*, *overwrites*: the only writer of a value precedes every call that read or replaced that value;
+- *value*: let w be the only writer of a value (or let the value be initial, with no writer) and r a call that
+  found it. A value that is written once is present for one unbroken interval, so no other mutator x lies
+  between w and r: if w precedes x, so does r; and if x precedes r, it precedes w.
 
-The last rule feeds itself, so it is applied until there is a circle, or nothing new. That needs calls that
-each demand one value or nothing (`flat`), and of mutators it speaks of those alone that did take effect: they
-completed, or somebody found their value. A circle contradicts the supposition, and is the shortest proof that
-a person can follow. There need not be one: where values repeat, the order may be open and none of the
-possible ones right.
+The last rule is applied repeatedly until there is a cycle or no new edge. It requires calls that each need
+one value or none (`flat`), and considers only mutators known to have taken effect: they completed, or a call
+found their value. A cycle proves that there is no linearization, and is the shortest proof for a reader.
+There need not be one: if values repeat, the order may be unconstrained although every possible one is wrong.
 
-Above all the rule finds the plainest contradiction, a *stale* call: r found w's value; x comes after w;
-and something that comes after x, or x itself, had returned before r was invoked.
+In particular, the rule finds the simplest contradiction, a *stale* call: r found w's value, x follows w, and
+x or a call that follows x returned before r was invoked.
 """
 
 from __future__ import annotations
@@ -31,11 +30,11 @@ if TYPE_CHECKING:
     from ..calls import Calls, Kinds
 
 MOST = 60
-"""Among more calls no circle is looked for."""
+"""With more calls than this, cycles are not searched for."""
 
 
 class Edge(NamedTuple):
-    """One call comes before another in every linearization; `text` says why, in words."""
+    """One call precedes another in every linearization; `text` explains why."""
 
     earlier: int
     later: int
@@ -59,7 +58,7 @@ class Stale(NamedTuple):
 
 
 class Order(NamedTuple):
-    """What is forced: the edges to show, those of them that run in a circle, and a stale call."""
+    """The forced order: the edges to show, those that form a cycle, and a stale call."""
 
     edges: Sequence[Edge]
     cycle: Sequence[Edge]
@@ -69,10 +68,10 @@ class Order(NamedTuple):
 def forced_order(
     calls: Calls, kinds: Kinds, shown: Sequence[int], name: Callable[[int], str], start: int | None = None
 ) -> Order:
-    """Return the order that is forced among the shown calls; `name` puts a call into words.
+    """Return the forced order among the shown calls; `name` describes a call.
 
-    `calls` are all calls of the witness: who wrote a value alone must be alone among all. `start` is the
-    call that left the value with which they begin, if that is among them.
+    `calls` are all calls of the witness, since a value's only writer must be unique among all of them.
+    `start` is the call that left the initial value, if it is among them.
     """
     plain = [*_real_time(calls, shown, name), *_reads_from(calls, kinds, shown, name)]
     if len(shown) > MOST or not all(kinds.flat[kind] for kind in calls.kinds):
@@ -95,7 +94,7 @@ def _real_time(calls: Calls, shown: Sequence[int], name: Callable[[int], str]) -
 def _reads_from(
     calls: Calls, kinds: Kinds, shown: Sequence[int], name: Callable[[int], str]
 ) -> Iterator[Edge]:
-    """Yield who read or replaced whose value, where only one call of the witness writes it."""
+    """Yield edges from the only writer of a value to the calls that read or replaced it."""
     writers = _writers(calls, kinds)
     listed = set(shown)
     for call in shown:
@@ -124,7 +123,7 @@ class _Finding(NamedTuple):
 
 
 class _Saturation:
-    """Applies the rule of values until something contradicts itself."""
+    """Applies the *value* rule until it finds a contradiction or no new edge."""
 
     def __init__(
         self,
@@ -151,7 +150,7 @@ class _Saturation:
         ]
 
     def saturate(self, plain: Sequence[Edge]) -> Order:
-        """Return the forced order with the edges by values that its circle needs."""
+        """Return the forced order, including the *value* edges that its cycle needs."""
         cycle = _cycle(plain)
         if cycle:
             return Order(plain, cycle, None)
@@ -170,7 +169,7 @@ class _Saturation:
             cycle = _cycle(known.values())
 
     def _around(self, stale: Stale, known: Iterable[Edge]) -> list[Edge]:
-        """Return the circle of a stale call: it came before its overwriter, which came before it."""
+        """Return the cycle of a stale call, which both precedes and follows its overwriter."""
         closing = self._before_overwriter(stale.reader, stale.writer, stale.overwriter)
         seen, reader = self._name(stale.seen), self._name(stale.reader)
         text = f"{seen} had returned when {reader} was invoked"
@@ -190,7 +189,7 @@ class _Saturation:
                 yield _Finding(call, sources[0])
 
     def _took_effect(self) -> set[int]:
-        """Return the calls that did: they completed, or one that did found what they alone wrote."""
+        """Return the calls that completed, or are the only writer of a value that such a call found."""
         column, reads, initial = self._calls.kinds, self._kinds.reads, self._kinds.initial
         effective = {call for call in range(len(column)) if self._calls.returns[call] != FOREVER}
         pending = list(effective)
@@ -241,7 +240,7 @@ class _Saturation:
 
 
 def _with_cycle(plain: Sequence[Edge], cycle: Sequence[Edge], stale: Stale | None) -> Order:
-    """Show the plain edges, and of the others those on the circle."""
+    """Return the plain edges, plus the derived ones on the cycle."""
     return Order([*plain, *(edge for edge in cycle if edge not in plain)], cycle, stale)
 
 
@@ -264,7 +263,7 @@ def _reachable(nodes: Sequence[int], known: Iterable[tuple[int, int]]) -> dict[i
 
 
 def _path(edges: Iterable[Edge], source: int, target: int) -> list[Edge]:
-    """Return the shortest way along the edges; none if there is nowhere to go."""
+    """Return the shortest path along the edges; empty if there is none."""
     after: dict[int, list[Edge]] = {}
     for edge in edges:
         after.setdefault(edge.earlier, []).append(edge)
@@ -284,7 +283,7 @@ def _path(edges: Iterable[Edge], source: int, target: int) -> list[Edge]:
 
 
 def _cycle(edges: Iterable[Edge]) -> list[Edge]:
-    """Return a shortest circle, or nothing."""
+    """Return a shortest cycle; empty if there is none."""
     every = list(edges)
     best: list[Edge] = []
     for edge in every:

@@ -1,17 +1,17 @@
-"""Sets that only grow: the witness shows the few elements that contradict themselves, in sentences.
+"""Witnesses and explanations for grow-only sets, restricted to the few contradictory elements.
 
-*Look at some elements only*: leave out the adds of all others, from every read their names, and what was
-there of them at first. A linearization stays one (`linearizability/fast/grow_only_sets.py`). Then these may
-go as well:
+*Restriction to some elements* removes all other elements from the adds, the reads and the initial state. It
+preserves linearizations (`linearizability/fast/grow_only_sets.py`). These calls may then be dropped as well:
 
-- an add of an element that no remaining read has, or that was there at first;
-- an add of an element of which an add stays that was invoked earlier.
+- an add of an element that no remaining read contains, or that was there initially;
+- an add of an element for which an add that was invoked earlier remains.
 
-The proofs are in `verifier/relaxations/gathering.py`, which checks it. What the algorithm names needs no more
-than this. So the witness is its core, up to the return of its last read, and nothing is left to try.
+`verifier/relaxations/gathering.py` has the proofs and rechecks the rules. They suffice for every core that
+the algorithm reports, so the witness is that core, up to the return of its last read, and needs no
+minimisation.
 
-*Lost* and *stale* are Jepsen's words: an element that was known to be in is lost if no read has it any more,
-and stale where a later read has it again.
+*Lost* and *stale* are Jepsen's terms: an element known to be present is lost if no later read contains it,
+and stale if a read misses it but a later one contains it again.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class GrowOnlySets(DataType):
     unexplained_first: ClassVar[frozenset[str]] = RULES
 
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness:
-        """Return the elements that contradict themselves."""
+        """Return a witness restricted to the contradictory elements."""
         return _witness_of(reduction.calls, reduction.kinds, refutation, algorithm, reduction.explored)
 
     def headline(self, names: Names, refutation: Refutation, origin: str) -> str | None:
@@ -84,7 +84,7 @@ class _Explained(NamedTuple):
 
 
 def elements_found(operation: Operation) -> str:
-    """Say how many elements a read found: "of 41 elements"."""
+    """Describe the size of a read's result: "of 41 elements"."""
     count = len(operation.result)
     return f"of {count} element{'' if count == 1 else 's'}"
 
@@ -106,7 +106,7 @@ def _explained(names: Names, refutation: Refutation) -> _Explained:
 
 
 class _Contradiction:
-    """Names the calls of one witness by what they say of one or two elements."""
+    """Explains a witness in terms of one or two elements."""
 
     def __init__(self, calls: Calls, operations: Sequence[Operation], refutation: Refutation) -> None:
         self._calls = calls
@@ -125,7 +125,7 @@ class _Contradiction:
         return f"had returned at position {self._calls.returns[number]}"
 
     def named_twice(self) -> _Explained:
-        """Tell of a read that names an element twice."""
+        """Explain a read that contains an element twice."""
         read, element = self._name(self._core[0]), self._elements[0]
         return _Explained(
             f"{read} names {element} twice",
@@ -133,7 +133,7 @@ class _Contradiction:
         )
 
     def never_added(self) -> _Explained:
-        """Tell of a read that has what nobody adds."""
+        """Explain a read of an element that no call adds."""
         read, element = self._name(self._core[0]), self._elements[0]
         return _Explained(
             f"{read} has {element}, which no operation adds",
@@ -141,7 +141,7 @@ class _Contradiction:
         )
 
     def initially_there(self) -> _Explained:
-        """Tell of a read without what was there from the start."""
+        """Explain a read that misses an initial element."""
         read, element = self._name(self._core[0]), self._elements[0]
         return _Explained(
             f"{read} is without {element}, which was there before",
@@ -149,7 +149,7 @@ class _Contradiction:
         )
 
     def missed(self) -> _Explained:
-        """Tell of a read without what was in when it began."""
+        """Explain a read that misses an element which was present when the read began."""
         late, early = self._core[:2]
         element, process = self._elements[0], self._operations[late].process
         added = self._operations[early].f == "add"
@@ -167,7 +167,7 @@ class _Contradiction:
         )
 
     def added_later(self) -> _Explained:
-        """Tell of a read that has what nobody had asked to add."""
+        """Explain a read of an element whose add had not been invoked yet."""
         read, add = self._core[:2]
         element, operation = self._elements[0], self._operations[add]
         return _Explained(
@@ -180,7 +180,7 @@ class _Contradiction:
         )
 
     def added_out_of_order(self) -> _Explained:
-        """Tell of a read that has what was added later, and not what was added before that."""
+        """Explain a read that contains a later addition but misses an earlier one."""
         read, early, late = self._core[:3]
         missed, seen = self._elements
         operation = self._operations[late]
@@ -197,7 +197,7 @@ class _Contradiction:
         )
 
     def incomparable(self) -> _Explained:
-        """Tell of two reads of which neither can come first."""
+        """Explain two reads of which neither can come first."""
         one, other = self._core[:2]
         first, second = self._elements
         return _Explained(
@@ -214,7 +214,7 @@ class _Contradiction:
 def _witness_of(calls: Calls, kinds: Kinds, refutation: Refutation, algorithm: str, explored: int) -> Witness:
     """Return the witness of a refuted set.
 
-    Where another algorithm refuted it, the one for these sets does so again and names the elements.
+    If another algorithm refuted it, the grow-only set algorithm runs as well, to identify the elements.
     """
     if refutation.elements is None:
         found = grow_only_sets.decide(calls, kinds, Watch(Budget()))

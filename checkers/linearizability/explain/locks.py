@@ -1,7 +1,7 @@
-"""Locks: the witness of two holds at one time, and words for their states.
+"""Witnesses and explanations for locks: two holds at the same time.
 
-A relaxation of its own: *drop a hold*, an acquire with its release, where processes alternate. Such a history
-is linearizable exactly if no two processes hold the lock for certain at one time (`fast/locks.py`).
+Locks add the relaxation *drop a hold* (an acquire with its release), if each process alternates the two. Such
+a history is linearizable exactly if no two processes certainly hold the lock at once (`fast/locks.py`).
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class Locks(DataType):
-    """Locks, whoever may release them."""
+    """Locks, with or without an owner."""
 
     by_search: ClassVar[bool] = True
     overwrites: ClassVar[bool] = False
@@ -52,7 +52,7 @@ class Locks(DataType):
         return reduction.attempt(_whole_holds(reduction, core), window)
 
     def headline(self, names: Names, refutation: Refutation, origin: str) -> str | None:
-        """Tell of two acquires that returned before either release."""
+        """Describe two acquires that returned before either release."""
         del origin
         if refutation.rule != HELD_BY_TWO:
             return None
@@ -60,7 +60,7 @@ class Locks(DataType):
         return f"{one} and {other} had both returned before either lock was released"
 
     def sentences(self, names: Names, refutation: Refutation, origin: str) -> list[str] | None:
-        """Tell when the two returned."""
+        """State when the two acquires returned."""
         del origin
         if refutation.rule != HELD_BY_TWO:
             return None
@@ -77,7 +77,7 @@ class Locks(DataType):
         return [] if not call.known or operation.result is None else [f"-> {show(operation.result)}"]
 
     def state(self, names: Names, state: Any) -> str | None:
-        """Say who holds the lock."""
+        """Describe the holder of the lock."""
         del names
         if state in (FREE, HELD):
             return f"a {state} lock"
@@ -90,7 +90,7 @@ class Locks(DataType):
         return f"a lock held{often} by process {state['holder']}{last}"
 
     def unsought_state(self, names: Names, state: Any) -> str | None:
-        """Say as much as the search knows."""
+        """Describe the state as precisely as the search knows it."""
         if not names.flat:
             return self.state(names, state) or show(state)
         if len(names.unsought) == 1:
@@ -99,7 +99,7 @@ class Locks(DataType):
 
 
 def _whole_holds(reduction: Reduction, core: Sequence[int]) -> set[int]:
-    """Return the calls, and behind each acquire what its process called next."""
+    """Return the acquires, each with the release that its process called next, if any."""
     calls, kinds = reduction.calls, reduction.kinds
     by = [kinds.calls[kind].process for kind in calls.kinds]
     nexts = (next((call for call in range(one + 1, len(by)) if by[call] == by[one]), one) for one in core)
@@ -108,7 +108,7 @@ def _whole_holds(reduction: Reduction, core: Sequence[int]) -> set[int]:
 
 
 def _since(reduction: Reduction, start: int, end: int) -> Witness | None:
-    """Look from a completed call up to the return of another one."""
+    """Return a witness in the window from a completed call to the return of another."""
     calls, kinds = reduction.calls, reduction.kinds
     initial = left_behind(kinds, calls.kinds[start])
     window = Window(

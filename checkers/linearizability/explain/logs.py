@@ -1,4 +1,4 @@
-"""Logs with offsets: lost, repeated and misplaced entries, in sentences."""
+"""Witnesses and explanations for logs with offsets: lost, repeated and misplaced entries."""
 
 from __future__ import annotations
 

@@ -1,34 +1,31 @@
-"""Reduces a refuted key to a few calls that are refuted by themselves.
+"""Minimises a refuted key to a few calls that are still not linearizable.
 
-Delta debugging a history is unsound: without a write, the read of its value looks like a read of
-something never written. Only *sound relaxations* are allowed here: if the relaxed history isn't
-linearizable, neither was the original. Take a linearization of the original; then each of these leaves
-one of the relaxed history:
+Plain delta debugging is unsound for histories: without its write, a read looks like a read of a value that
+was never written. So only *sound relaxations* are used: if the relaxed history isn't linearizable, neither is
+the original. Each of these turns a linearization of the original into one of the relaxed history:
 
-- *drop an observer*: taking it out changes no state for anyone.
-- *drop values*: take out a set of mutators (of any status) of whose written values no remaining call
-  reads or compares with any. In front of a remaining call that needs a value, the latest mutator wrote
-  that value, so it is not in the set and is still the latest. This needs that every remaining call is an
-  access that demands a value or nothing: no call that compared unequal (it would mind *another* state)
-  and no append (it builds on any).
-- *drop pieces*: the same beside appends, where the strings that follow from a dropped mutator, more
-  appended or not, are none that a remaining call needs (a piece that occurs in none of them; a string with
-  which none of them begins). From such a string only an overwrite leads to one that a remaining call
-  needs, and behind the overwrite everything is as before. Appends stay legal if everything that is
-  written, and the initial value, is a string or null. (`PrefixLens.hides` is a little sharper.)
-- *crash*: a completed call that becomes optional can still go where it was.
-- *forget the future* and *forget the past*: look through a window (`window.py`).
+- *drop an observer*: removing it changes no state.
+- *drop values*: remove a set of mutators (of any status) whose written values no remaining call reads or
+  compares with. The last mutator before a remaining call that needs a value wrote that value, so it is not in
+  the set and is still the last. This requires every remaining call to be an access that needs one value or
+  none: no call that compared unequal (it needs *another* state) and no append (it builds on any).
+- *drop pieces*: the same with appends, if no remaining call needs a string that results from a dropped
+  mutator, with or without further appends (a piece that occurs in no needed string; a string that is a prefix
+  of none). From such a string only an overwrite leads to a needed one, and after the overwrite everything is
+  as before. Appends stay legal if every written value, and the initial one, is a string or null.
+  (`PrefixLens.hides` is a little sharper.)
+- *crash*: a completed call that becomes optional can still stay in its place.
+- *forget the future* and *forget the past*: restrict the key to a window (`window.py`).
 
-Data types may know more relaxations; their modules in this folder prove them.
+Data types may add relaxations, which their modules in this folder prove.
 
-The reduction starts from the calls that an algorithm names as contradicting each other, closed under "who
-writes what they need". Where that leaves many, it looks through windows on the calls before the
-contradiction, the narrowest first. Then it drops ever smaller chunks (Zeller & Hildebrandt 2002, ddmin),
-deciding anew each time. Work is counted in calls looked at, not in seconds, so that the same history
-gives the same witness everywhere.
+The reduction starts from the conflicting calls that an algorithm reports, closed under the writers of the
+values that they need. If that leaves many, it tries windows before the contradiction, narrowest first. Then
+it drops ever smaller chunks (Zeller & Hildebrandt 2002, ddmin), deciding again each time. Work is counted in
+calls visited, not in seconds, so that a history gives the same witness on every machine.
 
-Of registers and stores, the compiled search answers the trials with yes or no (`compiled/subsets.py`). What
-it refutes is a *draft*: a witness without a refutation. Only the last one is decided as any other key is.
+For registers and stores, the compiled search answers the trials with yes or no (`compiled/subsets.py`). The
+result is a *draft*: a witness without a refutation. Only the last draft is decided like an ordinary key.
 """
 
 from __future__ import annotations
@@ -53,17 +50,17 @@ if TYPE_CHECKING:
     from ..outcome import Decided
 
 WORK = 400_000
-"""Calls that a reduction may look at, summed over its trials."""
+"""The number of calls that a reduction may visit, summed over its trials."""
 LATE_WORK = 10_000
-"""The same when the time is spent: a fraction of a second."""
+"""The same limit once the time has run out: a fraction of a second."""
 FEW = 6
-"""A witness of so many calls needs no window: with the writers of what was read it says more."""
+"""A witness of at most this many calls gets no window: it is clearer with the writers included."""
 WINDOW_SEARCH_MIN_CALLS = 200
-"""Of more calls than this, such as a long chain of cas, windows are tried before single ones are dropped."""
+"""With more calls than this, as in a long chain of cas, windows are tried before calls are dropped."""
 FINALISTS = 3
-"""So many windows of about one width are minimised; the smallest result counts."""
+"""This many windows of similar width are minimised, and the smallest result is kept."""
 STEPS = 8
-"""So many steps of the compiled search count as one configuration."""
+"""This many steps of the compiled search count as one configuration."""
 _DRAFT = Refutation("", ())
 
 
@@ -81,7 +78,7 @@ class Reduction:
         initial, kinds = initial if seen is kinds else seen.values[seen.initial], seen
         self._values = [*kinds.values]
         self.kinds = with_crashed(kinds)._replace(values=self._values)
-        """The kinds as they are, and behind them each as it would be had the call crashed."""
+        """The original kinds, followed by a crashed variant of each."""
         self._dropping = Dropping(
             calls, self.kinds, model, self.elements, by_simulation=self.data_type.by_simulation
         )
@@ -104,7 +101,7 @@ class Reduction:
         return self._budget.spent
 
     def part(self, configurations: int) -> Budget:
-        """Return a part of the budget for a search of a data type's own."""
+        """Return a part of the budget for a data type's own search."""
         return self._budget.part(configurations=min(configurations, self._most))
 
     def with_value(self, value: Any) -> int:
@@ -113,9 +110,9 @@ class Reduction:
         return len(self._values) - 1
 
     def reduce(self, refutation: Refutation, algorithm: str) -> Witness:
-        """Return the smallest witness found; where nothing else can be relaxed, only the future is gone.
+        """Return the smallest witness found; if nothing else can be relaxed, only the future is dropped.
 
-        A refutation is always explained, but little work is done for it when little time is left.
+        A refutation is always explained, but with little effort if the time has run out.
         """
         self._hurry_if_late()
         work = self._work
@@ -128,7 +125,7 @@ class Reduction:
         return completion.complete(found)
 
     def _hurry_if_late(self) -> None:
-        """Leave little to do when the time or the memory is spent, and forget about both."""
+        """If the budget is spent, replace it with a small fixed amount of work."""
         if self._budget.ended:
             self._work = min(self._work, LATE_WORK)
             self._most = LATE_WORK
@@ -148,7 +145,7 @@ class Reduction:
         return best or self.cut_short(refutation, algorithm)
 
     def _of_values(self, refutation: Refutation) -> Witness | None:
-        """Return what the values of the core refute, if values may go."""
+        """Return a witness made of the core and the writers of its values, if values may be dropped."""
         if not self._dropping.flat(refutation.core) or self.data_type.by_search:
             return None
         everything = set(range(len(self.calls.kinds)))
@@ -157,7 +154,7 @@ class Reduction:
         return self.attempt(everything - dropped, self.everything)
 
     def _of_the_end(self, refutation: Refutation, best: Witness | None) -> Witness | None:
-        """Return the smallest of `best` and what is refuted up to the return at which it ended."""
+        """Return the smaller of `best` and the witnesses that end at the refutation's last return."""
         end = self.end_of(refutation)
         if end == FOREVER:
             return best
@@ -177,7 +174,7 @@ class Reduction:
         return max((self.calls.returns[call] for call in stuck if self._completed(call)), default=FOREVER)
 
     def earlier(self, best: Witness) -> Witness:
-        """Forget as much of the future as possible: what is refuted stays so when it goes on."""
+        """Cut off as much of the future as possible, by bisection: extending a refuted prefix keeps it so."""
         returns = sorted(self.calls.returns[call] for call in best.kept if self._completed(call))
         low, high = 0, len(returns) - 1
         while low < high and self._work > 0:
@@ -190,7 +187,7 @@ class Reduction:
         return best
 
     def through_windows(self, end: int) -> Witness | None:
-        """Return the smallest witness in the narrowest windows that end there and show one."""
+        """Return the smallest witness in the narrowest refuted windows that end at `end`."""
         for batch in windows(self.calls, self.kinds, end):
             found = []
             for window in batch.windows:
@@ -208,7 +205,7 @@ class Reduction:
         return None
 
     def look(self, chosen: set[int], window: Window) -> Witness | None:
-        """Decide what a window shows: first without crashed calls that nobody seems to need."""
+        """Decide the calls in a window, first without the crashed calls that seem unneeded."""
         if self._is_refuted(chosen, window, TRIAL_CONFIGURATIONS) is False:
             return None
         calls = self.calls
@@ -221,11 +218,12 @@ class Reduction:
         return self.attempt(shown, window) if witness is None and len(lean) < len(shown) else witness
 
     def cut_short(self, refutation: Refutation, algorithm: str) -> Witness:
-        """Return the refuted key up to the return at which the walk was stuck, or the whole of it.
+        """Return the refuted key up to the return at which the walk was stuck, or all of it.
 
-        Calls that ran at that return become crashed. An access does the same then. Of others the result may
-        say more: a dequeue that returned 3 didn't take the 1, and a crashed one may have. Prices hold for the
-        whole: calls that ran at the cut would become optional, with no price on them.
+        Calls running at that return become crashed, which is only safe for accesses, whose effect stays the
+        same. For other calls the result matters: a dequeue that returned 3 didn't take the 1, but a crashed
+        one may have. Prices also need the whole key, since calls running at the cut would become optional
+        without a price.
         """
         calls, cut = self.calls, refutation.cut
         window = self.everything
@@ -255,7 +253,7 @@ class Reduction:
         return self.calls.returns[call] != FOREVER
 
     def _is_refuted(self, chosen: set[int], window: Window, most: int) -> bool | None:
-        """Ask the compiled search about the chosen calls; None if it can't tell."""
+        """Ask the compiled search whether the chosen calls are refuted; None if it can't decide."""
         if self._subsets is None:
             return None
         refuted, steps = self._subsets.refuted(chosen, window, min(most, self._most) * STEPS)
@@ -344,7 +342,7 @@ class Reduction:
         return best
 
     def _without(self, best: Witness, chunk: Sequence[int]) -> Witness | None:
-        """Drop what may be dropped of a chunk, and the future of what remains; None if not refuted."""
+        """Drop the droppable calls of a chunk and the future of the rest; None if that isn't refuted."""
         chosen = set(best.members)
         if self.elements is not None:
             chunk = sorted(self.elements.whole(chunk, chosen))

@@ -1,4 +1,4 @@
-"""Names operations, values and states in sentences."""
+"""Formats operations, values and states for explanations."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _STATES_NAMED = 5
 class Names:
     """Names calls by their numbers in the witness's `calls`, and values by their ids in `kinds`.
 
-    Those that are `shown` are told apart where they did the same.
+    Calls in `shown` that would have the same name are distinguished by position.
     """
 
     def __init__(
@@ -94,7 +94,7 @@ class Names:
         return f"{of_key}: {' '.join(words)}" if words else of_key
 
     def _words(self, operation: Operation, call: Call, number: int) -> list[str]:
-        """Return what follows the function's name: the value, and what came of it."""
+        """Return the words after the function's name: the argument and the result."""
         found = operation.result
         if operation.f == "delete":
             return []
@@ -133,7 +133,7 @@ class Names:
         return listed(names if more <= 1 else [*names[:_STATES_NAMED], f"{more} others"], "or")
 
     def state(self, state: Any) -> str:
-        """Return a state in words. The walk doesn't tell states apart that no call looks for."""
+        """Describe a state. The walk doesn't distinguish states that no call observes."""
         if not self._is_sought(state):
             unsought = self.data_type.unsought_state(self, state)
             if unsought is not None:
@@ -150,17 +150,17 @@ class Names:
         return show(state)
 
     def is_hidden(self, state: Any) -> bool:
-        """Tell whether a state stands for others too, which no call tells apart from it."""
+        """Return whether a state also represents others that no call distinguishes from it."""
         if self.data_type.knows_every_state or self._is_sought(state):
             return False
         return len(self.unsought) != 1 if self.flat else isinstance(state, str)
 
     def is_looked_for(self, state: Any) -> bool:
-        """Tell whether a call reads the state, or compares with it, or it was there first."""
+        """Return whether the state is initial, or a call reads or compares with it."""
         return show(state) in self._shown
 
     def _is_sought(self, state: Any) -> bool:
-        """Tell whether a call looks for the state, or for a string that begins so, or it was there first."""
+        """Like `is_looked_for`, but with appends also true for a prefix of such a string."""
         prefix = isinstance(state, str) and not self.flat
         return self.is_looked_for(state) or (
             prefix and any(isinstance(value, str) and value.startswith(state) for value in self._sought)

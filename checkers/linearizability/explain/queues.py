@@ -1,4 +1,4 @@
-"""Queues, stacks and priority queues: the witness is about a few of their values, in sentences."""
+"""Witnesses and explanations for queues, stacks and priority queues, restricted to a few values."""
 
 from __future__ import annotations
 
@@ -77,14 +77,14 @@ class Containers(DataType):
         return _Contents(names, self._insert, self._remove)
 
     def result(self, operation: Operation, call: Call) -> list[str] | None:
-        """Return what a call that names no value found."""
+        """Return the result of a removal or peek."""
         if operation.f not in (self._remove, self._peek):
             return None
         return [f"-> {show(operation.result)}"] if call.known else []
 
 
 class _Value(NamedTuple):
-    """What the calls of a witness say of one value."""
+    """One value and the calls of a witness that involve it."""
 
     value: Any
     shown: str
@@ -95,7 +95,7 @@ class _Value(NamedTuple):
 
 
 class _Contents:
-    """Tells what the calls of one witness say about values."""
+    """Explains a witness in terms of its values."""
 
     def __init__(self, names: Names, insert: str, remove: str) -> None:
         calls, kinds = names.calls, names.kinds
@@ -166,7 +166,7 @@ class _Contents:
         return [*sentences, (_ENDINGS if pair is None else _ENDINGS_OF_PAIRS)[refutation.rule]]
 
     def _pair(self, rule: str) -> _Pair | None:
-        """Return two values, if they are all, and the call that got one although the other was in its way."""
+        """If there are exactly two values, return them with a call that got one out of turn."""
         values = [*self._values.values()]
         if rule not in _ENDINGS_OF_PAIRS or len(values) != _PAIR:
             return None
@@ -174,7 +174,7 @@ class _Contents:
         return next((pair for pair in found if pair is not None), None)
 
     def _got(self, rule: str, got: _Value, waiting: _Value) -> _Pair | None:
-        """Return a call that got a value while the other one was surely in, and should have gone first."""
+        """Return a call that got a value while the other, which goes first, was certainly present."""
         if not self._goes_first(rule, waiting, got):
             return None
         invokes, returns = self._calls.invokes, self._calls.returns
@@ -189,7 +189,7 @@ class _Contents:
         return None
 
     def _goes_first(self, rule: str, first: _Value, then: _Value) -> bool:
-        """Tell whether the data type takes one of two values that are both in before the other."""
+        """Return whether the data type removes `first` before `then` if both are present."""
         if rule == "priority":
             numbers = all(isinstance(each.value, int | float) for each in (first, then))
             return numbers and bool(first.value > then.value)
@@ -199,11 +199,11 @@ class _Contents:
         return self._calls.returns[early.insertion] < self._calls.invokes[late.insertion]
 
     def _initially(self) -> list[str]:
-        """Say what was in at first."""
+        """Describe the initial contents."""
         return [f"{value.shown} was in at first." for value in self._values.values() if value.initially]
 
     def _stays(self) -> list[str]:
-        """Say when each value was in for certain."""
+        """Describe when each value was certainly present."""
         invokes, returns, short = self._calls.invokes, self._calls.returns, self._names.short
         sentences = []
         for value in self._values.values():
@@ -223,7 +223,7 @@ class _Contents:
         return sentences
 
     def _precedences(self) -> list[str]:
-        """Say which insertions, and which other calls, came one before the other in real time."""
+        """Describe the real-time order among the insertions, and among the other calls."""
         values = self._values.values()
         insertions = [value.insertion for value in values if value.insertion is not None]
         others = [call for value in values for call in value.calls if call not in insertions]
@@ -242,9 +242,9 @@ class _Contents:
 
 
 class _Pair(NamedTuple):
-    """A call that `got` a value before one that was `waiting` and goes first.
+    """A call that `got` a value although the `waiting` one should have gone first.
 
-    `others` are calls about the waiting value that had returned before it, `later` such as began after it.
+    `others` are calls on the waiting value that returned before it, and `later` those that began after it.
     """
 
     rule: str
@@ -265,7 +265,7 @@ class _Pair(NamedTuple):
         }[self.rule]
 
     def sentences(self, name: Callable[[int], str]) -> list[str]:
-        """Say in which order the values came, and that the other one was in."""
+        """Describe the order of the insertions, and why the waiting value was present."""
         sentences = []
         one, other = self.got.insertion, self.waiting.insertion
         if self.rule == "queue-order":

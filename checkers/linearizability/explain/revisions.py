@@ -1,4 +1,4 @@
-"""Stores with a revision counter: contradictions between the revisions that answers name, in sentences."""
+"""Explanations for stores with a revision counter: contradictory revisions in responses."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _CELLS_SHOWN = 4
 
 
 class Revisions(DataType):
-    """etcd, and whatever numbers its changes."""
+    """etcd, and other stores that number their changes."""
 
     state_noun: ClassVar[str] = "the store"
     knows_every_state: ClassVar[bool] = True
@@ -59,7 +59,7 @@ class Revisions(DataType):
         return None if told is None else [told]
 
     def result(self, operation: Operation, call: Call) -> list[str]:
-        """Return what was asked, and the part of the answer that says something."""
+        """Return the request, and the informative part of the response."""
         asked = operation.value
         if operation.f == "put":
             return [f"{asked['key']} = {show(asked['value'])}"]

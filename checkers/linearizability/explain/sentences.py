@@ -1,6 +1,6 @@
 """Explains the contradiction of a witness in sentences.
 
-Everything here is words about a witness; nothing decides anything.
+This module only produces text; it decides nothing.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ if TYPE_CHECKING:
 
 _EDGES_SHOWN = 12
 _LOOKING = {"read": ("to read", "read"), "get": ("to get it", "got")}
-"""What began, and what came of it; of another operation "its cas" and "found"."""
+"""Verb forms for the start and the result of a read. Other operations use "its cas" and "found"."""
 
 
 class Explanation:
-    """Says how the operations of one witness contradict each other.
+    """Explains how the operations of one witness contradict each other.
 
-    Operations are numbered as in the witness's `calls`; `start` and `earlier` are the numbers of those that
-    it has behind its members. `order` is what is forced among those that are `shown`.
+    Operations are numbered as in the witness's `calls`. `start` and `earlier` are the numbers of the context
+    calls that follow its members. `order` is the forced order among the `shown` calls.
     """
 
     def __init__(
@@ -85,13 +85,13 @@ class Explanation:
         return self._needs(number) if written == NONE else written
 
     def _origin(self) -> str:
-        """Say what was there first: a clause."""
+        """Return a clause that describes the initial state."""
         if self.start is None:
             return f"the initial value is {self._value(self.kinds.initial)}"
         return self._outcome(self.start)
 
     def _outcome(self, number: int) -> str:
-        """Say what was there just after a call: a clause."""
+        """Return a clause that describes the state just after a call."""
         verb = "found" if self._finds(number) else "left"
         return f"{self.name(number)} {verb} {self._value(self._holds(number))}"
 
@@ -137,7 +137,7 @@ class Explanation:
         return self._cut.headline()
 
     def _overwritten_step_by_step(self, stale: Stale) -> list[str]:
-        """Tell how the value came to be overwritten, in real time or by what others found."""
+        """Explain how the value is known to be overwritten, from real time or other calls' results."""
         value = self._value(self._needs(stale.reader))
         first = []
         if stale.writer is None:
@@ -148,7 +148,7 @@ class Explanation:
         return [*first, *(f"{edge.text}." for edge in stale.steps), f"{nobody} {when}."]
 
     def _observed(self, call: int, start: int | None) -> str:
-        """Say that a call observed what nobody wrote since the start."""
+        """Describe a call that observed a value which no call wrote since the start."""
         value = self._value(self._needs(call))
         if start is None:
             refused = self._refused(call)
@@ -165,7 +165,7 @@ class Explanation:
         return f"{self.name(call)} came after {self.name(start)}{left}, and no operation wrote {value} since"
 
     def _overwritten(self, stale: Stale) -> str:
-        """Say that a value was overwritten before somebody began to look, who found it nevertheless."""
+        """Describe a call that found a value which was overwritten before the call began."""
         return self._too_late(stale.reader, f" by {self.name(stale.overwriter)}")
 
     def _too_late(self, reader: int, by: str) -> str:
@@ -246,7 +246,7 @@ class Explanation:
         return [*needs, "So none of them can come first."]
 
     def _order_of_values(self) -> list[str]:
-        """Tell a conflict of two values, or of two values on one chain of cas: each must come first."""
+        """Explain a conflict of two values, possibly on one chain of cas, where each must come first."""
         invokes, returns = self.calls.invokes, self.calls.returns
         core = self._refutation.core
         sentences = []
@@ -283,7 +283,7 @@ class Explanation:
         return [*sentences, *self._cut.sentences()]
 
     def _forced(self) -> list[str]:
-        """Say what is forced: all that can be said of a rule which has no words of its own here."""
+        """List the forced edges: the fallback for a rule without its own wording."""
         sentences = [f"{edge.text}." for edge in self.order.edges]
         more = len(sentences) - _EDGES_SHOWN
         rest = [f"({more} more such constraints are left out.)"] if more > 0 else []

@@ -1,8 +1,8 @@
-"""Sentences about the point at which the search got stuck, and why it went no further.
+"""Explains where the search got stuck, and why.
 
-Where values are few and many operations crashed, no small sub-history need contradict itself. Then the
-explanation is a count: up to that point every order needs more effects of crashed operations than there were
-such operations.
+With few values and many crashed operations, there may be no small contradictory sub-history. The explanation
+is then a count: up to that point, every order needs more effects of crashed operations than there were such
+operations.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ _MAX_REPEATED_NAME_CHARACTERS = 90
 class SearchExplanation:
     """Explains where the search got stuck.
 
-    `start` is the call that left what the others begin with (None: the beginning).
+    `start` is the call that left the initial state of the witness (None: the start of the history).
     """
 
     def __init__(self, names: Names, refutation: Refutation, cut: Cut, start: int | None) -> None:
@@ -71,7 +71,7 @@ class SearchExplanation:
         return f"{clause}: {self._difference() or f'they leave {names.states(states)}'}"
 
     def _difference(self) -> str | None:
-        """Say what is wrong with the answer, if only one other was possible and both are long."""
+        """Describe how the result differs from the only possible state, if both are long."""
         states, operation = self._cut.states, self._names.operations[self._cut.stuck]
         alone = self._alone and len(states) == 1 and not self._names.is_hidden(states[0])
         is_answer = operation.result != operation.value  # a transfer repeats what it was asked
@@ -93,7 +93,7 @@ class SearchExplanation:
         return [*sentences, self._why()]
 
     def _overlaps(self) -> bool:
-        """Tell whether another call was running when the stuck one was, so that it may have found less."""
+        """Return whether another call overlapped the stuck one, which may then have seen an earlier state."""
         calls, stuck = self._names.calls, self._cut.stuck
         begin, end = calls.invokes[stuck], calls.returns[stuck]
         others = (call for call in self._names.members if call != stuck)
@@ -107,7 +107,7 @@ class SearchExplanation:
         return self._names.states(self._cut.states)
 
     def _returns(self) -> list[str]:
-        """Say what was possible as each call returned: a sentence for each of the last few."""
+        """Describe the possible states at each of the last few returns."""
         names = self._names
         explained: set[int] = set()
         sentences = []
@@ -123,7 +123,7 @@ class SearchExplanation:
         )
 
     def _why(self) -> str:
-        """Say which value was missing, if it is one that nobody was left to write."""
+        """Explain why the stuck call failed, naming the needed value if no call was left to write it."""
         names, cut, stuck = self._names, self._cut, self._again
         kind = names.calls.kinds[cut.stuck]
         needed, differs = names.kinds.reads[kind], names.kinds.differs[kind]
@@ -162,7 +162,7 @@ AGAIN_AND_AGAIN = "This holds even if the operations that never returned took ef
 
 
 def shortage(refutation: Refutation, short: Callable[[int], str], stuck: str) -> list[str]:
-    """Say what the prices prove; `short` names what a call did, `stuck` is the call at the cut."""
+    """Explain what the prices prove; `short` describes a call, and `stuck` is the call at the cut."""
     prices = refutation.prices
     if not prices:
         return [AGAIN_AND_AGAIN]

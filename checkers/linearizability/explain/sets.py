@@ -1,6 +1,6 @@
-"""Sets: an element is seen as a register, so that its witness is found like that of a register.
+"""Witnesses and explanations for sets, treating each element as a register.
 
-The register holds the set of that element, or the empty set. The verifier sees it so too.
+The register holds either the set of that element or the empty set. The verifier uses the same view.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class Sets(DataType):
-    """Sets whose operations say what they changed."""
+    """Sets whose operations report whether they changed anything."""
 
     by_search: ClassVar[bool] = True
     overwrites: ClassVar[bool] = False
@@ -57,7 +57,7 @@ class Sets(DataType):
         return kinds._replace(flat=flat, reads=reads, writes=writes, values=values, initial=number(initial))
 
     def headline(self, names: Names, refutation: Refutation, origin: str) -> str | None:
-        """Tell of a call that no order explains."""
+        """Name the call that no order explains."""
         del origin
         if refutation.rule != "element":
             return None
@@ -68,9 +68,9 @@ class Sets(DataType):
         return [f"{show(operation.value)} -> {show(operation.result[1])}"] if call.known else None
 
     def state(self, names: Names, state: Any) -> str:
-        """Say whether the element is in.
+        """Describe whether the element is present.
 
-        There are but two states, so one that no call looks for is the other one.
+        There are only two states, so one that no call observes is the other one.
         """
         element = names.operations[0].value
         inside = freeze(state) == freeze((element,))
@@ -79,7 +79,6 @@ class Sets(DataType):
         return f"a set {'with' if inside else 'without'} {show(element)}"
 
     def unsought_state(self, names: Names, state: Any) -> str:
-        """Say the same of a state that no call looks for."""
         return self.state(names, state)
 
 

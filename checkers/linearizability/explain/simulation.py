@@ -1,17 +1,14 @@
-"""Which calls of any model may be left out, found by what the object could do without them.
+"""Finds the calls that may be dropped from a witness of any model, using the simulation preorder.
 
-State t can *do what s can* if every remaining call that is legal in s is legal in t, and leads to a state
-that can do, again, what the one reached from s can. (The largest such relation is the simulation preorder:
-Milner 1971.)
+State t *simulates* s if every remaining call that is legal in s is legal in t, and the successor of t again
+simulates that of s. (The largest such relation is the simulation preorder: Milner 1971.)
 
-A call d may be left out if from every state s that it is legal in it leads to one that s can do as much as.
-For take a linearization with d, and leave d out: by induction the object is always in a state that can do
-what the one before could, so every remaining call is legal. Several such calls may go together, as the
-relation is transitive.
+A call d may be dropped if every state in which it is legal simulates the state that d leads to. Proof: remove
+d from a linearization. By induction the new state always simulates the old one, so every remaining call is
+legal. Several such calls may be dropped together, as the relation is transitive.
 
-A write of a value that nobody reads is such a call, and so is adding 0, or writing 3 into what keeps the
-greatest number if nobody reads 3. States are explored from the beginning by all calls; where there are too
-many, nothing is said.
+Examples are a write of a value that no call reads, adding 0, or writing 3 to a max-register if no call reads
+3. States are explored from the initial one by all calls; if there are too many, nothing is dropped.
 """
 
 from __future__ import annotations
@@ -57,7 +54,7 @@ def _explored(transitions: Transitions, kinds: Collection[int]) -> list[int] | N
 def _does_no_good(
     transitions: Transitions, candidate: int, kept: Collection[int], states: Iterable[int]
 ) -> bool:
-    """Tell whether each state can do what the one after the candidate can."""
+    """Return whether each state simulates the state that the candidate leads to."""
     steps = ((transitions.step(candidate, state), state) for state in states)
     waiting = [(after, state) for after, state in steps if after not in (IMPOSSIBLE, state)]
     seen = set(waiting)

@@ -1,19 +1,19 @@
-"""A window on a key: its calls from one that fixes the state up to some event, and nothing around it.
+"""Windows: the calls of a key between a call that determines the state and a later event.
 
-Two relaxations (if the relaxed history isn't linearizable, neither was the original). Let L be a
-linearization of the original.
+A window applies two relaxations (if the relaxed history isn't linearizable, neither is the original). Let L
+be a linearization of the original.
 
-*Forget the future* behind an event at position `end`: calls invoked later go; completed ones that were
-running then become crashed. Linearizability is prefix closed: cut L behind the last call that had
-returned by `end`. Nobody before the cut was invoked later than `end`, since L puts whoever returned before
-an invocation before it. What is left of L holds every call that had returned, and some of those running.
+*Forget the future* after an event at position `end`: calls invoked later are dropped, and completed calls
+that were running then become crashed. Linearizability is prefix closed: cut L after the last call that had
+returned by `end`. No call before the cut was invoked after `end`, since L respects real time. The rest of L
+contains every call that had returned, and some of those running.
 
-*Forget the past* in front of a completed call P that fixes the state, whatever the state was: a write, a
-delete, but also an applied cas or a read, whose result names the state just after it. The history begins
-with that state: P goes, and so do the calls that had returned when P was invoked; completed ones that
-ran beside P become crashed. Cut L just behind P: those that had returned are in front of the cut, whoever
-was invoked after P returned is behind it, and those beside P are on either side, so they are optional.
-Behind the cut L is legal from the state that P left.
+*Forget the past* before a completed call P that determines the state: a write, a delete, or an applied cas or
+a read, whose result gives the state just after it. The history then starts from that state. P is dropped, as
+are the calls that had returned when P was invoked; completed calls that overlap P become crashed. Cut L just
+after P: the calls that had returned are before the cut, those invoked after P returned are after it, and
+those that overlap P may be on either side, so they are optional. After the cut, L is legal from the state
+that P left.
 """
 
 from __future__ import annotations
@@ -28,18 +28,18 @@ if TYPE_CHECKING:
     from ..calls import Calls, Kinds
 
 NEAREST = 16
-"""The first starts tried are among so many calls before the end; then among four times as many, and so on."""
+"""The first starts are tried among this many calls before the end, then four times as many, and so on."""
 STARTS = 16
 """How many starts are tried at each distance."""
 _NOWHERE = -1
 
 
 class Window(NamedTuple):
-    """Where to look: from the call `start` (None: the beginning) to the position `end`.
+    """The part of a key from the call `start` (None: the beginning) to the position `end`.
 
-    `initial` is the id of the value that `start` left (or the key's own), `invoked` and `returned` are the
-    positions at which `start` began and ended. Every value with which a call that the window shows
-    overwrites another has its id among `origins`, and so has `initial`.
+    `initial` is the id of the value that `start` left (or the key's initial value). `invoked` and `returned`
+    are the positions of `start`. `origins` contains `initial` and the id of every value that a call in the
+    window overwrites the state with.
     """
 
     initial: int
@@ -50,11 +50,11 @@ class Window(NamedTuple):
     end: int = FOREVER
 
     def shows(self, invoked: int, returned: int) -> bool:
-        """Tell whether a call with these ends is neither past nor future, nor the start itself."""
+        """Return whether a call with these positions is neither past nor future, nor the start itself."""
         return invoked <= self.end and returned > self.invoked and invoked != self.invoked
 
     def crashes(self, invoked: int, returned: int) -> bool:
-        """Tell whether a completed call that it shows becomes crashed: it ran at one of the edges."""
+        """Return whether a completed call in the window becomes crashed because it overlaps an edge."""
         return returned > self.end or invoked < self.returned
 
 
@@ -78,7 +78,7 @@ def overwritten_with(kinds: Kinds, column: Iterable[int]) -> frozenset[int]:
 def windows(calls: Calls, kinds: Kinds, end: int) -> Iterator[Batch]:
     """Yield windows that end at a position; each batch starts up to four times as far back.
 
-    Of many possible starts the shortest calls are taken, which have the fewest others beside them.
+    The shortest calls are preferred as starts, since they overlap the fewest others.
     """
     starts = [
         call

@@ -1,7 +1,7 @@
-"""A refuted sub-history: what was kept of the whole, and what contradicts itself in it.
+"""The witness of a violation: a sub-history that is not linearizable by itself.
 
-`Completion` adds what people and the verifier want to know besides: prices that refute the witness, how far
-an order came, and the operations in front of its window.
+`Completion` adds what readers and the verifier also need: prices that refute the witness, the furthest order,
+and the context operations before its window.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ if TYPE_CHECKING:
 class Witness(NamedTuple):
     """A refuted sub-history: `kept` and `crashed` (made optional) calls, as indices within the key.
 
-    `members` are the two together, `calls` the members in columns (of `kinds`), and `refutation` speaks
-    about those, seen through `window`. If the window has a start, that follows in `calls` behind the members,
-    and behind it the last earlier call that left what the refuted one observed, if the window shows nobody
-    who did. `furthest` says how far an order of the members came, where a search has sentences. If there are
-    `keys`, it is about these keys of transactions (`linearizability/fast/transactions_by_key.py`), and if
-    there are `elements` about these of a set or list (`explain/grow_only_sets.py`): its kinds show no others.
+    `members` are both together, and `calls` are the members in columns (of `kinds`). `refutation` refers to
+    those, restricted to `window`. If the window has a start, that call follows the members in `calls`. If no
+    call in the window wrote the value that the refuted call observed, the last earlier call that left it
+    comes next. `furthest` is the cut that a search of the members reached, if there is one. `keys` restricts
+    the witness to these keys of transactions (`linearizability/fast/transactions_by_key.py`), and `elements`
+    to these elements of a set or list (`explain/grow_only_sets.py`); its kinds then contain no others.
     """
 
     kept: Sequence[int]
@@ -52,7 +52,7 @@ class Witness(NamedTuple):
 
 
 class _Twice(Sequence[Call]):
-    """The calls of `with_crashed`, each made when it is first asked for: one key needs few of them."""
+    """The calls of `with_crashed`, built on demand because one key needs few of them."""
 
     def __init__(self, calls: Sequence[Call]) -> None:
         self._calls = calls
@@ -79,7 +79,7 @@ class _Twice(Sequence[Call]):
 
 
 def with_crashed(kinds: Kinds) -> Kinds:
-    """Return the kinds twice: as they are, and behind them each as it would be had the call crashed."""
+    """Return the original kinds, followed by a crashed variant of each."""
     return kinds._replace(
         calls=_Twice(kinds.calls),
         observer=[*kinds.observer, *kinds.observer],
@@ -95,7 +95,7 @@ PRICING_CONFIGURATIONS = 200_000
 TRIAL_CONFIGURATIONS = 20_000
 """Configurations that one trial may visit."""
 PRICED = 6
-"""A witness with more optional calls gets prices, so that it can be refuted anew without trying all."""
+"""A witness with more optional calls gets prices, so it can be verified without trying all subsets."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +111,7 @@ class Completion:
     """Configurations that a search may visit at most."""
 
     def complete(self, witness: Witness) -> Witness:
-        """Add all of it."""
+        """Add prices, the furthest order and the context."""
         return self._with_context(self._with_furthest(self._with_prices(witness)))
 
     def _with_prices(self, witness: Witness) -> Witness:
@@ -128,7 +128,7 @@ class Completion:
         return witness._replace(refutation=replace(refutation, prices=outcome.prices, cost=outcome.cost))
 
     def _with_furthest(self, witness: Witness) -> Witness:
-        """Add how far an order of the members came; of a rule's refutation by a walk of its own, if small."""
+        """Add the furthest order of the members; a small witness without a cut is walked to find it."""
         cut = witness.refutation.cut
         if cut is None and len(witness.members) <= EXPLAINED:
             shown = self.kinds if witness.elements is None else witness.kinds
