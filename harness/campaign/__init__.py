@@ -1,1 +1,1 @@
-"""Many runs by a plan: simulated and real ones, until a budget is used up, and what they came to."""
+"""Campaigns: simulated and real runs by a plan, until a budget is used up, and their summary."""

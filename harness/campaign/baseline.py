@@ -1,8 +1,8 @@
-"""Holds the bounds of a plan against what its real runs measured, and keeps the baseline of later campaigns.
+"""Checks a plan's performance bounds against its real runs, and stores the baseline for later campaigns.
 
-A baseline is a file beside the plan, `night.baseline.json` of `night.toml`, to be kept with it: for
-each test, by the command that runs it, the measurements of its runs. The first campaign with a bound
-that needs one writes it, and `--new-baseline` writes it again.
+A baseline is a file that is kept beside the plan: `night.baseline.json` for `night.toml`. It holds the
+measurements of each test, keyed by the command that runs it. The first campaign with a relative bound writes
+it, and `--new-baseline` rewrites it.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from .plan import Test
 
 LEAST = 10
-"""Runs that make a baseline: fewer tell too little about how much they vary."""
+"""Minimum runs for a baseline. Fewer don't show how much measurements vary."""
 
 Baseline = dict[str, dict[str, list[float]]]
 """Measurements by test, and by what was measured."""
@@ -92,9 +92,9 @@ def _judge(
 
 
 def name_of(test: Test) -> str:
-    """Return the command of a test's runs, by which a baseline knows it.
+    """Return the command of a test's runs, which is its key in a baseline.
 
-    It says all that a measurement depends on, but for the machine.
+    The command covers everything that a measurement depends on, except the machine.
     """
     _, system, *rest = words(test)
     return " ".join([Path(system).name, *rest])
@@ -105,7 +105,7 @@ def _bounds(test: Test) -> list[Bound]:
 
 
 def _measured(campaign: Campaign) -> dict[tuple[int, str], list[float | None]]:
-    """Return what runs measured, by the place of their test and the measurement, in the order of time."""
+    """Return the measurements in time order, by index of the test and name of the measurement."""
     found: dict[tuple[int, str], list[float | None]] = defaultdict(list)
     for run in read_runs(campaign.folder):
         for measurement, value in run.measured.items():
@@ -114,22 +114,14 @@ def _measured(campaign: Campaign) -> dict[tuple[int, str], list[float | None]]:
 
 
 def read_baseline(path: Path) -> Baseline:
-    """Return a baseline, empty if there is none.
-
-    Raises:
-        UsageError: it can't be read.
-    """
+    """Return a baseline, which is empty if the file does not exist."""
     if not path.exists():
         return {}
     return from_json(_File, load_json(path, "The baseline"), f"The baseline {path}").tests
 
 
 def keep_baseline(campaign: Campaign, *, renew: bool) -> bool:
-    """Write what was measured as the baseline of each test that has none, or of all; tell if there was any.
-
-    Raises:
-        UsageError: it can't be written.
-    """
+    """Write baselines for tests that have none, or with `renew` for all. Return whether any were."""
     measured = _measured(campaign)
     before = {} if renew else read_baseline(campaign.baseline)
     new: Baseline = {}

@@ -1,19 +1,18 @@
-"""Bounds on what real runs measure, decided over many runs with a stated rate of false alarms.
+"""Sequential statistical tests of performance bounds, with a stated rate of false alarms.
 
-One slow run proves little: machines have neighbours. To run it again until it is fast proves nothing at all.
-So each run bets against the claim that the bound is kept. The bets are fair if it is, so the stake is
-multiplied by more than 1 / a in at most a share `a` of all campaigns, however often somebody looks and
-whenever the campaign ends (Ville 1939; Shafer 2021, "Testing by betting"). That multiple is the evidence.
+One slow run proves little on a shared machine, and retrying until a run is fast proves nothing. So each run
+bets against the claim that the bound is kept. If the claim holds the bets are fair, so the stake grows by
+more than 1 / a in at most a share `a` of campaigns, however often it is inspected and whenever the campaign
+ends (Ville 1939; Shafer 2021, "Testing by betting"). That multiple is the evidence.
 
 *A limit* (`p99<=50ms`) claims that at most one run in ten misses it. The stake is spread evenly over all
 higher shares of misses.
 
-*A share of the baseline* (`throughput>=90%`) claims that these runs are no worse than those of the baseline,
-once they are allowed that much. If so, the place of each new run among all before it, baseline included, is
-as good as drawn by lot (Vovk, Gammerman & Shafer 2005), and the bets are on bad places. Runs that are better
-than the baseline only make the evidence smaller. Nothing is assumed about how measurements are distributed,
-but that runs of one claim are exchangeable: a machine that has become slower since the baseline was taken
-looks like a system that has.
+*A share of the baseline* (`throughput>=90%`) claims that these runs are no worse than the baseline scaled by
+that share. If so, the rank of each new run among all earlier ones, baseline included, is uniformly random
+(Vovk, Gammerman & Shafer 2005), and the bets are on bad ranks. Runs that beat the baseline only reduce the
+evidence. The only assumption about the distribution is that the runs of one claim are exchangeable, so a
+machine that has become slower since the baseline looks like a regression.
 """
 
 from __future__ import annotations
@@ -54,7 +53,7 @@ def read_bound(text: str) -> Bound:
     """
     if found := SHARE.match(text):
         name, comparison, share = found.groups()
-        parse_requirements(f"{name}{comparison}1")  # whether there is such a measurement
+        parse_requirements(f"{name}{comparison}1")  # validates the name of the measurement
         at_least, limit = comparison == ">=", float(share) / 100
         if not limit:
             raise UsageError(f"The bound {text.strip()!r} is kept by anything; say how much of the baseline.")
@@ -70,7 +69,7 @@ def read_bound(text: str) -> Bound:
 
 
 def misses(bound: Bound, measured: Sequence[float | None]) -> list[bool]:
-    """Tell of each run whether it missed a limit. What could not be measured, since nothing went, did."""
+    """Return whether each run missed a limit. A missing measurement counts as a miss."""
     return [
         value is None or (value < bound.limit if bound.at_least else value > bound.limit)
         for value in measured
@@ -78,7 +77,7 @@ def misses(bound: Bound, measured: Sequence[float | None]) -> list[bool]:
 
 
 def evidence_of_misses(missed: Sequence[bool]) -> float:
-    """Return the highest multiple of its stake that betting on more than one miss in ten came to."""
+    """Return the peak multiple of the stake from betting on more than one miss in ten."""
     shares = [MISSES + (1 - MISSES) * (step + 0.5) / STEPS for step in range(STEPS)]
     stakes, most = [1.0 / STEPS] * STEPS, 1.0
     for miss in missed:
@@ -93,7 +92,7 @@ def evidence_of_misses(missed: Sequence[bool]) -> float:
 def evidence_of_change(
     bound: Bound, baseline: Sequence[float], measured: Sequence[float | None], random: Random
 ) -> float:
-    """Return the highest multiple of its stake that betting on runs worse than the baseline came to.
+    """Return the peak multiple of the stake from betting on runs worse than the baseline.
 
     `random` breaks ties, without which equal measurements would count as evidence.
     """
@@ -106,7 +105,7 @@ def evidence_of_change(
         below = sum(each < new for each in before)
         ties = 1 + sum(each == new for each in before)
         place = (below + random.random() * ties) / (len(before) + 1)  # near 0: worse than all
-        # Each exponent e bets e * place ** (e - 1), which is 1 on average if places are drawn by lot.
+        # Each exponent e bets e * place ** (e - 1), whose mean is 1 if places are uniform.
         stakes = [
             stake * each * max(place, 1e-12) ** (each - 1)
             for stake, each in zip(stakes, exponents, strict=True)

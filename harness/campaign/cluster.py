@@ -1,11 +1,11 @@
-"""Carries runs out on the workers of a Dask cluster (https://distributed.dask.org).
+"""Executes runs on the workers of a Dask cluster (https://distributed.dask.org).
 
-Each worker has one handful of simulated runs at a time, or each host one real run, whose latencies are
-measured. Where a worker is gone, its runs are given to another; one that joins gets some. Without any
-worker, or without the scheduler, the campaign waits for a while, and then stops so that it can be resumed.
+Each worker has one batch of simulated runs at a time. For real runs, whose latencies are measured, each host
+has one at a time. The runs of a lost worker are reassigned, and a worker that joins gets new ones. Without
+any worker, or without the scheduler, the campaign waits for a while and then stops so that it can be resumed.
 
-Run directories come back packed, so the machines need no common disk. They do need the same code: this very
-version of splitbrain, and the files that the plan names, at the same place.
+Run directories come back zipped, so the machines need no shared disk. They do need the same version of
+splitbrain, and the files that the plan names at the same paths.
 """
 
 from __future__ import annotations
@@ -50,13 +50,13 @@ if TYPE_CHECKING:
 HANDFUL = 8
 """Simulated runs that a worker gets at once, so that it never waits for long."""
 LONGEST_WAIT = 1.0
-"""Seconds until it is looked again which workers there are."""
+"""Seconds between polls of the worker list."""
 TRIES = 3
-"""Workers that a run may lose until it counts as the reason."""
+"""Number of workers that a run may lose before it counts as the cause."""
 PATIENCE = 30
-"""Seconds in which the first worker has to be there."""
+"""Seconds to wait for the first worker."""
 WAIT = 60.0
-"""Seconds that a campaign waits for a lost scheduler or for a new worker, unless it is told otherwise."""
+"""Default seconds to wait for a lost scheduler or a new worker."""
 ANSWER = 10.0
 """Seconds after which a scheduler that does not answer counts as lost."""
 TRANSFER = 60.0
@@ -78,10 +78,10 @@ class Cluster:
     ) -> None:
         """Connect to a scheduler such as tcp://scheduler:8786.
 
-        If it or its last worker is lost later, `tell` gets a sentence, and it is awaited for `wait` seconds.
+        If it or its last worker is lost later, `tell` gets a message, and it is awaited for `wait` seconds.
 
         Raises:
-            UsageError: Dask is not installed, nobody is there, or there are no workers.
+            UsageError: Dask is not installed, no scheduler answers, or there are no workers.
         """
         try:
             import distributed  # noqa: F401, PLC0415  an extra
@@ -110,7 +110,7 @@ class Cluster:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        """Leave the cluster; what its workers are at is of no use any more."""
+        """Disconnect, abandoning any runs in progress."""
         self._disconnect()
 
     def simulated(self, numbers: Iterable[int]) -> Iterator[Run]:
@@ -174,7 +174,7 @@ class Cluster:
         while True:
             workers = self._workers()
             for worker in choose(workers):
-                # One by one where a worker was lost, since one of them may have been why.
+                # Retry the runs of a lost worker one by one, since one of them may be the cause.
                 given = [] if worker in busy else [again.popleft()] if again else [*islice(rest, most)]
                 if given:
                     busy[worker] = _Task(self._client, worker, self._runs, self._code, given)
@@ -195,7 +195,7 @@ class Cluster:
                         yield self._runs.begun(number, f"It was given to {TRIES} workers, and each was lost.")
 
     def _unpack(self, done: Done) -> Run:
-        """Return a run; one that is kept has its directory on this machine then."""
+        """Return the run, after extracting its directory on this machine if it is kept."""
         if not done.files:
             return done.run
         folder = self._runs.work / f"{done.run.number}"
@@ -271,12 +271,12 @@ def _wait_for_any(tasks: Collection[_Task]) -> None:
     from distributed import wait  # noqa: PLC0415  an extra
 
     if all(task.is_pending for task in tasks):
-        with suppress(Exception, CancelledError):  # the time is over, or the connection: the next look tells
+        with suppress(Exception, CancelledError):  # timeout or disconnect; the next poll finds out
             wait([task.future for task in tasks], LONGEST_WAIT, "FIRST_COMPLETED")
 
 
 class Done(NamedTuple):
-    """A run that is over; `where` is the place of its directory among the packed files."""
+    """A finished run. `where` is the path of its directory within the zipped files."""
 
     run: Run
     files: bytes
@@ -308,7 +308,7 @@ def carry_out(runs: Runs, code: str, numbers: Iterable[int]) -> list[Done]:
 def _carried_out(runs: Runs, number: int) -> Done:
     try:
         return _packed(runs.carry_out(number), runs.work)
-    except Exception as error:  # noqa: BLE001  whatever it is, it is a line of the journal
+    except Exception as error:  # noqa: BLE001  any error becomes a line of the journal
         return Done(runs.begun(number, f"{type(error).__name__}: {error}"), b"")
 
 

@@ -1,4 +1,4 @@
-"""Carries a campaign out, or goes on with one that was cut short."""
+"""Executes a campaign, or resumes one that was interrupted."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 RECORD = "campaign.json"
 MOST_KEPT = 100
-"""Runs of each finding whose directories are kept: a frequent one would fill the disk by morning."""
+"""Maximum run directories kept for each finding. A frequent one would fill the disk overnight."""
 STAMP = "%Y-%m-%dT%H-%M-%S"
 """Begins the name of a campaign's folder, so that names are in the order of time."""
 
@@ -43,23 +43,23 @@ SEEDS_A_DAY = 1_000_000
 
 
 class Record(Struct, frozen=True, kw_only=True):
-    """What was decided when a campaign began."""
+    """The choices that were fixed when a campaign began."""
 
     version: Literal[1] = 1
     plan: str
     """The text of the plan."""
     source: str
-    """Its file."""
+    """The path of the plan."""
     first: int
     """The first seed."""
     revisions: Mapping[str, str]
-    """Of each system."""
+    """The revision of each system."""
     started: str
     ended: str | None = None
 
 
 class Campaign(NamedTuple):
-    """A campaign that can begin, or go on."""
+    """A campaign that is ready to start or resume."""
 
     folder: Path
     store: Path
@@ -68,18 +68,18 @@ class Campaign(NamedTuple):
     tests: tuple[Test, ...]
     goes_on: bool
     remark: str = ""
-    """Why it doesn't go on with one that was cut short."""
+    """Why an interrupted campaign is not resumed."""
 
     @property
     def baseline(self) -> Path:
-        """The file of what is expected of measurements, beside the plan."""
+        """The path of the baseline file, beside the plan."""
         return Path(self.record.source).with_suffix(".baseline.json")
 
 
 def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
-    """Read a plan; return its last campaign if that was cut short, and a new one otherwise.
+    """Read a plan, and return its last campaign if that was interrupted, or else a new one.
 
-    One goes on only with the plan and the systems that it began with.
+    A campaign is resumed only if its plan and systems are unchanged.
 
     Raises:
         UsageError: the plan can't be carried out.
@@ -127,18 +127,18 @@ def conduct(
     cluster_wait: float = WAIT,
     tell: Callable[[str], object] = lambda _: None,
 ) -> Schedule:
-    """Carry out what is left of a campaign; an interrupt ends it in order, and it can go on later.
+    """Execute the remaining runs of a campaign. An interrupt stops it cleanly, so that it can resume.
 
     Args:
-        campaign: which one.
+        campaign: the campaign.
         jobs: processes that simulate on this machine.
-        cluster: the address of a Dask scheduler whose workers do it instead.
-        progress: is told of each run, and of none at first.
-        cluster_wait: seconds to wait when the scheduler or its last worker is lost; then it ends as above.
-        tell: gets a sentence when that happens.
+        cluster: the address of a Dask scheduler whose workers are used instead.
+        progress: is called with None at the start, and then with each run.
+        cluster_wait: seconds to wait for a lost scheduler or last worker, before stopping cleanly.
+        tell: gets a message when the cluster is lost.
 
     Raises:
-        UsageError: its folder can't be written, or another process is at it.
+        UsageError: its folder can't be written, or another process is running it.
         UndecidedError: the disk is full.
     """
     record, work = campaign.record, campaign.folder / "work"
@@ -179,15 +179,10 @@ def conduct(
 
 
 def keep(campaign: Campaign, run: Run, *, often: bool) -> Run:
-    """Move the directory of a run into the store, where it is a run like any other.
+    """Move the directory of a finished run into the store, or delete it if its finding is seen `often`.
 
-    Its name follows from the run's number. So one that was moved, and whose line was never written because
-    the campaign was killed right then, is replaced when that run is done again.
-
-    Args:
-        campaign: to which it belongs.
-        run: one that is over.
-        often: whether enough others show the same, so that its line will do.
+    Its name follows from the run's number. So if the campaign is killed between the move and the journal
+    line, the directory is replaced when that run is repeated.
     """
     if run.where is None:
         return run
@@ -200,9 +195,9 @@ def keep(campaign: Campaign, run: Run, *, often: bool) -> Run:
 
 
 def clear(work: Path) -> None:
-    """Remove what is left of runs that were under way when the campaign ended.
+    """Remove the directories of runs that were in progress when the campaign ended.
 
-    A real run outlives a campaign that is killed. It would disturb others, so it is waited for.
+    A real run outlives a killed campaign and would disturb new runs, so this waits for it.
     """
     for path in work.glob("*/*/*/run.json"):
         while RunDirectory(path.parent).is_going_on():
@@ -211,11 +206,7 @@ def clear(work: Path) -> None:
 
 
 def keep_record(campaign: Campaign) -> None:
-    """Write the record of a campaign, replacing it whole.
-
-    Raises:
-        UsageError: it can't be written.
-    """
+    """Write the record of a campaign atomically."""
     path = campaign.folder / RECORD
     try:
         new = path.with_name(f"{RECORD}.new")

@@ -1,12 +1,12 @@
-"""What a campaign leaves behind, and goes on from: a line for each run that is over.
+"""The journal of a campaign: one line for each finished run, from which it can resume.
 
-STORE/campaigns/NAME/
-    campaign.json   the plan with what was decided when it began (`conduct.py`)
-    runs.jsonl      a `Run` a line, appended with one write each when the run is over
-    summary.txt, summary.json, junit.xml, report.html   what it came to
-    work/           directories of runs that are under way, only while it goes on
+    STORE/campaigns/NAME/
+        campaign.json   the plan and the choices fixed at the start (`execute.py`)
+        runs.jsonl      one `Run` a line, each appended with a single write when the run ends
+        summary.txt, summary.json, junit.xml, report.html   the results
+        work/           directories of runs in progress
 
-A run is over when its line is there. So a campaign that is killed loses none and repeats none.
+A run counts as finished once its line is written, so a killed campaign loses none and repeats none.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ FAILED = "failed"
 
 
 class Run(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """A run. Its number says of which test of the plan it is (`schedule.py`)."""
+    """A finished run. Its number determines its test in the plan (`schedule.py`)."""
 
     number: int
     system: str
@@ -52,7 +52,7 @@ class Run(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Its run directory, within the store, if it was kept."""
     seconds: float = 0.0
     revision: str = ""
-    """Of the system under test."""
+    """The revision of the system under test."""
     started: str
     reason: str = ""
     """What was wrong, in a sentence."""
@@ -66,11 +66,11 @@ class Run(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     states: tuple[int, ...] = ()
     """Digests of the states that a simulated run reached. A line omits those of runs with lower numbers."""
     measured: Mapping[str, float | None] = {}
-    """What a real run measured."""
+    """The measurements of a real run."""
 
 
 class Journal:
-    """The lines of a campaign, open for more. Only one process at a time can have it."""
+    """A campaign's journal, open for appending and locked against other processes."""
 
     def __init__(self, folder: Path) -> None:
         """Open or begin the journal in a folder.
@@ -100,11 +100,10 @@ class Journal:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        """Close the file."""
         os.close(self._file)
 
     def append(self, run: Run) -> None:
-        """Write down that a run is over.
+        """Record a finished run.
 
         Raises:
             UndecidedError: the disk is full.
@@ -137,7 +136,7 @@ def read_runs(folder: Path) -> Iterator[Run]:
         with path.open("rb") as lines:
             for line in lines:
                 number += 1
-                if line.endswith(b"\n"):  # the last one may be under way
+                if line.endswith(b"\n"):  # the last line may be incomplete
                     document = msgspec.json.decode(line)
                     version_of(document, VERSION, f"{path}, line {number},")
                     yield msgspec.convert(document, Run)
@@ -148,7 +147,7 @@ def read_runs(folder: Path) -> Iterator[Run]:
 
 
 def _drop_torn_line(file: int) -> None:
-    """Cut off a last line that has no end: its run is not over."""
+    """Truncate an incomplete last line, whose run does not count as finished."""
     length = os.fstat(file).st_size
     end = length
     while end:

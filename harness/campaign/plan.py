@@ -59,11 +59,11 @@ More = Annotated[float, Meta(gt=0)]
 Duration = Annotated[float, Meta(gt=0, le=DURATION.most)]
 Several = str | tuple[str, ...]
 Choices = str | Annotated[tuple[str, ...], Meta(min_length=1)]
-"""Without a choice an entry would stand for no test, and a campaign would pass without running it."""
+"""An empty choice would yield no test, and the campaign would pass without running the entry."""
 
 
 class Entry(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, rename="kebab"):
-    """All combinations of what an entry names; None leaves it to the system, or to the draw."""
+    """A `[[tests]]` entry, which yields all combinations of its values. None means the default."""
 
     system: Choices
     on: Choices | None = None
@@ -85,7 +85,7 @@ class Entry(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, renam
 
 
 class Known(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """What is expected until a day, that day included: a finding, or all of one kind in a system."""
+    """An expected finding, or all of one kind in a system, up to and including the day `until`."""
 
     finding: str | None = None
     system: str | None = None
@@ -96,7 +96,7 @@ class Known(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
 
 class Canary(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A seeded bug that has to be convicted, or nothing that was found valid means anything."""
+    """A seeded bug that must be detected, as a check that the campaign can find anything."""
 
     system: str
     bug: str
@@ -109,9 +109,9 @@ class Plan(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, rename
     hours: More | None = None
     runs: Positive | None = None
     seed: Count | None = None
-    """The first seed; where nothing is said, one that no campaign had yet."""
+    """The first seed. The default is one that no campaign has used yet."""
     false_alarms: Annotated[float, Meta(gt=0, le=0.5)] = 0.01
-    """In how many campaigns a bound may be called missed that is kept."""
+    """The allowed share of campaigns that report a kept bound as missed."""
     shrink: Annotated[float, Meta(ge=0)] = 30.0
     """Seconds for making the replay of each new finding smaller, once all runs are over."""
     tests: Annotated[tuple[Entry, ...], Meta(min_length=1)]
@@ -120,7 +120,7 @@ class Plan(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, rename
 
 
 class Test(Struct, frozen=True, kw_only=True):
-    """One combination: what each of its runs has in common. Names lead to their classes from anywhere."""
+    """One combination of an entry: the options that its runs share. File references are absolute."""
 
     system: str
     on: str
@@ -145,11 +145,11 @@ class Test(Struct, frozen=True, kw_only=True):
 
     @property
     def limits(self) -> Limits:
-        """What is fixed where cases are drawn."""
+        """The limits on generated cases."""
         return Limits(self.nodes, self.workload, self.faults, self.promises, self.settings)
 
     def options(self, seed: int) -> RunOptions:
-        """Return what `run` is asked for, on real nodes."""
+        """Return the options of a real run."""
         return RunOptions(
             system=self.system,
             on=self.on,
@@ -169,11 +169,7 @@ class Test(Struct, frozen=True, kw_only=True):
         )
 
     def check(self) -> None:
-        """Try out whether it can be run.
-
-        Raises:
-            UsageError: something that it names does not exist, or does not fit the rest.
-        """
+        """Raise `UsageError` if the test names something that does not exist or does not fit the rest."""
         prepare(self.options(seed=0))
         if self.on == SIM:
             open_space(self.system, self.bugs, self.limits)
@@ -183,23 +179,22 @@ WORDS = [field.encode_name for field in fields(Entry)]
 OPTION = re.compile(r"--([a-z][a-z-]+)")
 
 COMBINED = ("system", "on", "bug", "workload", "faults")
-"""The words of an entry that may be several, in the order in which they are tried out."""
+"""The keys of an entry that may have several values, in the order in which they are validated."""
 
 REAL_ONLY = ("plan", "bounds", "hosts", "time-limit", "rate", "concurrency", "operation-timeout")
-"""The words of an entry that say nothing about simulated runs."""
+"""The keys of an entry that apply only to real runs."""
 
 USUAL_CANARY = ("kv", "ack-before-sync")
-"""What has to be convicted wherever the plan names nothing."""
+"""The canary for each backend on which the plan names none."""
 SIMULATED_TRIES, REAL_TRIES = 100, 5
-"""How many runs a canary gets to be convicted."""
+"""Number of runs within which a canary must be detected."""
 
 
 def read_plan(path: Path) -> tuple[Plan, tuple[Test, ...]]:
     """Return a plan and its tests, canaries last.
 
     Raises:
-        UsageError: it can't be read, has another form, or asks for what can't be had; the sentence begins
-            with file, line and column.
+        UsageError: it is unreadable, malformed or unsupported. The message begins with file, line and column.
     """
     text = load_text(path, "The plan")
     document = parse_toml(text, path)
@@ -213,18 +208,18 @@ def read_plan(path: Path) -> tuple[Plan, tuple[Test, ...]]:
 
 
 class _Reader:
-    """Turns the entries of a plan into tests, and knows where in its text each stands."""
+    """Turns the entries of a plan into tests, and reports errors with their position in the text."""
 
     def __init__(self, path: Path, text: str, document: Mapping[str, Any]) -> None:
         self._path, self._text, self._document = path, text, document
 
     def mistake(self, sentence: str, at: tuple[str | int, ...], *, key: bool = False) -> UsageError:
-        """Return the error that tells where in the plan a mistake is."""
+        """Return an error with the line and column of a value or key."""
         line, column = locate(self._text, at, key=key)
         return UsageError(f"{self._path}:{line}:{column}: {sentence}")
 
     def misfit(self, error: MisfitError) -> UsageError:
-        """Return the error for a plan of another form; of an unknown key, with those that are known."""
+        """Return the error for a malformed plan. For an unknown key it lists the known ones."""
         if not error.path:
             missing = "the plan has no [[tests]]; add one with a `system`."
             return self.mistake(error.sentence if "tests" in self._document else missing, ())
@@ -242,11 +237,11 @@ class _Reader:
 
     @contextlib.contextmanager
     def _at(self, *path: str | int) -> Iterator[None]:
-        """Tell where it stands if what the block tries out can't be had."""
+        """Add the position in the plan to a `UsageError` from the block."""
         try:
             yield
         except UsageError as error:
-            # A sentence that names another option of `run` is about the word of that name, if it is there.
+            # If the message names another option of `run` that the entry has as a key, point there.
             entry, sentence = self._document[str(path[0])][path[1]], str(error)
             named = [each for each in OPTION.findall(sentence) if each in entry and each not in path]
             sentence = OPTION.sub(
@@ -306,7 +301,7 @@ class _Reader:
         return test
 
     def _combinations(self, entry: Entry, number: int) -> Iterator[Test]:
-        """Yield an entry's tests. What doesn't fit shows when the word is added that doesn't."""
+        """Yield an entry's tests. Keys are added one by one, so an error points at the key that fails."""
         found = [self._common(entry, number)]
         for name in COMBINED:
             given = getattr(entry, name)
@@ -370,11 +365,7 @@ class _Reader:
         )
 
     def _word(self, name: str, word: str | None) -> Any:
-        """Return a word as a test has it.
-
-        Raises:
-            UsageError: it names nothing.
-        """
+        """Convert a value from the plan to the form that a `Test` holds."""
         if word is None:
             return None
         if name == "system":
@@ -387,7 +378,7 @@ class _Reader:
         return self._beside(word)
 
     def _beside(self, name: str) -> str:
-        """Return a name; of a class in a file, where that is, seen from anywhere."""
+        """Return a name, with any file path in it made absolute relative to the plan."""
         place, colon, attribute = name.rpartition(":")
         if not colon and "/" in name:  # an executable
             return os.path.abspath(self._path.parent / name)  # noqa: PTH100  a link keeps its name
@@ -399,7 +390,7 @@ class _Reader:
 
 
 def _with(test: Test, name: str, value: Any) -> Test:
-    """Return a test with one word more."""
+    """Return the test with one more key set."""
     if name == "system" and not test.on:
         servers = issubclass(registry.find("systems", value).value, Servers)
         return replace(test, system=value, on=NETNS if servers else SIM)

@@ -1,6 +1,6 @@
-"""A real run of a campaign: the command that a user would type, in a process of its own.
+"""A real run of a campaign, executed as a `splitbrain run` subprocess.
 
-Whatever its system does to it is then a line in the journal.
+A crash or hang of that process only becomes a line in the journal.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What follows the runs of a campaign: its baseline, small replays of new findings, and its reports."""
+"""Finishes a campaign: stores its baseline, shrinks new findings, and writes its reports."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def _explain(
                 shrink(store, look_up(store, name, datetime.now(UTC)), seconds)
             if run is not None:
                 write_report(RunDirectory(Path(run)))
-        except UsageError as error:  # the finding stands without
+        except UsageError as error:  # the finding is reported regardless
             tell(f"{name}: {error}")
 
 

@@ -1,4 +1,4 @@
-"""From the number of a run to the run: what a worker does, on this machine or another."""
+"""The worker task of a campaign: executes the run with a given number, on any machine."""
 
 from __future__ import annotations
 

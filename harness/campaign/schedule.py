@@ -1,12 +1,11 @@
-"""Which run comes next.
+"""The scheduler of a campaign: decides which run comes next.
 
-Tests share the time by their weights: the next run is of the test that has had the least of its share. Time
-is that of processor cores, and a real run has the machine to itself, since its latencies are measured. So the
-simulated ones on all cores and the real ones take turns. Canaries come before everything else, until each is
-convicted.
+Tests share core time by weight: the next run belongs to the test that has used the least of its share. A real
+run has the machine to itself, since its latencies are measured, so simulated and real runs take turns.
+Canaries come before everything else, until each is detected.
 
 Each test goes through the seeds from the first one on. A run is a number: `number % tests` is its test, and
-`number // tests` its place among the seeds. So what is left to do follows from the numbers that are done.
+`number // tests` its place among the seeds. So the remaining work follows from the finished numbers.
 """
 
 from __future__ import annotations
@@ -22,16 +21,16 @@ if TYPE_CHECKING:
     from .plan import Plan, Test
 
 GUESS = 0.2
-"""Seconds that a simulated run takes, as long as none is known."""
+"""Assumed seconds of a simulated run, until one has been measured."""
 OVERHEAD = 10.0
-"""Seconds that a real run takes beyond its time under faults, as long as none is known."""
+"""Assumed seconds of a real run beyond its time limit, until one has been measured."""
 USUAL_TIME = 30.0
 FIRST_GUESS = 10
-"""Runs before anybody can say how long all will take."""
+"""Number of runs needed before the remaining time is estimated."""
 
 
 class Share:
-    """What one test has had so far. `cores` are those that each run of it takes."""
+    """The resources that one test has used so far. Each of its runs takes `cores` cores."""
 
     def __init__(self, test: Test, cores: float) -> None:
         self.test = test
@@ -53,7 +52,7 @@ class Share:
 
     @property
     def used(self) -> float:
-        """Core seconds that it has had, and will have had once all is over that is under way, by weight."""
+        """Core seconds used, including an estimate for runs in progress, divided by the weight."""
         return self.cores * (self.seconds + self.under_way * self.each) / self.test.weight
 
     @property
@@ -74,14 +73,14 @@ class Share:
 
 
 class Schedule:
-    """Hands out numbers of runs, and learns of those that are over.
+    """Hands out run numbers, and records finished runs.
 
     Args:
-        tests: what is tested.
-        plan: how many runs and hours there are.
-        cores: how many simulated runs go on at a time.
-        machines: how many real ones do.
-        clock: seconds, from any time on.
+        tests: the tests of the plan.
+        plan: gives the budget in runs and hours.
+        cores: the number of concurrent simulated runs.
+        machines: the number of concurrent real runs.
+        clock: returns seconds since any fixed time.
     """
 
     def __init__(
@@ -95,7 +94,7 @@ class Schedule:
         self.runs = 0
         self.stopped = False
         self.why_stopped = ""
-        """Empty where it was an interrupt."""
+        """Empty if the user interrupted it."""
 
     def test_of(self, number: int) -> int:
         """Return which test a run is of."""
@@ -106,7 +105,7 @@ class Schedule:
         return number // len(self.shares)
 
     def over(self, run: Run, *, before: bool = False) -> None:
-        """Take in that a run is over; `before`: it was so when this process began."""
+        """Record a finished run. `before` means that it finished before this process began."""
         share = self.shares[self.test_of(run.number)]
         share.runs += 1
         share.seconds += run.seconds
@@ -124,18 +123,18 @@ class Schedule:
             yield number
 
     def turn(self) -> bool | None:
-        """Tell whether simulated runs come next, or real ones; None if all is done."""
+        """Return True if simulated runs come next, False for real ones, and None if all are done."""
         share = self._neediest()
         return None if share is None else share.test.on == SIM
 
     @property
     def seconds_used(self) -> float:
-        """Seconds that the campaign took so far: a time in which it had been killed doesn't count."""
+        """Seconds that the campaign has run so far, excluding the time before it was resumed."""
         return self._seconds_before + self._clock() - self._begun
 
     @property
     def seconds_left(self) -> float | None:
-        """Seconds until the budget is used up, None if nobody knows."""
+        """Seconds until the budget is used up, or None if there is no estimate."""
         by_time = None if self._most_seconds is None else self._most_seconds - self.seconds_used
         most = self._most_runs
         if most is None and all(share.test.runs is not None for share in self.shares):

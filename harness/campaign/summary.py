@@ -1,11 +1,10 @@
-"""What a campaign came to, as plain data: `--json` prints it, and the reports are made of it.
+"""The summary of a campaign as plain data, for `--json` and the reports.
 
-Everything follows from the plan and the journal, so a campaign can be summed up while it goes on, or a year
-later. The worst of these decides the exit code: a finding that is not expected; runs that could not be
-carried out; a reason to doubt that anything was tested, first of all a canary that lived; a bound that was
-missed.
+Everything follows from the plan and the journal, so a campaign can be summarised while it runs or long after.
+The first of these decides the exit code: an unexpected finding; runs that could not be carried out; a reason
+to doubt that anything was tested, above all an undetected canary; a missed bound.
 
-A test with too few simulated runs for a search is named beside a pass, and changes no exit code. Its plan
+A test with too few simulated runs is mentioned beside a pass, but does not change the exit code. The plan
 sets the length, and short plans have passed since the first release that had campaigns.
 """
 
@@ -37,12 +36,12 @@ if TYPE_CHECKING:
 
 OUTCOMES = ("valid", "invalid", "unknown", FAILED)
 NAMED = 5
-"""Runs that could not be carried out and are told of one by one."""
+"""Maximum number of runs that could not be carried out and are listed individually."""
 GONE = "{} failed, but what they left in the store was removed, so it can't be matched with a finding."
 
 
 class TestCounts:
-    """What is counted of the runs of one test."""
+    """The counts of one test's runs."""
 
     def __init__(self, test: Test, first: int) -> None:
         self.test = test
@@ -77,13 +76,13 @@ class TestCounts:
 
     @property
     def too_few(self) -> str:
-        """Why its simulated runs are no search; "" if they are one, or showed its seeded bug."""
+        """A message if its simulated runs are too few and did not show its seeded bug, otherwise ""."""
         test = self.test
         served = test.bugs and self.outcomes["invalid"]
         return "" if test.on != SIM or served else too_few(self.outcomes.total())
 
     def doubts(self) -> Iterator[str]:
-        """Yield why its valid runs may mean nothing."""
+        """Yield reasons to doubt its valid runs."""
         test, runs, name = self.test, self.outcomes.total(), self.title
         bugs = " and ".join(test.bugs)
         if test.canary:
@@ -104,7 +103,7 @@ class TestCounts:
 
 
 def summary_of(run: Run) -> RunSummary:
-    """Return what a line of the journal says, as a search counts it."""
+    """Convert a journal line to the summary that a search counts."""
     failed = run.verdict == "invalid" or not run.repeated
     return RunSummary(
         seed=run.seed,
@@ -123,7 +122,7 @@ def summary_of(run: Run) -> RunSummary:
 def summarise(
     campaign: Campaign, today: dt.date, *, interrupted: bool = False, why: str = ""
 ) -> dict[str, Any]:
-    """Return what a campaign came to so far. `why` says what interrupted it, if not the user.
+    """Return the summary of a campaign so far. `why` is what interrupted it, if not the user.
 
     Raises:
         UsageError: its journal is damaged.

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class ThisMachine:
-    """A context manager; whatever is under way ends with it."""
+    """A context manager that executes runs locally, and stops those in progress on exit."""
 
     machines = 1
 

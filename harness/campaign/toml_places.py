@@ -1,8 +1,7 @@
-"""Where in a TOML file something stands, so that a mistake in a plan is told with its line and column.
+"""Finds the line and column of a key or value in a TOML file, for error messages.
 
-The standard library's parser keeps no positions, and another parser for them could disagree with it. So
-it is asked itself: a word is the one that we look for if the document has a mark at the right place once the
-word is replaced by one.
+`tomllib` keeps no positions, and a second parser could disagree with it. So each occurrence of the word is
+replaced by a marker in turn, until the parsed document has the marker at the wanted path.
 """
 
 from __future__ import annotations
@@ -20,11 +19,10 @@ Path = tuple[str | int, ...]
 
 
 def locate(text: str, path: Path, *, key: bool = False) -> tuple[int, int]:
-    """Return line and column, from 1, of a text value in a valid document, or else of its key.
+    """Return the 1-based line and column of a string value in a valid document, or else of its key.
 
-    With `key` it is that of the key in any case.
-
-    What can't be found (a key that is spelt with escapes) is looked for a level higher.
+    With `key` it is always that of the key. If it can't be found, as when a key is spelt with escapes, the
+    parent's position is returned.
     """
     document = tomllib.loads(text)
     for end in range(len(path), 0, -1):
@@ -40,7 +38,7 @@ def locate(text: str, path: Path, *, key: bool = False) -> tuple[int, int]:
 
 
 def _words(document: Any, path: Path) -> Iterator[tuple[str, Path, bool]]:
-    """Yield the words that show a place, with their paths: a text, or its key; of a table its first key."""
+    """Yield the words that locate a path: its string value, its key, or a table's first key."""
     value = _at(document, path)
     if isinstance(value, str) and value:
         yield value, path, False

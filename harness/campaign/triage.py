@@ -1,7 +1,7 @@
-"""What the runs of a campaign found, in the words of `splitbrain findings`.
+"""Matches the failed runs of a campaign with the store's findings.
 
-The store knows since when a finding is seen, and what people said about it. The plan may say more of what is
-expected, which then holds for its campaigns alone.
+The store knows when a finding was first seen and how it was marked. The plan may declare further expected
+findings, for its own campaigns only.
 """
 
 from __future__ import annotations
@@ -40,13 +40,13 @@ class CampaignFinding:
     of: int
     """How many runs there were with the same system, and the same seeded bugs."""
     run: Path | None
-    """Of those that were kept, the one that the finding's sentence is about, or else the quickest."""
+    """The kept run that the finding's sentence describes, or else the quickest kept run."""
     is_first: bool
     """Whether no run before this campaign showed it."""
 
     @property
     def is_wanting(self) -> bool:
-        """Whether somebody has to look at it."""
+        """Whether it needs attention."""
         return self.finding.state in WANTING
 
     def to_json(self) -> dict[str, Any]:
@@ -68,18 +68,13 @@ class CampaignFinding:
 def what_was_found(
     campaign: Campaign, failing: Iterable[Run], ran: Mapping[Subject, int], today: dt.date
 ) -> tuple[list[CampaignFinding], int]:
-    """Return the findings to which runs belong, those that want somebody first.
+    """Return the findings of the failing runs, first those that need attention.
 
-    Also returned is how many runs belong to none, since what they left was removed.
-
-    Args:
-        campaign: what the runs are of.
-        failing: its runs that showed something.
-        ran: how many runs it had of each subject.
-        today: decides what is still expected.
+    Also return the number of runs that match no finding because their files were removed. `ran` counts the
+    runs of each subject, and `today` decides which findings are still expected.
 
     Raises:
-        UsageError: `findings.toml` can't be understood.
+        UsageError: `findings.toml` is invalid.
     """
     remarks, failing = read_remarks(campaign.store), list(failing)
     if not failing:
@@ -105,7 +100,7 @@ def what_was_found(
 
 
 def subject_of(run: Run) -> Subject:
-    """Return what a run was about: it says nothing of other systems, or of the same with another bug."""
+    """Return the system and seeded bugs of a run."""
     return run.system, run.bugs
 
 
@@ -125,7 +120,7 @@ def _found(campaign: Campaign, finding: Finding, runs: Sequence[Run], of: int) -
 
 
 def _expected(finding: Finding, runs: Sequence[Run], known: Sequence[Known], today: dt.date) -> Finding:
-    """Return a finding with what the plan says of it. A fix that was reported outranks the plan."""
+    """Apply the plan's `[[known]]` entries to a finding. A reported fix takes precedence."""
     said = _said(finding, runs, known)
     if not said or finding.state not in ("new", "overdue"):
         return finding
@@ -136,7 +131,7 @@ def _expected(finding: Finding, runs: Sequence[Run], known: Sequence[Known], tod
 
 
 def _said(finding: Finding, runs: Sequence[Run], known: Sequence[Known]) -> list[Known]:
-    """Return the plan's entries on a finding; none if it shows a kind of violation that is news."""
+    """Return the plan's entries for a finding, or none if it shows an unexpected kind of violation."""
     names = {finding.id, *finding.also}
     own = {current_id(each) for run in runs for each in run.findings}
     if named := [
