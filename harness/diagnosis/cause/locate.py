@@ -102,7 +102,7 @@ class _Search:
         self, steps: Sequence[HandledEvent], outcome: Outcome, assessment: Assessment
     ) -> list[HandledEvent]:
         violation = next(each for each in assessment.violations if each.kind == self._kind)
-        end = None if self._kind == "LIVE" else completed_at(violation, outcome)  # silence lasts
+        end = None if self._kind == "LIVE" else completed_at(violation, outcome)  # a stall has no end
         return [each for each in steps if end is None or each.time <= end]
 
     def _horizon(self, steps: Sequence[HandledEvent]) -> int | None:
