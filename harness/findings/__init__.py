@@ -1,1 +1,1 @@
-"""Failures that have one cause, told apart from all others: the unit that people work with."""
+"""Findings: failures grouped by their likely cause, for triage."""

@@ -87,7 +87,7 @@ class Finding:
     kind: str
     shape: str
     sentence: str
-    """What was seen in the run that is easiest to repeat."""
+    """The violation in the run that is easiest to repeat."""
     state: str
     remark: Remark
     runs: int
@@ -137,9 +137,9 @@ def findings(index: Index, today: dt.date) -> list[Finding]:
     found = []
     for name, counted in groups.items():
         if name not in newest:
-            continue  # nothing is left of it but lines
+            continue  # only journal lines remain
         remark, last = remarks.get(name, Remark()), newest[name]
-        # What a seeded bug shows says nothing of the system as it is.
+        # Prefer runs without a seeded bug, since only they show the real system.
         own = [row for row in counted if not row["bugs"]] or counted
         also = tuple(sorted(each for each, said in remarks.items() if said.same_as == name))
         one, other = min(own, key=lambda row: row["first"]), max(own, key=lambda row: row["last"])
@@ -261,7 +261,7 @@ def _state(remark: Remark, seen: Sequence[Mapping[str, Any]], today: dt.date, st
 
 
 def _again(remark: Remark, row: Mapping[str, Any], store: Path) -> bool:
-    """Tell whether a finding was seen in code with its fix; without a revision, whether it was seen since."""
+    """Return whether a finding was seen in code with its fix, or without a revision, after the fix."""
     known = is_part_of(remark.fixed_by, row["revision"], store) if row["revision"] else None
     if known is not None:
         return known

@@ -28,7 +28,7 @@ REPEATED = "repeated"
 FIRST = ("BALLOT", "ES", "LM", "LC")
 """Kinds of violation that cause others, the earliest first."""
 FRAMES = 3
-"""Innermost functions that tell one crash from another; callers further out differ by chance."""
+"""Number of innermost functions that identify a crash. Callers further out differ by chance."""
 
 
 @dataclass(frozen=True)
@@ -41,7 +41,7 @@ class Fingerprint:
     shape: str
     """The shape in words; equal shapes of one kind and system are one finding."""
     sentence: str
-    """What was seen in this failure."""
+    """The summary of this failure's violation."""
 
 
 NOTHING = Fingerprint("", "", "", "")
@@ -63,7 +63,7 @@ def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
 
 
 def _distance(violation: Mapping[str, Any]) -> tuple[int, int]:
-    """Return how far a violation is from its cause: a crash, what nodes did, what clients saw, silence."""
+    """Rank a violation by distance from its cause: crashes, then notes, histories, and liveness."""
     kind = violation["kind"]
     first = FIRST.index(kind) if kind in FIRST else len(FIRST)
     if kind == "CRASH":
@@ -91,7 +91,7 @@ def shape_of(violation: Mapping[str, Any]) -> str:
 
 
 def _repeats(evidence: Mapping[str, Any]) -> bool:
-    """Tell whether the result that can't be linearized holds a value twice that was written once."""
+    """Return whether the non-linearizable result contains a value twice that was written once."""
     operations = evidence.get("operations", ())
     stuck = evidence.get("stuck")
     found = next((each.get("result") for each in operations if each["position"] == stuck), None)
