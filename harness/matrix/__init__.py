@@ -1,1 +1,1 @@
-"""The kill matrix: which seeded bugs are found, how soon, and what is said of the unmutated systems."""
+"""The kill matrix: which seeded bugs are found, how soon, and whether the unmutated systems pass."""

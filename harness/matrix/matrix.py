@@ -1,8 +1,8 @@
-"""Searches for every bug in turn, with the controls beside them, and keeps what was done.
+"""Runs the searches of a kill matrix, for every bug and its controls, and caches the results.
 
-The bugs come first, since one that survives is what the matrix is made for. A control is the unmutated system
-under the same conditions: in simulation one for all bugs of a system, on local processes one under each bug's
-plan. A tool that convicted everything would find every bug, too.
+Bugs come first, since a surviving bug is the most important result. A control is the unmutated system under
+the same conditions: in simulation one for all bugs of a system, on local processes one under each bug's plan.
+Controls are needed because a tool that failed every run would also find every bug.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from .targets import Target
 
 SECONDS = {"sim": 60.0, "local": 120.0, "netns": 120.0}
-"""How long a bug is searched for when nothing is said."""
+"""Default seconds of search for one bug, by backend."""
 
 
 class Column(NamedTuple):
@@ -47,9 +47,9 @@ def searches(
     seeds: int | None = None,
     controls: Collection[str] | None = None,
 ) -> list[Search]:
-    """Return all searches, first tries first, and in each the bugs before the controls.
+    """Return all searches, ordered by try, and within a try the bugs before the controls.
 
-    `controls` are the systems that are searched without a bug, too: those of the bugs when nothing is said.
+    `controls` are the systems that are also searched without a bug, by default those of the targets.
     """
     controlled = dict.fromkeys(target.system for target in targets) if controls is None else controls
     listed = []
@@ -81,7 +81,7 @@ def carry_out_all(
     kept: Results,
     progress: Callable[[Search, int], object],
 ) -> Iterator[BugSearchResult]:
-    """Yield what each search came to; those that `kept` knows are not done again."""
+    """Yield the result of each search. Searches cached in `kept` are not repeated."""
     for place, search in enumerate(listed):
         found = kept.find(search)
         if found is None:
@@ -92,9 +92,9 @@ def carry_out_all(
 
 
 class Results:
-    """What was found before, a line each in a file, so that a matrix that was cut short goes on.
+    """A file of earlier results, one a line, from which an interrupted matrix resumes.
 
-    A line counts only for the code that it was found with: ours, and that of the systems.
+    A line counts only if the code of splitbrain and of the systems is unchanged.
     """
 
     def __init__(self, path: Path | None, systems: Collection[str]) -> None:
@@ -115,18 +115,17 @@ class Results:
             self._known[found.search] = found
 
     def find(self, search: Search) -> BugSearchResult | None:
-        """Return what a search came to, if it was done with the same code."""
+        """Return the result of a search, if it was done with the same code."""
         return self._known.get(search)
 
     def add(self, found: BugSearchResult) -> None:
-        """Keep what a search came to."""
         if self._path is not None:
             with self._path.open("a", encoding="utf-8") as file:
                 file.write(json.dumps({"code": self._code, **to_json(found)}) + "\n")
 
 
 def digest(systems: Collection[str]) -> str:
-    """Return the digest of all source that decides what is found: ours, and that of anyone's systems."""
+    """Return the digest of the source of splitbrain and of any external systems."""
     roots = {Path(splitbrain.__file__).parent}
     for name in systems:
         system = registry.find("systems", name).value

@@ -1,8 +1,8 @@
 """One search for a seeded bug, in a process of its own.
 
-The matrix goes over every system there is, and some hang, crash or eat the machine's patience: that is a
-line in the table and no more. So a search is the very command that a user would type (`explore --bug`, `run
---bug`), with a limit to its time, and what it found is the verdict that the command printed.
+The matrix covers every system, and one that hangs or crashes must cost only a line in the table. So a search
+runs the command that a user would type (`explore --bug`, `run --bug`) with a time limit, and its result is
+the verdict that the command printed.
 
 In simulation a search explores random seeds. On local processes it repeats the bug's own plan with new seeds,
 since real processes interleave differently each time. A control is the same command without the bug.
@@ -55,10 +55,10 @@ class Search(Struct, frozen=True, kw_only=True):
 
 
 class BugSearchResult(Struct, frozen=True, kw_only=True):
-    """What a search came to.
+    """The result of a search.
 
     `kinds` are the violations of the first failing run, and `replay` is the command that repeats it.
-    `error` says what kept the search from its work.
+    `error` explains why the search could not do its work.
     """
 
     search: Search
@@ -72,7 +72,7 @@ class BugSearchResult(Struct, frozen=True, kw_only=True):
 
 
 def carry_out(search: Search, store: Path, jobs: int) -> BugSearchResult:
-    """Carry a search out; whatever its system does, this returns."""
+    """Execute a search. Returns even if the system hangs or crashes."""
     return _explore(search, store, jobs) if search.on == "sim" else _run(search, store)
 
 

@@ -1,7 +1,7 @@
-"""From what each search came to, to the matrix: one row a bug, one cell for each place it was searched in.
+"""Builds the kill matrix from search results: one row for each bug, one cell for each column.
 
 Failures per 1,000 seeds are those of all tries over all the seeds that they ran, the best estimate from
-searches that stop at the first one. The median time counts a try that found nothing as endless.
+searches that stop at the first one. The median time counts a try that found nothing as infinite.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 NEVER = float("inf")
 
 SURVIVED, OTHERWISE, FOUND, NOT_TRIED = "survived", "other verdict", "found", "not tried"
-"""What became of a bug: never found; found as what doesn't convict it; found; not to be found there."""
+"""Results for a bug: never found, found as an unexpected kind of violation, found, not applicable."""
 MASKED = "fails anyway"
 """The system breaks the same promise without the bug, so a failure says nothing about the bug."""
 WORST_FIRST = (SURVIVED, OTHERWISE, MASKED, FOUND, NOT_TRIED)
@@ -92,7 +92,7 @@ def _row(target: Target, columns: Sequence[Column], found: Sequence[BugSearchRes
 
 
 def _cell(target: Target, column: Column, found: Sequence[BugSearchResult]) -> dict[str, Any]:
-    """Return what the tries of a bug in one column came to together."""
+    """Return the combined result of a bug's tries in one column."""
     here = [
         each
         for each in found

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.system import Bug, System
 
 ONLY_SIMULATED = ("LIVE",)
-"""What no run of real processes proves."""
+"""Kinds of violation that a run of real processes can't prove."""
 
 
 class Target(NamedTuple):
@@ -29,7 +29,7 @@ class Target(NamedTuple):
 
     @property
     def verdicts(self) -> tuple[str, ...]:
-        """The kinds of violations that convict it."""
+        """The kinds of violation that count as detecting it."""
         return tuple(dict.fromkeys(kind for bug in self.bugs for kind in bug.verdicts))
 
     @property
@@ -38,7 +38,7 @@ class Target(NamedTuple):
         return not any(bug.changes for bug in self.bugs)
 
     def can_be_found_on(self, backend: str) -> bool:
-        """Tell whether the bug can show itself there: some need what only a simulation has."""
+        """Return whether the bug can show on a backend. Some need a simulation."""
         if backend == "sim":
             return True
         return all(bug.options.get("on", backend) == backend for bug in self.bugs) and not set(
