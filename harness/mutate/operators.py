@@ -1,4 +1,4 @@
-"""The mistakes that mutants make. Each is one that implementations of protocols are known for.
+"""Mutation operators, each modelled on a common mistake in protocol implementations.
 
 An operator looks at one node of a syntax tree, and yields what could be changed in it.
 """
@@ -48,7 +48,7 @@ def _comparisons(node: ast.AST) -> Iterator[Change]:
 
 
 def _guards(node: ast.AST) -> Iterator[Change]:
-    """Let through what a condition keeps out: one part of it at a time, if it has several."""
+    """Disable a guard condition, one part at a time if it has several."""
     if isinstance(node, ast.BoolOp) and isinstance(node.op, ast.And):
         yield from (_assumed(each, holds=True) for each in node.values)
     elif isinstance(node, ast.If):
@@ -101,7 +101,7 @@ def _replaced(operator: str, old: ast.expr, new: ast.expr) -> Change:
     return Change(operator, old, new, f"`{ast.unparse(old)}` becomes `{ast.unparse(new)}`")
 
 
-# What is taken out stays as dead code, so that the method keeps its variables and its closure.
+# Removed code stays as dead code, so that the method keeps its variables and its closure.
 
 
 def _assumed(test: ast.expr, *, holds: bool) -> Change:

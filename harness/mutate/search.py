@@ -29,7 +29,7 @@ CRASH = "CRASH"
 
 
 class Result(NamedTuple):
-    """What became of a mutant. It is `undecided` if its search ended early, or most runs tested nothing."""
+    """The result for a mutant. `undecided` means that its search ended early or tested too little."""
 
     outcome: Literal["detected", "crashed", "survived", "undecided"]
     seed: int | None = None
@@ -106,7 +106,7 @@ def search(
     jobs: int,
     progress: Callable[[int], object] = lambda _done: None,
 ) -> dict[str, Any]:
-    """Search each mutant for at most so many seeds and seconds. An interrupt returns what there is.
+    """Search each mutant within `seeds` and `seconds`. An interrupt returns the results so far.
 
     Raises:
         UsageError: the unchanged system fails, or decides nothing, with these seeds.
