@@ -1,19 +1,19 @@
-"""Data names code; data doesn't run code: what may be loaded because a run, a replay or a plan names it.
+"""The trust policy for code that a run directory, replay file or plan names.
 
-Those can come from anybody, and what they name runs with the user's rights. So while a command runs
-(`guard`), a file of code is loaded only if
+Such files can come from anyone, and the code that they name runs with the user's rights. So while a command
+runs (`guard`), a source file is loaded only if
 
-- its reference stands on the command line, or `--allow` names the file or its folder;
-- it lies beside, or below, a class that was itself loaded this way and that names it: a workload its model,
-  say, or an adapter of servers their program;
-- its content was loaded or allowed before. That is remembered by digest, in the user's state folder, so a run
-  can be checked later without a question, and a file that was changed since is asked about again.
+- its reference is on the command line, or `--allow` names the file or its folder;
+- it is beside or below a class that was itself loaded this way and that names it, as a workload names its
+  model or a server adapter its program; or
+- its content was loaded or allowed before. Digests are remembered in the user's state folder, so a run can be
+  checked later without `--allow`, while a file that has changed must be allowed again.
 
-An image or a path that a run names as its server (`servers/builds.py`) is treated alike. An image is fetched
-only if it is named, however often it was allowed before.
+The same applies to an image or path that a run names as its server (`servers/builds.py`). An image is fetched
+only if it is named, even if it was allowed before.
 
-What is part of this package or of a registered plug-in is always loaded. A program that uses this package
-as a library names its code itself, and is not guarded.
+Code of this package or of a registered plug-in is always loaded. A program that uses this package as a
+library names its code itself, and is not guarded.
 """
 
 from __future__ import annotations
@@ -43,10 +43,10 @@ NAME_SYSTEMS = ("run", "explore", "ci", "maelstrom")
 
 BUILD_OPTION = re.compile(r"--(?:allow|image|program|upgrade-to|setting=server\.\w+)=(.+)")
 IMAGE = re.compile(r"(?!.*\.(py|toml):)[^:]+:.+")
-"""How `--allow` tells the name of an image from a misspelt path."""
+"""Distinguishes an image name from a misspelt path in `--allow`."""
 
 CACHED = re.compile(r".+\.[a-z]+-\d+(\.opt-\d)?\.pyc")
-"""What Python keeps beside a source; it is not read where the source is somebody else's."""
+"""Cached bytecode files, which are not read for third-party sources."""
 
 
 class Guard:
@@ -74,16 +74,12 @@ class Guard:
         self._remembered = _remembered()
 
     def name(self, path: Path) -> None:
-        """Allow a file that may be somebody else's, or all that is in a folder."""
+        """Allow a possibly third-party file, or everything in a folder."""
         self._named.add(path.resolve())
         self._foreign.add(path.resolve())
 
     def admit(self, file: Path, root: Path, named_by: Path | None, module: str | None) -> None:
-        """Remember the code in `root`, the file or its outermost package, if it may be loaded.
-
-        Raises:
-            UsageError: nobody allowed it.
-        """
+        """Remember the code in `root` (the file or its outermost package), or raise `UsageError`."""
         digests = {digest(each): each for each in code_files(root)}
         named = self._is_named(file) or self._is_named(root) or module in self._modules
         beside = named_by is not None and self._is_named(named_by) and file.is_relative_to(named_by.parent)
@@ -104,11 +100,7 @@ class Guard:
         _remember(new)
 
     def admit_program(self, file: Path, arguments: Sequence[str]) -> None:
-        """Remember an executable, if it may be run. Its arguments count: an interpreter runs what they say.
-
-        Raises:
-            UsageError: nobody allowed it.
-        """
+        """Remember an executable, or raise `UsageError`. Arguments count: an interpreter may run them."""
         real = file.resolve()
         key = _sha256(repr((digest(real), list(arguments))).encode())
         if key in self._remembered:
@@ -122,11 +114,7 @@ class Guard:
         _remember({key: real})
 
     def admit_beside(self, adapter: Path, files: Iterable[Path]) -> None:
-        """Remember the files that an adapter's servers are made of, if they may be run.
-
-        Raises:
-            UsageError: nobody allowed one of them, or the adapter as it is now.
-        """
+        """Remember the files that an adapter's servers use, or raise `UsageError` if one is not allowed."""
         new = {key: each for each in files if (key := digest(each)) not in self._remembered}
         for file in new.values():
             if not self._is_named(adapter.resolve()) and not self._is_named(file.resolve()):
@@ -138,11 +126,7 @@ class Guard:
         _remember(new)
 
     def admit_build(self, build: str, named_by: Path | None, *, needs_fetching: bool) -> None:
-        """Refuse a server's image or path that was not allowed.
-
-        Raises:
-            UsageError: it was not.
-        """
+        """Raise `UsageError` unless a server's image or path is allowed."""
         name = build.partition("@sha256:")[0]
         is_in_allowed_folder = build.startswith(("/", ".")) and self._is_named(Path(build).resolve())
         is_adapters = named_by is not None and self._is_named(named_by.resolve())
@@ -175,7 +159,7 @@ def _holds(places: Iterable[Path], path: Path) -> bool:
 
 
 def _ignore_compiled_files() -> None:
-    """Read no `__pycache__` beside a source from now on: it could hold anything, and nobody looked at it."""
+    """Stop reading `__pycache__` beside sources, since its contents were never reviewed."""
     with contextlib.suppress(RuntimeError):
         sys.pycache_prefix = str(_state().with_name("compiled"))
 
@@ -215,23 +199,20 @@ def allow(path: Path) -> None:
 
 
 def systems_come_from_a_file() -> None:
-    """Ask about executables from now on, whatever the subcommand."""
+    """Require executables to be allowed from now on, whatever the subcommand."""
     found = _GUARD.get()
     if found is not None:
         found.names_system = False
 
 
 def admit(file: Path, root: Path, *, named_by: Path | None = None, module: str | None = None) -> None:
-    """Refuse to load a file that nobody allowed, while a command is guarded.
+    """Raise `UsageError` if a guard is active and the file is not allowed.
 
     Args:
         file: the file that holds the class.
         root: that file, or the outermost package that it is part of, which is loaded as well.
         named_by: the file of the class that names it, if one does.
         module: the name of its top-level module, if it is found by that.
-
-    Raises:
-        UsageError: nobody allowed it; the sentence says how to.
     """
     found = _GUARD.get()
     if found is not None:
@@ -239,37 +220,26 @@ def admit(file: Path, root: Path, *, named_by: Path | None = None, module: str |
 
 
 def admit_program(file: Path, arguments: Sequence[str]) -> None:
-    """Refuse to run an executable that nobody allowed with these arguments, while a command is guarded.
-
-    Raises:
-        UsageError: nobody allowed it; the sentence says how to.
-    """
+    """Raise `UsageError` if a guard is active and the executable is not allowed with these arguments."""
     found = _GUARD.get()
     if found is not None:
         found.admit_program(file, arguments)
 
 
 def admit_beside(adapter: Path, files: Iterable[Path]) -> None:
-    """Refuse to run files beside an adapter of servers that nobody allowed, while a command is guarded.
-
-    Raises:
-        UsageError: nobody allowed one; the sentence says how to.
-    """
+    """Raise `UsageError` if a guard is active and a file beside a server adapter is not allowed."""
     found = _GUARD.get()
     if found is not None:
         found.admit_beside(adapter, files)
 
 
 def admit_build(build: str, *, named_by: Path | None, needs_fetching: bool) -> None:
-    """Refuse a server's image or path that was not allowed, while a command is guarded.
+    """Raise `UsageError` if a guard is active and a server's image or path is not allowed.
 
     Args:
         build: as the run's settings have it.
         named_by: the file of the adapter, if that names it instead.
         needs_fetching: whether it is an image that is not in the cache.
-
-    Raises:
-        UsageError: it was not allowed; the sentence says how to.
     """
     found = _GUARD.get()
     if found is not None:
@@ -303,7 +273,6 @@ def code_files(root: Path) -> list[Path]:
 
 
 def digest(path: Path) -> str:
-    """Return the digest of a file."""
     return _sha256(path.read_bytes())
 
 

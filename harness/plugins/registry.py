@@ -1,6 +1,6 @@
-"""Finds what has a name on the command line: ours, an installed plug-in's, or anyone's own file.
+"""The plug-in registry: resolves names to built-in classes, installed plug-ins or the user's files.
 
-Three ways to name a thing of any kind, ours included:
+There are three ways to name a class of any kind, including built-in ones:
 
     register                     registered under the entry point group `splitbrain.workloads`
     package.module:Class         importable
@@ -8,15 +8,14 @@ Three ways to name a thing of any kind, ours included:
 
 A system may also be the path of an executable that speaks Maelstrom's protocol, such as ./node.
 
-Files name others in turn: a workload its model, a system its workloads and invariants, a plan its
-faults. A relative file in such a name is looked for beside the file of the class, or the plan, that names
-it (`beside`).
+Files name others in turn: a workload its model, a system its workloads and invariants, a plan its faults. A
+relative path in such a name is resolved beside the file of the class or plan that names it (`beside`).
 
-A class that is at hand already can be lent under its reference (`lending`): then that very class is found
-and not a second copy of its file, which is what a test about a class of its own module is about.
+A class that is already loaded can be lent under its reference (`lending`). Lookups then return that class and
+not a second copy of its file, which a test needs for a class in its own module.
 
-Whatever is found was checked to be what it is used as, so that a mistake in it is a sentence before
-anything is deployed, and not a traceback afterwards. See docs/extending.md.
+Every class is validated for its kind, so that a mistake gives an error message before anything is deployed,
+and not a traceback afterwards. See docs/extending.md.
 """
 
 from __future__ import annotations
@@ -45,10 +44,10 @@ if TYPE_CHECKING:
     from importlib.metadata import EntryPoint, EntryPoints
 
 LENT: ContextVar[Mapping[tuple[str, str], type]] = ContextVar("LENT", default=MappingProxyType({}))
-"""Classes by kind and reference, for as long as somebody lends them."""
+"""The currently lent classes, by kind and reference."""
 
 NODE, BARE = "splitbrain.systems.contract:BaseNode", "splitbrain.systems.system"
-"""A class by itself that can be used as a system, and the module that says as what."""
+"""The base of node classes that can be used as a system, and the module that wraps them."""
 
 PROGRAM, PROGRAMS = "splitbrain.systems.program:Program", "splitbrain.maelstrom.system"
 """The same for programs that speak Maelstrom's protocol."""
@@ -72,7 +71,7 @@ LOCKSTEP = "splitbrain.systems.lockstep.executable"
 
 NAME = "a name of letters, digits, '-', '_' and '.'"
 PLAIN = re.compile(r"\w[\w.-]*")
-"""Names become those of folders, so `../../x` is none."""
+"""Names are used as folder names, so `../../x` must not match."""
 TEXT = "a text"
 TEXTS = "a tuple of texts, not empty"
 METHOD = "a method"
@@ -82,10 +81,9 @@ CLIENT = "a Requests(...) or a subclass of Client"
 
 @dataclass(frozen=True)
 class Kind:
-    """What a class of a kind must be: its base, and what the base leaves to it.
+    """The requirements on a class of one kind: its base class and the attributes it must define.
 
-    Classes are named, not imported: this module lies below those that define most of them. An
-    attribute is a text, several, a method, or a subclass of the class that is named.
+    Classes are named, not imported, because this module is below those that define most of them.
     """
 
     word: str
@@ -94,7 +92,7 @@ class Kind:
 
 
 INSTEAD = {"step": "next_states"}
-"""Attributes that may stand in the place of others: a model's calls may have a choice."""
+"""Alternative attributes: a nondeterministic model defines `next_states` instead of `step`."""
 KINDS: Mapping[str, Kind] = {
     "systems": Kind(
         "system",
@@ -202,7 +200,7 @@ def find(kind: str, name: str, *, beside: type | Path | None = None, others: Col
                 ) from error
             value = _fitting(kind, value, point.value)
             if not is_ours(value):
-                allow(package_of(Path(source_of(value)))[0])  # whoever installed it allowed what it names
+                allow(package_of(Path(source_of(value)))[0])  # installing a plug-in allows what it names
             return Plugin(name, point.value, None, value)
     if name.endswith(".py") or "/" in name:
         hint = " If it is a Maelstrom node, make it executable with `chmod +x`." if kind == "systems" else ""
@@ -215,7 +213,7 @@ def find(kind: str, name: str, *, beside: type | Path | None = None, others: Col
 
 
 def _is_executable(name: str) -> bool:
-    """Tell whether a name is the path of a program. It may be gone, if an old run names it."""
+    """Return whether a name is the path of a program. It may be gone, if an old run names it."""
     path = Path(name).expanduser()
     if ":" in name and not os.path.isfile(path):  # noqa: PTH113  unlike Path's, it never raises
         return False
@@ -225,7 +223,7 @@ def _is_executable(name: str) -> bool:
 
 
 def references(owner: type, named: Collection[str]) -> set[str]:
-    """Return the names by which a class names others, and where those in files beside it are."""
+    """Return the references in `named`, plus the absolute form of those to files beside `owner`."""
     found = set(named)
     for name in named:
         place, colon, attribute = name.rpartition(":")
@@ -246,7 +244,7 @@ def lending(classes: Mapping[tuple[str, str], type]) -> Iterator[None]:
 
 
 def made(value: Any, *arguments: Any) -> Any:
-    """Call a class that may be anyone's own.
+    """Instantiate a class that may be the user's.
 
     Raises:
         UsageError: its constructor raises, or takes other arguments.
@@ -263,12 +261,9 @@ def made(value: Any, *arguments: Any) -> Any:
 
 @contextlib.contextmanager
 def answering_for(value: type) -> Iterator[None]:
-    """Turn what the code of anyone's own class raises into a sentence with its file and line.
+    """Turn an exception from a user's class into a `UsageError` with its file and line.
 
-    What is raised elsewhere passes as it is: a failure of ours must not be blamed on the class.
-
-    Raises:
-        UsageError: the class raised something else than one of the project's own errors.
+    Exceptions from elsewhere pass unchanged, so that a bug in splitbrain is not blamed on the class.
     """
     try:
         yield
@@ -289,7 +284,7 @@ def answering_for(value: type) -> Iterator[None]:
 
 
 class Shipment(NamedTuple):
-    """What nodes load: a reference that holds among their own files, and the source that goes with them."""
+    """The code sent to nodes: a reference that is valid there, and the source that goes with it."""
 
     reference: str
     source: Path | None
@@ -300,8 +295,8 @@ class Shipment(NamedTuple):
 def shipped(value: type, reference: str) -> Shipment:
     """Return what has to be sent to a node for it to find a system.
 
-    Ours is there already. A file goes alone; one in a package goes with all of that package, and so does a
-    module that is installed here.
+    Built-in systems are there already. A single file is sent alone. A file in a package, or an installed
+    module, is sent with its whole package.
     """
     if is_ours(value):
         return Shipment(f"{value.__module__}:{value.__qualname__}", None)
@@ -355,7 +350,7 @@ def _from_reference(kind: str, reference: str, beside: type | Path | None) -> Pl
 
 
 def _admit_module(place: str, named_by: Path | None) -> None:
-    """Ask whether a module may be imported. What can't be found is left to the import, which says why."""
+    """Check that a module may be imported. A missing module is left for the import to report."""
     top = place.partition(".")[0]
     if top == "splitbrain":
         return
@@ -408,11 +403,7 @@ def _attribute(module: Any, attribute: str, reference: str, kind: str) -> Any:
 
 
 def _fitting(kind: str, value: Any, reference: str) -> Any:
-    """Return the class if it is what its kind must be.
-
-    Raises:
-        UsageError: it is not; the sentence says what is missing.
-    """
+    """Return the class if it meets the requirements of its kind, or raise `UsageError`."""
     wanted = KINDS[kind]
     if kind == "promises" and isinstance(value, type):
         value = importlib.import_module("splitbrain.compat.old_systems").as_promise(value)

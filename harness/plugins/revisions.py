@@ -1,4 +1,4 @@
-"""Which revision of its source a class is of, so that a failure can be traced to a change."""
+"""The Git revision of a class's source, so that a failure can be traced to a change."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ def revision_of(value: type) -> str:
 
 
 def commit_of(name: str, folder: Path) -> str | None:
-    """Return the commit that a name such as HEAD stands for now, in the repository around a folder."""
+    """Return the commit that a name such as HEAD refers to, in the repository around a folder."""
     return _git(folder, "rev-parse", "--verify", "--short=12", "--end-of-options", f"{name}^{{commit}}")
 
 
 @cache
 def is_part_of(commit: str, revision: str, folder: Path) -> bool | None:
-    """Tell whether a revision contains a commit, as the repository around a folder has it; None: unknown."""
+    """Return whether a revision contains a commit, or None if the folder's repository can't decide."""
     revision = revision.removesuffix("-dirty")
     if (
         _git(folder, "cat-file", "-e", f"{commit}^{{commit}}") is None
@@ -37,17 +37,17 @@ def is_part_of(commit: str, revision: str, folder: Path) -> bool | None:
 
 @cache
 def _revision(file: Path) -> str:
-    # A file that is merely installed below a repository is of no commit of it.
+    # A file that is merely installed below a repository is not tracked by it.
     if _git(file.parent, "ls-files", "--error-unmatch", file.name) is None:
         return ""
     return _git(file.parent, "describe", "--always", "--dirty", "--abbrev=12", "--exclude=*") or ""
 
 
 def git(folder: Path, *words: str, seconds: float = 600.0) -> str:
-    """Return what Git says in a folder.
+    """Run Git in a folder and return its output.
 
     Raises:
-        UsageError: it refuses, with its words; or it isn't installed.
+        UsageError: Git fails, with its message, or is not installed.
     """
     try:
         done = subprocess.run(  # noqa: S603  words of our own
@@ -66,7 +66,7 @@ def git(folder: Path, *words: str, seconds: float = 600.0) -> str:
 
 
 def _git(folder: Path, *words: str) -> str | None:
-    """Return what Git says, None if it fails or isn't there."""
+    """Return Git's output, or None if it fails or is not installed."""
     try:
         return git(folder, *words, seconds=10)
     except UsageError:

@@ -88,7 +88,7 @@ def _spec(name: str, folders: Sequence[Path]) -> ModuleSpec | None:
 
 
 def _is_installed(name: str) -> bool:
-    """Tell whether Python finds a module without our help, in whichever folder the command is started."""
+    """Return whether Python finds a module by itself, whatever the working directory."""
     path = sys.path if sys.flags.safe_path else sys.path[1:]
     others = (each for each in sys.meta_path if each is not _FINDER and hasattr(each, "find_spec"))
     return any(each.find_spec(name, path if each is PathFinder else None) for each in others)
@@ -101,7 +101,7 @@ class _SiblingFinder:
         self.places: dict[str, Path] = {}
         self._contents: dict[Path, list[bytes]] = {}
         self._set_aside: dict[Path, dict[str, ModuleType]] = {}
-        """Modules that were imported, and whose name now stands for a sibling of another file."""
+        """Imported modules whose name now refers to a sibling of another file."""
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:  # noqa: ARG002  as finders are called
         return _spec(name, [self.places[name].parent]) if name in self.places else None
@@ -133,7 +133,7 @@ _FINDER = _SiblingFinder()
 
 
 def make_importable(siblings: Mapping[str, Path]) -> bool:
-    """Let these names stand for these siblings. Return whether one has changed, and all are loaded anew."""
+    """Make the siblings importable by name. Return whether one changed, so that all are reloaded."""
     if siblings and _FINDER not in sys.meta_path:
         sys.meta_path.append(_FINDER)
     return _FINDER.offer(siblings)

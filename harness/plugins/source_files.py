@@ -1,4 +1,4 @@
-"""Files of code: which one a class stands in, which package that is part of, and how to load it."""
+"""Source files: finds the file and package of a class, and loads a file as a module."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ FILE_MODULE_PREFIX = "splitbrain_file_"
 
 
 def is_ours(value: type) -> bool:
-    """Tell whether a class is part of this package."""
+    """Return whether a class is part of splitbrain."""
     return value.__module__.partition(".")[0] == "splitbrain"
 
 
 def source_of(value: type) -> str:
-    """Return the file that a class stands in."""
+    """Return the file that defines a class."""
     try:
         return inspect.getfile(value)
     except (TypeError, OSError):
