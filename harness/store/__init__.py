@@ -1,1 +1,1 @@
-"""Runs on disk."""
+"""The store: run directories on disk, and their index."""

@@ -1,8 +1,8 @@
-"""The run directory: where everything that a run leaves behind lies.
+"""The run directory, which holds all files of one run.
 
 STORE/SYSTEM/2026-11-21T02-03-04-SEED/
     run.json       the whole description of the run, and how it went (`runner/record.py`)
-    code/          copies of the files of code that aren't ours (`runner/run_code.py`)
+    code/          copies of the user's source files (`runner/run_code.py`)
     history.jsonl  operations and faults, one line each, as they happened
     faults.jsonl   what the nemesis intended, did and observed
     verdict.json   the verdict
@@ -38,23 +38,23 @@ LEAST_FREE_BYTES = 64 * 1024 * 1024
 
 @dataclass(frozen=True)
 class RunDirectory:
-    """The paths inside one run directory. Whoever carries the run out holds a lock on it (`create_run`)."""
+    """The paths inside one run directory. The process that executes the run locks it (`create_run`)."""
 
     path: Path
     lock: contextlib.ExitStack = field(default_factory=contextlib.ExitStack, compare=False, repr=False)
-    """Not a bare descriptor: once that is closed, its number is the next file's that any thread opens."""
+    """Not a bare descriptor, whose number any thread could reuse after it is closed."""
 
     def __post_init__(self) -> None:
-        """Go by the run's own name: what is told of `latest` today would be false of it tomorrow."""
+        """Resolve the link `latest`, which will later point to another run."""
         if self.path.is_symlink():
             object.__setattr__(self, "path", self.path.parent / self.path.readlink())
 
     def release(self) -> None:
-        """Give the lock up: the run is over. If its process dies, the system does. Idempotent."""
+        """Release the lock when the run is over. Idempotent. The OS releases it if the process dies."""
         self.lock.close()
 
     def is_going_on(self) -> bool:
-        """Tell whether a process on this machine still carries the run out."""
+        """Return whether a process on this machine is still executing the run."""
         try:
             descriptor = os.open(self.path, os.O_RDONLY)
         except OSError:
@@ -64,7 +64,7 @@ class RunDirectory:
         except BlockingIOError:
             return True
         except OSError:
-            return False  # this file system has no locks, so nobody knows
+            return False  # unknown, since this file system has no locks
         finally:
             os.close(descriptor)
         return False
@@ -85,7 +85,7 @@ class RunDirectory:
         return self.path / "nodes"
 
     def write(self, name: str, document: Mapping[str, Any]) -> Path:
-        """Write a JSON document of the run, replacing it whole; return its path."""
+        """Write a JSON document of the run atomically, and return its path."""
         target = self.path / name
         target.parent.mkdir(exist_ok=True)
         temporary = target.with_name(target.name + ".new")
@@ -180,7 +180,7 @@ def withdraw(directory: RunDirectory) -> None:
 
 
 def _locked(path: Path) -> contextlib.ExitStack:
-    """Lock a run directory until what is returned is closed, if the file system has locks."""
+    """Lock a run directory until the returned stack is closed, if the file system has locks."""
     lock, descriptor = contextlib.ExitStack(), os.open(path, os.O_RDONLY)
     lock.callback(os.close, descriptor)
     with contextlib.suppress(OSError):

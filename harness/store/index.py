@@ -1,18 +1,17 @@
-"""The index of a store: what its runs were and how they ended, in one SQLite file beside them.
+"""The SQLite index of a store: the options and verdict of each run.
 
-The run directories are the truth; the index holds nothing else, so it may be deleted at any time. Nobody has
-to tell it of a run. Before it answers, `refresh` compares it with the folders: one whose time of change is as
-it was has neither gained nor lost a run, so 100,000 runs are up to date after a look at a few folders. Only
-runs that had no verdict when they were last read are read again.
+The run directories are the source of truth, so the index may be deleted at any time. Runs don't register with
+it. Before a query, `refresh` compares it with the folders. A folder with an unchanged modification time has
+neither gained nor lost a run, so 100,000 runs are up to date after checking a few folders. Only runs that had
+no verdict when they were last read are read again.
 
-    runs      a row for each run: what it was, its verdict, its measurements
-    faults    for each run its kinds of faults, and the moment at which each struck: the effect of a node that
-              set it off, or `planned`
-    totals    how many runs there are of each sort, and with each fault; SQLite keeps that up to date itself
-    folders   the time of change of each system's folder
-    others    runs that left no directory (`elsewhere.py`)
+    runs      a row for each run: its options, verdict and measurements
+    faults    each run's kinds of faults, and the moment of each: the effect that triggered it, or `planned`
+    totals    run counts by sort and by fault, maintained by SQLite triggers
+    folders   the modification time of each system's folder
+    others    runs that left no directory (`run_journals.py`)
 
-A run that can't be read has the verdict `damaged`, and its reason says why.
+A run that can't be read has the verdict `damaged`, with the reason.
 """
 
 from __future__ import annotations
@@ -36,10 +35,10 @@ INDEX = "index.sqlite"
 VERDICTS = ("invalid", "unknown", "damaged", "running", "missed", "valid")
 """Worst first. `missed`: valid, but a bound that was asked for was not reached."""
 SETTLED = 2_000_000_000
-"""Nanoseconds. A folder that changed so shortly ago may change again within one tick of its clock."""
+"""Nanoseconds. A folder modified this recently may change again within one tick of its clock."""
 
 SORT = ("system", "bugs", "verdict", "fault", "moment")
-"""By what runs are counted beforehand; all of them under the fault ""."""
+"""The columns of the precomputed counts. The fault "" counts all runs."""
 
 
 def _counter(table: str, event: str) -> str:
@@ -82,7 +81,7 @@ VERSION = crc32(SCHEMA.encode()) >> 1
 
 @dataclass(frozen=True)
 class Query:
-    """Which runs are wanted; None: any. The fields are the words of a URL, and of `splitbrain runs`."""
+    """A filter on runs, where None matches any. The fields are those of URLs and `splitbrain runs`."""
 
     system: str | None = None
     verdict: str | None = None
@@ -100,13 +99,13 @@ class Query:
     """Words that all occur in the run's path or in the reason of its verdict."""
 
     def words(self) -> dict[str, str]:
-        """Return what is asked for."""
+        """Return the fields that are set."""
         asked = {field.name: getattr(self, field.name) for field in fields(self)}
         return {name: value for name, value in asked.items() if value is not None}
 
     @property
     def table(self) -> str:
-        """Where to look: a search for words reads every row, which is quickest in their own order."""
+        """The FROM clause. A text search reads every row, which is fastest without an index."""
         return "runs NOT INDEXED" if self.text else "runs"
 
     def condition(self) -> tuple[str, list[str]]:
@@ -149,11 +148,10 @@ class Index:
         self._database = _opened(store / INDEX) if kept else _in_memory()
 
     def close(self) -> None:
-        """Close the file."""
         self._database.close()
 
     def refresh(self, now: int, *, rebuild: bool = False) -> None:
-        """Take in what changed since the last look; `now` is the time in nanoseconds since 1970."""
+        """Update the index from the store. `now` is in nanoseconds since 1970."""
         with self._database as database:
             if rebuild:
                 for table in ("runs", "faults", "totals", "folders", "others", "tried", "journals"):
@@ -192,7 +190,7 @@ class Index:
         for path in paths:
             directory = RunDirectory(self.store / path)
             if not is_run(directory.path) and not directory.nodes.is_dir():
-                continue  # somebody else's folder
+                continue  # not a run directory
             row, faults = row_of(directory)
             row = {"path": path, **row}
             names, places = ", ".join(row), ", ".join("?" * len(row))
@@ -204,7 +202,7 @@ class Index:
             found = [(made.lastrowid, *each, times) for each, times in faults.items()]
             self._database.executemany("INSERT INTO faults VALUES (?, ?, ?, ?)", found)
 
-    # Questions.
+    # Queries.
 
     def find(
         self, query: Query, *, limit: int = -1, offset: int = 0, oldest_first: bool = False
@@ -224,7 +222,7 @@ class Index:
     def ask(
         self, question: str, values: Sequence[object] | Mapping[str, object] = ()
     ) -> list[dict[str, Any]]:
-        """Return the rows that answer a question in SQL."""
+        """Run an SQL query and return its rows as dictionaries."""
         rows = self._database.execute(question, values)
         names = [column[0] for column in rows.description or ()]
         return [dict(zip(names, row, strict=True)) for row in rows]

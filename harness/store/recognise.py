@@ -1,4 +1,4 @@
-"""Tells run directories from other paths. Checking a file needs this, and nothing else of the store."""
+"""Recognises run directories. Separate, so that checking a file need not import the rest of the store."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ if TYPE_CHECKING:
 
 
 def is_run(path: Path) -> bool:
-    """Tell whether a path is a run directory."""
     if not path.is_dir():
         return False
     if (path / "run.json").is_file():

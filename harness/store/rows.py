@@ -1,4 +1,4 @@
-"""Reads of a run directory only what the index holds, so that its system need not be installed."""
+"""Reads a run directory's row for the index, without needing its system to be installed."""
 
 from __future__ import annotations
 
@@ -162,7 +162,7 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
 
 
 def _damaged(directory: RunDirectory, reason: str) -> dict[str, Any]:
-    # Without an `operations` it is looked at again: it may be mended, or just begun.
+    # A row without `operations` is read again, since the run may have been repaired or only just begun.
     return {
         "system": directory.path.parent.name,
         "verdict": "damaged",

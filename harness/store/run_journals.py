@@ -1,14 +1,14 @@
-"""Runs that left no directory, but a line: without them nobody knows how rare a failure is.
+"""Indexes runs that left only a journal line, which are needed to know how rare a failure is.
 
     explored.jsonl              a line for the simulated runs of each `splitbrain explore`
     campaigns/NAME/runs.jsonl   a line for each run of a campaign
 
-Journals only grow, so the index reads what was added since the last time. A line that names a run directory
-is passed over: that run is in the index anyway.
+Journals only grow, so the index reads only what was appended. A line that names a run directory is skipped,
+since that run is already in the index. The tables are:
 
-    others     how many such runs there were, by finding ('': none) and whatever else findings are told by
-    tried      how many of them had each fault ('': all)
-    journals   how many bytes of each journal were read
+    others     run counts by finding ('': none), system, seeded bugs and revision
+    tried      run counts by fault ('': all)
+    journals   the number of bytes read of each journal
 """
 
 from __future__ import annotations
@@ -81,12 +81,12 @@ def write_down(store: Path, runs: Iterable[Runs]) -> None:
 
 
 def read_journals(store: Path, database: sqlite3.Connection) -> None:
-    """Take in what was added to the journals of a store."""
+    """Index the lines that were appended to the journals of a store."""
     known = dict(database.execute("SELECT source, read FROM journals"))
     there = {path.relative_to(store).as_posix(): path for pattern in JOURNALS for path in store.glob(pattern)}
     for source in known.keys() | there.keys():
         size, read = there[source].stat().st_size if source in there else 0, known.get(source, 0)
-        if size < read:  # it is gone, or another one
+        if size < read:  # the journal was removed or replaced
             database.execute("DELETE FROM others WHERE source = ?", (source,))
             database.execute("DELETE FROM tried WHERE source = ?", (source,))
             database.execute("DELETE FROM journals WHERE source = ?", (source,))
@@ -97,7 +97,7 @@ def read_journals(store: Path, database: sqlite3.Connection) -> None:
 
 
 def _read(path: Path, source: str, begin: int, database: sqlite3.Connection) -> int:
-    """Add up the whole lines from a place on; return where they end."""
+    """Count the complete lines from offset `begin`, and return the offset after them."""
     counts: Counter[tuple[str, ...]] = Counter()
     tried: Counter[tuple[str, str]] = Counter()
     spans: dict[tuple[str, ...], tuple[str, str]] = {}
@@ -122,7 +122,7 @@ def _read(path: Path, source: str, begin: int, database: sqlite3.Connection) -> 
 
 
 def _lines(path: Path, begin: int) -> Iterator[bytes]:
-    """Yield whole lines; the last one may be under way."""
+    """Yield complete lines. The last line of the file may still be incomplete."""
     with path.open("rb") as file:
         file.seek(begin, os.SEEK_SET)
         for line in file:
