@@ -1,4 +1,4 @@
-"""What the actions of a simulated adversary amount to, for runs and for the index of stored ones."""
+"""Maps the actions of a simulated adversary to faults, for runs and for the store's index."""
 
 FAULTS_OF_ACTION = {
     "drop": ("lossy",),
