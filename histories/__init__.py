@@ -1,4 +1,4 @@
-"""Histories: operations in columns, readers of several formats, and the journal."""
+"""Operation histories: the columnar representation, file readers, and the journal that records a run."""
 
 from .builder import build_history
 from .errors import HistoryError

@@ -1,10 +1,9 @@
-"""Builds a history from its lines, and says what makes a line malformed.
+"""Builds a history from parsed entries and validates them.
 
-A process does one thing at a time. So each process's lines alternate: an invocation, then at most one
-completion (ok, fail or info) of the same function and key. An info line retires nothing here: in foreign
-files the same process may invoke again afterwards, and the earlier operation stays indeterminate for good.
-Whatever breaks the alternation leaves the real-time order of operations undefined, and no verdict about it
-could be trusted: it is refused, naming both lines.
+A process runs one operation at a time, so its lines alternate: an invocation, then at most one completion
+(ok, fail or info) of the same function and key. An info line does not retire the process: in foreign
+files it may invoke again, and the earlier operation stays indeterminate. A line that breaks the
+alternation leaves the real-time order undefined, so it is rejected with an error that names both lines.
 
 Positions count the entries of the history: nemesis lines are counted, blank lines and comments are not. An
 "index" in the file is ignored. Processes are integers, or "nemesis".
@@ -27,10 +26,10 @@ from .keys import KEYED, Keyed, KeyedTuple, all_wrapped, identity, nest_comparis
 
 NEMESIS = "nemesis"
 SECONDS = 2.0**32
-"""Fractions beyond are no seconds that a clock shows."""
+"""Upper bound for a float time stamp in seconds. Larger floats are ignored."""
 TYPES = '"invoke", "ok", "fail" or "info"'
 READS = frozenset({"read", "get", "dequeue", "pop", "poll", "peek"})
-"""Functions that are asked nothing: a single column of values holds what they found."""
+"""Functions without an argument. In a table with one value column, that column holds their result."""
 FINAL_MARKS = ("final", "final?", "seek-to-beginning?")
 """Fields that mark an operation of the final phase: ours, Jepsen's, and that of its Kafka workload."""
 RIGHT = 'An entry that would be right: {"process": 0, "type": "invoke", "f": "write", "key": "x", "value": 7}'
@@ -43,7 +42,7 @@ class HistoryBuilder:
     """
 
     def __init__(self, source: str, draft: Draft | None = None) -> None:
-        """Begin with nothing, or with the draft of a whole file of plain entries."""
+        """Start empty, or from the scanner's draft of a whole file."""
         self._source = source
         self._draft = draft or Draft()
         self._without_value: list[int] = []
@@ -51,7 +50,7 @@ class HistoryBuilder:
         """By process, the open drain inside of which it logs its dequeues."""
 
     def add(self, line: int, entry: Mapping[str, Any]) -> None:
-        """Take the next entry, which stands on this 1-based line of the file."""
+        """Add the next entry. `line` is its 1-based line in the file."""
         lines = self._draft.lines
         position = lines.count
         lines.add(line)
@@ -69,7 +68,7 @@ class HistoryBuilder:
         elif isinstance(kind, str) and kind in STATUS_OF_TYPE:
             status = STATUS_OF_TYPE[kind]
             if process in self._drains and entry.get("f") == DRAIN:
-                # Its dequeues are in the history already. It can only add that the queue was empty.
+                # Its dequeues are already in the history. It only adds that the queue was empty.
                 self._draft.latest[process] = self._drains.pop(process)
                 status = OK if status == OK and entry.get("value") in (None, *EXHAUSTED) else FAIL
             self._add_completion(position, process, status, entry)
@@ -77,7 +76,7 @@ class HistoryBuilder:
             raise self._error(position, f'"type" is {_field(entry, "type")}, expected {TYPES}')
 
     def add_all(self, first: int, entries: Sequence[dict[str, Any]]) -> None:
-        """Take entries that stand on consecutive lines from `first` on, in a third of the time of `add`."""
+        """Add entries on consecutive lines starting at `first`. Three times as fast as `add`."""
         done = 0
         while done < len(entries):
             stopped = take_plain(self._draft, entries, done)
@@ -151,7 +150,7 @@ class HistoryBuilder:
             draft.errors[index] = error
 
     def _implied_function(self, position: int, entry: Mapping[str, Any]) -> str:
-        """A line without a function whose value is a list of lists is a transaction, as Elle has it."""
+        """Return "txn" for an entry without a function whose value is a list of lists, as Elle does."""
         value = entry.get("value")
         if "f" not in entry and isinstance(value, list) and all(isinstance(part, list) for part in value):
             return TRANSACTION
@@ -193,9 +192,10 @@ class HistoryBuilder:
         notes: Iterable[str] = (),
         data_types: Collection[Collection[str]] = (),
     ) -> History:
-        """Return the history. `keyed` says whether values are tuples of key and value (see `keys`).
+        """Return the history.
 
-        `data_types` are the functions of those that it may be about (see `function_names`).
+        `keyed` selects whether values are tuples of key and value (see `keys`). `data_types` lists the
+        functions of each candidate data type (see `function_names`).
         """
         if keyed not in KEYED:
             raise ValueError(f"keyed is {keyed!r}, expected one of {', '.join(KEYED)}")
@@ -218,13 +218,16 @@ class HistoryBuilder:
             draft.results = [list(value) if type(value) is KeyedTuple else value for value in draft.results]
         remarks += settle(draft)
         for place, (index, result) in enumerate(draft.happened.items()):
-            # It took effect at some time: as if it had returned behind everything.
+            # It took effect at an unknown time, so treat it as returning after all other entries.
             draft.status[index], draft.complete[index] = OK, draft.lines.count + place
             draft.results[index] = None if result is True else result
         return without_drains(draft, self._source).history(self._source, remarks)
 
     def _refuse_reads_without_values(self) -> None:
-        """Some writers leave out a null. But if no read has a value, it goes by another name."""
+        """Reject a history in which no read has a "value" field: it probably has another name.
+
+        Single reads may lack the field, since some writers omit nulls.
+        """
         draft = self._draft
         if not self._without_value or READS.issuperset(draft.functions):
             return
@@ -287,7 +290,7 @@ def build_history(
 
 
 def show(value: Any) -> str:
-    """Return a value as an error message shows it: its JSON, cut short."""
+    """Format a value as truncated JSON for an error message."""
     token = identity(value)
     text = json.dumps(token, ensure_ascii=False) if token is None or type(token) is str else token.decode()
     return text if len(text) <= 60 else f"{text[:57]}..."
@@ -298,9 +301,9 @@ def _field(entry: Mapping[str, Any], name: str) -> str:
 
 
 def _nanoseconds(time: Any) -> int:
-    """Return a time stamp: whole numbers are nanoseconds, fractions seconds. What is neither is left out.
+    """Convert a time stamp: integers are nanoseconds, floats are seconds, anything else is `NO_TIME`.
 
-    Whole numbers of another unit are as good: only their order counts.
+    Integers in another unit work too, since only their order matters.
     """
     if type(time) is float and abs(time) < SECONDS:
         return round(time * 1e9)

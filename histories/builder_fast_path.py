@@ -1,9 +1,8 @@
-"""The builder's rules for plain entries, in one loop without calls.
+"""The history builder's fast path: one inlined loop for plain entries.
 
-An entry is plain if it has the fields of the project's own format with the types that nearly all lines
-have, and breaks no rule. The loop takes plain entries and stops before the first that isn't, right or
-wrong; the builder judges that one. So there is one place that says what is wrong with a line, and this
-one only has to be sure of what is right.
+An entry is plain if it has the fields of the native format with their usual types, and is valid. The loop
+stops at the first entry that is not plain and leaves it to the builder. All error reporting therefore
+stays in the builder, and this loop only has to accept nothing invalid.
 """
 
 from __future__ import annotations
@@ -23,9 +22,9 @@ STATUS_OF_TYPE = {"ok": OK, "fail": FAIL, "info": INFO}
 def take_plain(  # noqa: C901, PLR0911, PLR0912, PLR0915 - this loop avoids calls
     draft: Draft, entries: Sequence[dict[str, Any]], start: int
 ) -> int:
-    """Add the entries from `start` on to a draft, except for their lines; return where it stopped.
+    """Add entries from `start` on to a draft, without line numbers; return the index where it stopped.
 
-    The entry it stopped at, if any, has not touched the draft.
+    The entry at that index, if any, has not changed the draft.
     """
     latest, functions, keys = draft.latest, draft.function_numbers, draft.keys
     plain_keys = keys.plain

@@ -20,11 +20,11 @@ Buffer: TypeAlias = bytearray
 """Bytes that a kernel writes."""
 
 _MAPPED = 1 << 16
-"""From this length on, zeros are mapped memory, which costs nothing until it is used."""
+"""Zeroed columns of at least this length use mmap, which costs nothing until a page is used."""
 _DIGIT = 11
 """Bits that one pass of the radix sort orders by."""
 _FEW = 64
-"""Up to so many places are sorted by insertion."""
+"""Maximum length for insertion sort."""
 
 
 def column(values: Iterable[int]) -> array[int]:
@@ -37,7 +37,6 @@ def column(values: Iterable[int]) -> array[int]:
 
 
 def zeros(count: int) -> Column:
-    """Return a column of zeros."""
     if count < _MAPPED:
         return filled(count, 0)
     try:
@@ -47,18 +46,15 @@ def zeros(count: int) -> Column:
 
 
 def filled(count: int, value: int) -> array[int]:
-    """Return a column of equal numbers."""
     return array("q", (value,)) * count
 
 
 def plain(values: Column) -> list[int]:
-    """Return a column as a list."""
     listed: list[int] = cast("Any", values).tolist()
     return listed
 
 
 def joined(columns: Iterable[Column]) -> array[int]:
-    """Return the concatenation of columns."""
     whole = array("q")
     for each in columns:
         whole.frombytes(memoryview(cast("Any", each)).cast("B"))
@@ -80,14 +76,14 @@ def shorter(values: Column, count: int) -> Column:
 
 
 def eight_bytes(text: Text, place: int) -> int:
-    """Return eight bytes of a text as a number, the first as the lowest. Zeros follow the text's end."""
+    """Return eight bytes of a text as a little-endian integer, zero-padded past the end of the text."""
     place = range(len(text))[place]
     return int.from_bytes(bytes(text[place : place + 8]).ljust(8, b"\0"), "little", signed=True)
 
 
 @kernel
 def counting(count: int) -> Column:
-    """Return the numbers from 0 on."""
+    """Return `range(count)` as a column."""
     numbers = filled(count, 0)
     for number in range(count):
         numbers[number] = number
@@ -95,7 +91,7 @@ def counting(count: int) -> Column:
 
 
 def picked(values: Column, places: Column) -> array[int]:
-    """Return the values at some places."""
+    """Return the values at the given indices."""
     found = filled(len(places), 0)
     _pick(values, places, found)
     return found
@@ -103,7 +99,7 @@ def picked(values: Column, places: Column) -> array[int]:
 
 @part
 def at_places(values: Column, places: Column) -> Column:
-    """Do for a kernel what `picked` does."""
+    """Like `picked`, but callable from a kernel."""
     found = zeros(len(places))
     _pick(values, places, found)
     return found
@@ -117,7 +113,7 @@ def _pick(values: Column, places: Column, found: Column) -> None:
 
 @part
 def first_from(rising: Column, begin: int, end: int, bound: int) -> int:
-    """Return the first place from `begin` on whose value isn't below a bound, or `end`."""
+    """Return the first index from `begin` on whose value is at least `bound`, or `end`."""
     while begin < end:
         middle = (begin + end) >> 1
         if rising[middle] < bound:
@@ -129,7 +125,6 @@ def first_from(rising: Column, begin: int, end: int, bound: int) -> int:
 
 @kernel
 def largest(values: Column, least: int) -> int:
-    """Return the largest of some values and `least`."""
     for value in values:
         least = max(least, value)
     return least
@@ -137,7 +132,7 @@ def largest(values: Column, least: int) -> int:
 
 @kernel
 def is_rising(values: Column) -> bool:
-    """Tell whether no value is smaller than the one before it."""
+    """Return whether the values are non-decreasing."""
     for at in range(1, len(values)):  # noqa: SIM110 - a kernel has no generators
         if values[at] < values[at - 1]:
             return False
@@ -145,7 +140,7 @@ def is_rising(values: Column) -> bool:
 
 
 def places_in_order(values: Column) -> array[int]:
-    """Return the places of values by rising value; equal values keep their order."""
+    """Return the indices that sort the values (a stable argsort)."""
     places = column(counting(len(values)))
     sort_by(values, places)
     return places
@@ -153,7 +148,7 @@ def places_in_order(values: Column) -> array[int]:
 
 @kernel
 def sort_by(values: Column, places: Column) -> None:
-    """Sort some places by their values; those of equal values keep their order."""
+    """Stably sort the indices in `places` by their values."""
     if len(places) <= _FEW:
         for end in range(1, len(places)):
             place, hole = places[end], end
@@ -185,7 +180,7 @@ def _differing_bits(values: Column, places: Column) -> int:
 
 @part
 def _sort_by_digit(values: Column, shift: int, counts: Column, places: Column, ordered: Column) -> None:
-    """Sort places by one digit of their values. The digit with the sign has it flipped."""
+    """Run one radix sort pass. In the top digit the sign bit is flipped."""
     mask = len(counts) - 1
     sign = 1 << (_DIGIT - 1) if shift + _DIGIT >= 64 else 0
     for digit in range(len(counts)):
@@ -202,9 +197,9 @@ def _sort_by_digit(values: Column, shift: int, counts: Column, places: Column, o
 
 
 def number_rows(*columns: Column, first: int = 0) -> tuple[array[int], array[int]]:
-    """Number the distinct rows of parallel columns in the order in which they appear, from `first` on.
+    """Number the distinct rows of parallel columns in order of appearance, starting at `first`.
 
-    Returns the number of each row, and the place at which each number appears first.
+    Returns the number of each row, and the index at which each number first appears.
     """
     numbers = filled(len(columns[0]), 0)
     places = number_cells(columns[0] if len(columns) == 1 else joined(columns), first, numbers)
@@ -213,14 +208,14 @@ def number_rows(*columns: Column, first: int = 0) -> tuple[array[int], array[int
 
 @part
 def mixed(code: int, value: int) -> int:
-    """Add a number to a hash code of 62 bits, of which the low ones are the best."""
+    """Mix a value into a 62-bit hash code. The low bits are the best distributed."""
     code = (code ^ value) * 0x2545F4914F6CDD1D & (1 << 62) - 1
     return code ^ code >> 31
 
 
 @kernel
 def number_cells(cells: Column, first: int, numbers: Column) -> Column:
-    """Do what `number_rows` does, with one column after the other in `cells`; return the places."""
+    """Run `number_rows` on the columns concatenated in `cells`; return the first index of each number."""
     count, distinct, size, places = len(numbers), 0, 1, zeros(len(numbers))
     if len(cells) == count:
         least = most = cells[0] if count > 0 else 0
@@ -252,7 +247,7 @@ def number_cells(cells: Column, first: int, numbers: Column) -> Column:
 def _number_small(  # noqa: PLR0917 - a kernel takes positional arguments
     cells: Column, least: int, table: Column, first: int, numbers: Column, places: Column
 ) -> int:
-    """Number values of a small range, which need no hash. `table` gets how many there were with each."""
+    """Number values of a small range without hashing. `table` maps each value to its 1-based rank."""
     distinct = 0
     for row in range(len(cells)):
         if table[cells[row] - least] == 0:

@@ -1,22 +1,21 @@
-"""What foreign files say in other ways than ours, without any doubt about what they mean.
+"""Normalises unambiguous conventions of foreign history files to the native form.
 
-- *Transactions* are known by their shape. Elle takes any operation whose value is a list of reads and writes
-  for one, whatever its function is called.
-- *A read that is invoked* as `["r", key]` is `["r", key, null]`. One invoked with "", as Go fills an unused
-  field, is invoked with null.
-- *A counter of floats*, all of them whole, is one of integers: pandas writes a column with gaps so.
-- *Versions* stand behind the value of a completed read or write: `["w", "x", 7, {"version": 12}]`. They are
-  kept apart, so that an action has three parts for all who read it.
-- *An acknowledgement says nothing of the value.* Where each write of 1, 2 and 3 completed with "OK", nobody
-  claims that "OK" was written. A cas that was answered with true or false compared equal or unequal, an
-  element was or wasn't there, and a lock was acquired or not. This holds for a function if all its answers
-  are such words, so that one odd answer among values is never explained away.
-- *A write that never returned what it wrote* returned something else on purpose: a version, or what was there
-  before. Nothing is concluded from that, unless there are watches, whose events bear these revisions.
-- *etcd's answers* have their revision in a `header`.
-- *What a cas compares and sets* may have names: `{"old": 1, "new": 2}`.
+- *Transactions* are recognised by shape. As in Elle, any operation whose value is a list of reads and writes
+  is one, whatever its function is called.
+- *A read invoked* as `["r", key]` means `["r", key, null]`. A read invoked with "", Go's zero value, is
+  invoked with null.
+- *Counter values* that are all whole floats become integers. pandas writes floats for a column with gaps.
+- *Versions* follow the value of a completed read or write: `["w", "x", 7, {"version": 12}]`. They are
+  stored separately, so that an action always has three parts.
+- *Acknowledgements are not values.* If the writes of 1, 2 and 3 each returned "OK", "OK" was not written. A
+  boolean result means that a cas compared equal, an element was present, or a lock was acquired. The rule
+  applies only if all results of a function are such words, so one odd result among values is never hidden.
+- *Writes that never return the written value* return something else on purpose: a version, or the previous
+  value. That result is ignored unless there are watches, whose events carry these revisions.
+- *etcd's responses* have their revision in a `header`.
+- *The arguments of a cas* may be named: `{"old": 1, "new": 2}`.
 
-The first operation of a function mostly shows that nothing of this applies, so it costs nothing.
+The first operation of a function usually rules a convention out, so these checks are cheap.
 """
 
 from __future__ import annotations
@@ -41,22 +40,22 @@ _ACTION = 3
 WRITES = frozenset(
     {"write", "put", "set", "append", "add", "insert", "enqueue", "push", "transfer", "delete"}
 )
-"""Functions whose answer can't be anything but what was written, or nothing."""
+"""Functions that can only return the written value or nothing."""
 OF_SETS = frozenset({"add", "remove", "contains"})
 OF_ETCD = frozenset({"put", "delete", "range", "txn", "revoke"})
 OF_LOCKS = frozenset({"acquire", "release"})
 OF_ONE_VALUE = frozenset({"write", "put"})
 BLIND_WRITES = frozenset({"write", "put", "set", "append"})
 FEW = 3
-"""From so many answers on, none of which is what was written, they are no mistake."""
+"""With at least this many results, none of them the written value, the difference is deliberate."""
 OLD = ("old", "expected", "expect", "compare", "prev")
 NEW = ("new", "swap", "next", "desired", "update")
 WORDS = frozenset({"", "ok", "stored", "success", "succeeded", "done", "true", "created", "updated"})
-"""What servers acknowledge with, in small letters."""
+"""Acknowledgements that servers use, in lower case."""
 
 
 def settle(draft: Draft) -> list[str]:
-    """Bring operations into our own form; return a remark for each thing that was read so."""
+    """Normalise the operations of a draft; return a remark for each convention that was applied."""
     _complete_reads(draft)
     if set(draft.functions) == {"add", "read"}:
         _count_in_integers(draft)
@@ -134,7 +133,7 @@ def _take_versions(draft: Draft) -> None:
 
 
 def _version(action: Any) -> float | None:
-    """Return the version behind a read or a write of a register, if there is one."""
+    """Return the version attached to a register read or write, if any."""
     if type(action) is not list or len(action) != _ACTION + 1:
         return None
     f, _, value, more = action
@@ -144,7 +143,7 @@ def _version(action: Any) -> float | None:
 
 
 def is_transaction(value: Any) -> bool:
-    """Tell whether a value is a list of actions such as ["r", key, value], and not empty."""
+    """Return whether a value is a non-empty list of actions such as ["r", key, value]."""
     return (
         isinstance(value, list)
         and len(value) > 0
@@ -160,21 +159,21 @@ def is_transaction(value: Any) -> bool:
 
 
 class _Answered(NamedTuple):
-    """The operations of one function that completed, and what each was answered."""
+    """The completed operations of one function, and their results."""
 
     indices: list[int]
     answers: list[Any]
 
 
 def compared(fields: Mapping[str, Any]) -> list[Any] | None:
-    """Return [old, new] if fields name what was compared and what was to be set."""
+    """Return [old, new] if the fields name the arguments of a compare-and-set."""
     names = {name.lower(): value for name, value in fields.items()}
     old, new = (next((each for each in words if each in names), None) for words in (OLD, NEW))
     return None if old is None or new is None else [names[old], names[new]]
 
 
 def _order_comparisons(draft: Draft, number: int) -> None:
-    """Write what each cas compared and set as a pair."""
+    """Convert the named arguments of each cas to a pair."""
     for index, f in enumerate(draft.f):
         if f == number:
             value = draft.values[index]
@@ -191,7 +190,7 @@ def _are_booleans(answered: _Answered) -> bool:
 
 
 def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
-    """Understand the answers of a function; return a remark if they weren't values."""
+    """Interpret the results of a function; return a remark if they were not values."""
     if not answered.answers:
         return ""
     yes_or_no = _are_booleans(answered)
@@ -224,7 +223,7 @@ def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
 
 
 def _settle_refusals(draft: Draft, answered: _Answered, name: str) -> Doubt:
-    """Make the outcome of each write that answered false unknown: it was refused, or its key existed."""
+    """Mark each write that returned false as indeterminate: it was refused, or its key existed."""
     for index, answer in zip(*answered, strict=True):
         draft.status[index], draft.results[index] = OK if answer else INFO, None
     return Doubt(
@@ -234,7 +233,7 @@ def _settle_refusals(draft: Draft, answered: _Answered, name: str) -> Doubt:
 
 
 def _answered(draft: Draft, number: int) -> _Answered:
-    """Return the answers of a function, or none at all if one of them repeats what was asked."""
+    """Return the results of a function, or none if any result repeats its argument."""
     found = _Answered([], [])
     for index, (f, status) in enumerate(zip(draft.f, draft.status, strict=True)):
         if f == number and status == OK:
@@ -249,7 +248,7 @@ def _answered(draft: Draft, number: int) -> _Answered:
 
 
 def _is_request(value: Any) -> bool:
-    """Tell whether a put is one of etcd, whose model judges the revision that it returns."""
+    """Return whether a put is an etcd request. The etcd model checks the revision that it returns."""
     return isinstance(value, dict) and "key" in value
 
 

@@ -1,6 +1,6 @@
-"""Directories that hold one history, as tests from elsewhere leave them behind.
+"""Finds the history files in the output directories of other test tools.
 
-- Jepsen's store, and so Maelstrom's: `history.edn` beside logs and results.
+- Jepsen's and Maelstrom's store: `history.edn` beside logs and results.
 - etcd's robustness tests: `operations.json` in a directory for each client, `client-1`, `client-2`, ...
 - A log for each client: `client-1.jsonl`, `client-2.jsonl`, ... or `worker1.csv`, ... and no other history.
 """
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 NAMES = ("history.jsonl", "history.edn", "history.json", "history.csv", "history.txt")
-"""The file that holds the history, the best first."""
+"""Names of the history file, in order of preference."""
 RESULTS = "results.edn"
 """What Jepsen writes beside a history."""
 PACKED = ("", ".gz", ".xz", ".zst", ".bz2")
@@ -24,14 +24,14 @@ OF_CLIENTS = "client-*/operations.json"
 LOG_OF_CLIENT = re.compile(
     r"(client|worker|process|thread|session)[-_]?\w*(\.(?:jsonl|json|edn|csv|log|txt)\b.*)"
 )
-"""The name of a client's log; alone it may convict its system by what other clients wrote."""
+"""The name of a client's log. Checked alone, it would report other clients' writes as violations."""
 
 
 def files_of(path: Path) -> list[Path]:
-    """Return the files of a history: itself, if it is no directory.
+    """Return the history files in a directory, or `[path]` for a file.
 
     Raises:
-        HistoryError: it is a directory without a history.
+        HistoryError: the directory contains no history.
     """
     if not path.is_dir():
         return [path]
@@ -44,13 +44,13 @@ def files_of(path: Path) -> list[Path]:
 
 
 def holds_history(path: Path) -> bool:
-    """Tell whether a directory is one history, and no folder in which one of several has a usual name."""
+    """Return whether a directory is one history, rather than a collection of histories."""
     found = _found(path)
     return len(found) > 1 or (bool(found) and not _has_another(found[0]))
 
 
 def _has_another(history: Path) -> bool:
-    """Tell whether a file of the same format lies beside a history."""
+    """Return whether the directory of a history has another file of the same format."""
     ending = f".{history.name.split('.')[1]}"
     endings = tuple(f"{ending}{packed}" for packed in PACKED)
     beside = {each.name for each in history.parent.iterdir() if each.name.endswith(endings)}

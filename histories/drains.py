@@ -1,15 +1,15 @@
-"""Reads a `drain` as what it is: one dequeue after the other, until one found nothing.
+"""Expands each `drain` of a queue into individual dequeues.
 
-Clients that empty a queue record one operation with all that they got. Others may use the queue meanwhile, so
-it is no single step. It becomes a `dequeue` for each element, and one that found nothing, which all may have
-taken effect at any time while it ran; the last one only after all its elements had begun to be enqueued.
-(Their order isn't used, so nothing that a real drain can do is reported as a violation.)
+A client that empties a queue records one operation with all the elements. Other clients may use the queue
+meanwhile, so a drain is not atomic. It becomes a `dequeue` for each element and one empty dequeue. Each
+may take effect at any time during the drain, but the empty one only after the enqueues of all its elements
+were invoked. The order of the elements is not used, so no real drain is reported as a violation.
 
 Older Jepsen tests log each dequeue inside the drain, and end it with `:exhausted`. Such a drain adds only the
-dequeue that found nothing.
+empty dequeue.
 
-A drain without an answer may have taken anything: it becomes as many dequeues without an answer as there are
-enqueues that no other dequeue is known to have served.
+An indeterminate drain may have taken anything. It becomes one indeterminate dequeue for each enqueue that
+no other dequeue is known to have consumed.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from .parts import Part, made_of, part_of
 
 DRAIN = "drain"
 EXHAUSTED = ("exhausted", "empty")
-"""What a drain returns whose dequeues were logged one by one."""
+"""Results of a drain whose dequeues were logged individually."""
 
 
 def without_drains(draft: Draft, source: str) -> Draft:
-    """Return the draft with dequeues in the place of drains.
+    """Return the draft with drains replaced by dequeues.
 
     Raises:
-        HistoryError: a drain returned something else than a list.
+        HistoryError: the result of a drain is not a list.
     """
     if DRAIN not in draft.function_numbers:
         return draft
@@ -61,7 +61,7 @@ def _parts(draft: Draft, row: int, source: str) -> list[Part]:
 
 
 def _left_over(draft: Draft, drain: int) -> int:
-    """Count the enqueues that no dequeue is known to have served."""
+    """Count the enqueues that no dequeue is known to have consumed."""
     taken = 0
     for f in ("dequeue", DRAIN):
         for row in _rows(draft, drain, f):
@@ -71,7 +71,7 @@ def _left_over(draft: Draft, drain: int) -> int:
 
 
 def _rows(draft: Draft, drain: int, f: str) -> list[int]:
-    """Return the operations of one function on the queue of a drain that did not fail."""
+    """Return the non-failed operations of function `f` on the same queue as a drain."""
     number, key = draft.function_numbers.get(f), draft.key[drain]
     return [
         row

@@ -1,4 +1,4 @@
-"""The errors of a history that can't be read, and doubts about one that can."""
+"""Exceptions for unreadable histories, and `Doubt` for ambiguous ones."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ class HistoryError(Exception):
 
 
 def printable(text: str) -> str:
-    """Return a text on one line, with whatever a hostile file would send to a terminal escaped."""
+    """Escape newlines and control characters, which a hostile file could send to the terminal."""
     if text.isprintable():
         return text
     return "".join(mark if mark.isprintable() else repr(mark)[1:-1] for mark in text)
@@ -30,7 +30,7 @@ class MemoryLimitError(HistoryError):
 
 
 class NoHistoryError(HistoryError):
-    """The file holds something else than a history."""
+    """The file is not a history."""
 
 
 class TornHistoryError(HistoryError):

@@ -1,4 +1,4 @@
-"""What others call the functions that data types know by another name: SET, compareAndSwap, unlock."""
+"""Maps synonyms such as SET, compareAndSwap and unlock to the function names that data types use."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ SYNONYMS = (
     ("acquire", "lock", "trylock"),
     ("release", "unlock"),
 )
-"""Names of the same function, without case and marks. Those of messages aren't here: a log is no queue."""
+"""Synonyms, without case and separators. Messaging functions are left out: a log is not a queue."""
 
 
 def use_usual_names(draft: Draft, data_types: Collection[Collection[str]]) -> str:
-    """Give functions the names that a data type knows, if one knows all of them; return a remark if so.
+    """Rename the functions if one data type recognises all of them; return a remark if so.
 
-    `data_types` are the functions of each, the likeliest first.
+    `data_types` lists the functions of each data type, the most likely first.
     """
     theirs = draft.functions
     if any(all(name in functions for name in theirs) for functions in data_types):
@@ -42,7 +42,7 @@ def use_usual_names(draft: Draft, data_types: Collection[Collection[str]]) -> st
 
 
 def _usual(name: str, functions: Collection[str]) -> str | None:
-    """Return the one of these functions that a name stands for."""
+    """Return the member of `functions` that `name` is a synonym of."""
     plain = _plain(name)
     alike = next((group for group in SYNONYMS if plain in group), ())
     known = {_plain(each): each for each in functions}

@@ -14,7 +14,7 @@ RARELY = 2_000_000
 
 @contextmanager
 def collection_paused() -> Iterator[None]:
-    """Let nothing be collected within: to look at everything again and again takes up to half of the time."""
+    """Disable the collector, whose repeated scans take up to half of the time."""
     was_on = gc.isenabled()
     gc.disable()
     try:

@@ -1,10 +1,10 @@
-"""Operations and histories: integer columns for the checkers, operations built on demand for people.
+"""The `History` and `Operation` types. A history is stored in integer columns.
 
-A column holds one 64-bit integer an operation, in the order of invocations, so that a checker sorts and
-scans without touching Python objects; an `Operation` costs a microsecond and is made when asked for.
+A column holds one 64-bit integer per operation, in invocation order, so that a checker sorts and scans
+without touching Python objects. An `Operation` is built on demand, which costs a microsecond.
 
-`Draft` is a history that is still being read. Names of functions and keys are stored once and numbered in the
-order of their first appearance; the text of a million lines holds a million copies of the word "write".
+`Draft` is a history that is still being read. Functions and keys are interned: stored once and numbered in
+order of first appearance.
 """
 
 from __future__ import annotations
@@ -29,18 +29,17 @@ STATUSES: tuple[Status, Status, Status] = ("ok", "fail", "info")
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """What a process asked for, and what it learned.
+    """One client operation: its invocation and its outcome.
 
-    `index` counts operations in the order of their invocations. `invoke` and `complete` are the
-    zero-based positions of the two lines in the history, nemesis lines counted; `complete` is None
-    if no line completes the operation. Evidence names an operation by `invoke`, and of two
-    operations the first is over before the second begins exactly if its `complete` is smaller than
-    the other's `invoke`.
+    `index` counts operations in invocation order. `invoke` and `complete` are the zero-based positions
+    of the two lines in the history, nemesis lines counted; `complete` is None if no line completes the
+    operation. Evidence identifies an operation by `invoke`. One operation precedes another in real time
+    exactly if its `complete` is smaller than the other's `invoke`.
 
     `status` is "ok" (it happened), "fail" (it did not) or "info" (it may have, or may yet). `value`
-    is what was invoked, `result` what an ok returned (None otherwise); `applied` is False only for
+    is the argument, `result` what an ok returned (None otherwise); `applied` is False only for
     an ok that changed nothing because it compared unequal. `time` and `end_time` are nanoseconds
-    since the run began, for display alone; `error` is whatever the completion gave as its reason.
+    since the run began, for display only; `error` is the reason given by the completion.
     """
 
     index: int
@@ -60,7 +59,7 @@ class Operation:
 
     @property
     def place(self) -> str:
-        """Where it was invoked, for a sentence: the position, and the line if that isn't the next number."""
+        """The position of the invocation for messages, with its line unless that is position + 1."""
         at = f"position {self.invoke}"
         return at if self.line in (None, self.invoke + 1) else f"{at}, line {self.line}"
 
@@ -80,9 +79,9 @@ def _column() -> array[int]:
 
 
 class Actions(NamedTuple):
-    """What transactions did, as columns of integers, where a reader could tell without making lists of it.
+    """The actions of transactions as integer columns, if the reader could extract them directly.
 
-    The columns are those of `checkers/isolation/transactions.py`, which says what they mean.
+    `checkers/isolation/transactions.py` documents the columns.
     """
 
     lists: bool
@@ -96,17 +95,17 @@ class Actions(NamedTuple):
     elements: Any
     keys: Sequence[tuple[Any, Any]]
     made_from: tuple[object, ...] = ()
-    """What `History.told` was when they were found."""
+    """The value of `History.told` when the actions were extracted."""
 
 
 class Tested(NamedTuple):
-    """What a test's own files say was tested: a model or a consistency level. `source` names the file."""
+    """The model or consistency level that a test's own files declare. `source` names the file."""
 
     model: str | None = None
     consistency: str | None = None
     source: str = ""
     real_time: bool = True
-    """False if the file tells only the order of each client's own operations."""
+    """False if the file records only the order of each client's own operations."""
     starts_empty: bool = False
     """True if the test is known to begin with an empty system."""
     other_levels: tuple[str, ...] = ()
@@ -123,7 +122,7 @@ class Tested(NamedTuple):
 
     @property
     def remark(self) -> str:
-        """The same for the verdict."""
+        """A description of these settings for the verdict."""
         if not self.real_time:
             return f"the file has sessions and no clock, so it can show {self.consistency} at most"
         said = [
@@ -142,18 +141,17 @@ class Tested(NamedTuple):
 
 @dataclass(frozen=True, eq=False)
 class History(Sequence[Operation]):
-    """Operations in the order of their invocations; `len`, index, slice and iterate over them.
+    """Operations in invocation order. Supports `len`, indexing, slicing and iteration.
 
-    Columns (`array('q')`, one entry an operation): `process`; `f` and `key`, ids into the tables
+    Columns (`array('q')`, one entry per operation): `process`; `f` and `key`, ids into the tables
     `functions` and `keys`; `status` (0 ok, 1 fail, 2 info); `invoke` and `complete`, line positions
     (-1: never completed); `time` and `end_time` in nanoseconds (`NO_TIME`: not recorded). `values`
-    and `results` hold what was invoked and what came back; `unapplied` the indices of operations that
-    compared unequal; `errors` the reasons given, by index.
+    and `results` hold arguments and results; `unapplied` the indices of operations that compared
+    unequal; `errors` the reasons given, by index.
 
     `keys` may hold any JSON value; an operation without a key has the id of None. `nemesis` holds the
-    nemesis lines as they were, each with its "position". `notes` are the reader's remarks, and `actions`
-    are there for large files of transactions only. The
-    parts are for reading: nothing here may be changed.
+    original nemesis lines, each with its "position". `notes` are the reader's remarks. `actions` is set
+    only for large files of transactions. All attributes are read-only.
     """
 
     source: str
@@ -170,9 +168,9 @@ class History(Sequence[Operation]):
     unapplied: frozenset[int] = field(default=frozenset(), repr=False)
     errors: Mapping[int, Any] = field(default_factory=dict, repr=False)
     versions: Mapping[int, Sequence[float | None]] = field(default_factory=dict, repr=False)
-    """By index of a transaction, the version that the database told for each of its actions."""
+    """By transaction index, the version that the database reported for each action."""
     format: str = field(default="", kw_only=True)
-    """The format that the file was read in, such as "edn"; empty if nothing says."""
+    """The format that the file was read in, such as "edn"; empty if unknown."""
     functions: Sequence[str] = ()
     keys: Sequence[Any] = field(default=(), repr=False)
     nemesis: tuple[Mapping[str, Any], ...] = field(default=(), repr=False)
@@ -191,7 +189,7 @@ class History(Sequence[Operation]):
 
     @property
     def told(self) -> tuple[object, ...]:
-        """The parts that say what each operation did."""
+        """The attributes that `actions` is derived from."""
         return self.f, self.functions, self.key, self.keys, self.status, self.values, self.results
 
     @property
@@ -247,11 +245,11 @@ class History(Sequence[Operation]):
 
 
 INTEGER_RANGE = range(-(2**63), 2**63)
-"""What a column can hold."""
+"""The range of values that a column can hold."""
 
 
 class Lines:
-    """Which line of the file each entry stands on, kept as runs of consecutive lines."""
+    """Maps entry positions to line numbers, stored as runs of consecutive lines."""
 
     def __init__(self) -> None:
         self.count = 0
@@ -260,7 +258,7 @@ class Lines:
         self._positions, self._lines = array("q"), array("q")
 
     def add(self, line: int, count: int = 1) -> None:
-        """Note that the next `count` entries stand on `line` and the lines behind it."""
+        """Record that the next `count` entries are on consecutive lines starting at `line`."""
         if line != self._latest + 1:
             self._positions.append(self.count)
             self._lines.append(line)
@@ -269,12 +267,12 @@ class Lines:
 
     @property
     def are_known(self) -> bool:
-        """Whether entries stand on lines at all: some come from no file."""
+        """False if the entries did not come from a file."""
         return len(self._lines) > 0
 
     @classmethod
     def of(cls, numbers: Iterable[int]) -> Lines:
-        """Return the lines of entries that stand anywhere."""
+        """Build the mapping from the line number of each entry."""
         lines = cls()
         for number in numbers:
             lines.add(number)
@@ -286,17 +284,16 @@ class Lines:
 
 
 class Keys:
-    """Numbers keys; two have one number exactly if they are the same JSON value."""
+    """Interns keys. Two keys get the same number exactly if they are the same JSON value."""
 
     def __init__(self) -> None:
         self.table: list[Any] = []
         """The keys by their numbers."""
         self.plain: dict[Any, int] = {}
-        """Numbers of strings, integers and None. (True and 1.0 would find those of 1: look at the type.)"""
+        """Numbers of strings, integers and None. Check the type first: True and 1.0 would match 1."""
         self._numbers: dict[Any, int] = {}
 
     def number(self, key: Any) -> int:
-        """Return the number of a key, a new one if it is new."""
         number = self._numbers.setdefault(identity(key), len(self.table))
         if number == len(self.table):
             self.table.append(key)
@@ -306,7 +303,7 @@ class Keys:
 
 
 class Draft:
-    """What `History` will hold, under the same names; `latest` is each process's latest operation."""
+    """A mutable `History` under construction. `latest` maps each process to its latest operation."""
 
     def __init__(self) -> None:
         self.lines = Lines()
@@ -320,7 +317,7 @@ class Draft:
         self.errors: dict[int, Any] = {}
         self.versions: dict[int, list[float | None]] = {}
         self.happened: dict[int, Any] = {}
-        """Operations without an answer that took effect nevertheless: True, or the answer as it is known."""
+        """Indeterminate operations that are known to have taken effect: True, or the result if known."""
         self.functions: list[str] = []
         self.function_numbers: dict[str, int] = {}
         self.keys = Keys()
@@ -328,7 +325,7 @@ class Draft:
         self.latest: dict[int, int] = {}
 
     def begin(self, process: int, function: str, key: Any, value: Any, time: int) -> None:
-        """Add an operation that is invoked by the entry counted last."""
+        """Add an operation whose invocation is the most recently counted entry."""
         self.latest[process] = len(self.process)
         self.process.append(process)
         number = self.function_numbers.setdefault(function, len(self.functions))
@@ -345,12 +342,10 @@ class Draft:
         self.end_time.append(NO_TIME)
 
     def rekey(self, keys: Iterable[Any]) -> None:
-        """Give every operation another key."""
         self.keys = Keys()
         self.key = array("q", map(self.keys.number, keys))
 
     def history(self, source: str, notes: Iterable[str] = ()) -> History:
-        """Return what was read."""
         return History(
             source=source,
             process=self.process,

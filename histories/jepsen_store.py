@@ -1,7 +1,7 @@
-"""What the files beside a Jepsen or Maelstrom history say about the test that recorded it.
+"""Reads test settings from the files beside a Jepsen or Maelstrom history.
 
-The history alone doesn't tell a linearizable set from an eventually consistent one, nor which isolation level
-the database promised. The store does:
+The history alone does not show whether a set is linearizable or eventually consistent, or which isolation
+level the database promised. The store does:
 
     jepsen.log, test.jepsen   the test's options: workload, consistency models, assumptions, a bank's total
     the folder's name         Maelstrom names it after the workload: store/g-set/20240131T101500.000Z
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 HEAD_BYTES = 1 << 20
-"""How much of each file is read. The options stand at the beginning of a log."""
+"""How much of each file is read. The options are at the beginning of a log."""
 OF_MAELSTROM = {
     **{
         name: name
@@ -31,7 +31,7 @@ OF_MAELSTROM = {
     },
     "lin-kv": "cas-register",
 }
-"""The models of Maelstrom's workloads. Those of transactions are told by their shape."""
+"""The models of Maelstrom's workloads. Transactional workloads are recognised by shape."""
 RUN_FOLDER = re.compile(r"[0-9]{8}T[0-9]{6}.*|latest|current")
 WORKLOAD = re.compile(rb"(?:\s:workload :|\s-w |\s--workload[ =])([a-z-]+)")
 LEVELS = re.compile(
@@ -45,18 +45,18 @@ ASSUMPTIONS = re.compile(rb":((?:wfr|sequential|linearizable)-keys)\?\s+true")
 BANK_TOTAL = re.compile(rb":total-amount\s+(-?[0-9]{1,18})(\.[0-9]{1,18})?[MN]?[\s,}]")
 OVERDRAFT = re.compile(rb":negative-balances\?\s+true")
 CHECKERS = (
-    # set-full fails a test without lost elements only if it was told that the set is linearizable.
+    # set-full fails a test without lost elements only if the set was declared linearizable.
     (rb":valid\? false,\s+:lost-count 0\b", "grow-set"),
     (rb":stable-count\s", "g-set"),
     (rb":recovered(?:-count|-frac)?\s", "g-set"),
     (rb":final-reads\s", "pn-counter"),
     (rb":reads\s+[\[(]\[-?[0-9]", "counter-bounds"),
 )
-"""What Jepsen's checkers write into their results, and the models that check the same."""
+"""Patterns in the results of Jepsen's checkers, and the equivalent models."""
 
 
 def tested(history: Path, functions: Collection[str]) -> Tested | None:
-    """Return what the store around a history says about its test, or None."""
+    """Return the test settings found in the store around a history, or None."""
     if not history.name.startswith("history."):
         return None
     folder = history.absolute().parent

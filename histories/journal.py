@@ -1,9 +1,8 @@
 """The append-only file in which a run records its history.
 
-A line is handed to the kernel whole, by one `write` on an unbuffered descriptor, before `append` returns:
-from then on nothing that happens to this process can lose it, SIGKILL included. (A crash of the machine
-can; that is not what a controller is protected against, and an fsync a line would cap the load.) A write
-that fails half-way is cut off again, so what remains is a well-formed history.
+`append` passes each line to the kernel with one `write` on an unbuffered descriptor, so the line survives
+even a SIGKILL of this process. It does not survive a machine crash: an fsync per line would cap the load.
+A partly failed write is truncated, so the file remains a well-formed history.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class JournalError(OSError):
-    """The journal cannot record; what it acknowledged so far is in the file."""
+    """The journal cannot be written. All lines acknowledged so far are in the file."""
 
 
 class Journal:

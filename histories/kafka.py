@@ -1,13 +1,13 @@
-"""Splits the Kafka workload of Jepsen into sends and polls of one log each, for the model `log`.
+"""Splits Jepsen's Kafka workload into per-log sends and polls, for the model `log`.
 
-The model `kafka`, which is the one that is guessed, takes the operations as they are.
+The model `kafka`, which is the one detected automatically, takes the operations unchanged.
 
     [["send", "k", 5]]    completes as    [["send", "k", [12, 5]]]             5 has the offset 12
     [["poll"]]            completes as    [["poll", {"k": [[12, 5], ...]}]]    some entries of several logs
 
-A consumer goes on where it was, so a poll that skips offsets is read with the last entry of the one before:
-what lies between the two is then missing from it. That doesn't hold once the consumer was moved or missed an
-answer, nor where consumers subscribe: others of a group may have read on.
+A consumer resumes at its last offset. A poll that skips offsets is therefore prefixed with the last entry
+of the previous poll, which makes the gap visible. This is not done after the consumer was reassigned or
+missed a response, or if consumers subscribe: other members of the group may have read the entries.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ REMARK = (
 
 
 def is_kafka(draft: Draft | History) -> bool:
-    """Tell by the first operation on logs whether this is such a history."""
+    """Return whether this is a Kafka workload, judging by the first operation on a log."""
     if not set(draft.functions) <= OF_LOGS | OF_CONSUMERS:
         return False
     values = (value for f, value in zip(draft.f, draft.values, strict=True) if draft.functions[f] in OF_LOGS)
@@ -46,7 +46,7 @@ def is_kafka(draft: Draft | History) -> bool:
 
 
 def as_logs(history: History) -> History:
-    """Return a history of the Kafka workload log by log, and any other as it is."""
+    """Split a Kafka history by log. Other histories are returned unchanged."""
     if not is_kafka(history):
         return history
     draft = Draft()
@@ -60,11 +60,7 @@ def as_logs(history: History) -> History:
 
 
 def by_log(draft: Draft, source: str) -> Draft:
-    """Return the draft with an operation for each send, and for each log that a poll returned.
-
-    Raises:
-        HistoryError: an operation is no list of sends and polls.
-    """
+    """Return the draft with an operation for each send, and for each log that a poll returned."""
     parts: list[Part] = []
     polled: dict[int, dict[str, Any]] = defaultdict(dict)
     subscribed = "subscribe" in draft.functions
@@ -78,7 +74,7 @@ def by_log(draft: Draft, source: str) -> Draft:
 
 
 def _continued(part: Part, last: dict[str, Any]) -> Part:
-    """Return a poll with the entry before it, if it skips some; `last` has that of each log."""
+    """Prefix a poll that skips offsets with the last polled entry, which `last` holds for each log."""
     if part.f != "poll" or not isinstance(part.result, list) or not part.result:
         return part
     before, last[part.key] = last.get(part.key), part.result[-1]
@@ -92,7 +88,7 @@ def _parts(draft: Draft, row: int, source: str) -> Iterator[Part]:
     known, places = draft.status[row] == OK, count()
 
     def part(f: str, log: Any, value: Any, result: Any) -> Part:
-        # As the name of a field in a poll, the number of a log is text.
+        # Poll results use logs as object keys, so log numbers are strings there.
         return part_of(draft, row, next(places))._replace(f=f, key=str(log), value=value, result=result)
 
     actions = draft.results[row] if known else draft.values[row]

@@ -30,7 +30,7 @@ Keyed: TypeAlias = Literal["auto", "yes", "no"]
 KEYED: tuple[Keyed, Keyed, Keyed] = ("auto", "yes", "no")
 COMPARE_AND_SET = frozenset({"cas", "compare-and-set", "compare-and-swap"})
 EXACT = 2**53
-"""Floats up to here that look whole are whole."""
+"""Floats represent all integers up to this one exactly."""
 
 
 class KeyedTuple(list[Any]):
@@ -95,7 +95,7 @@ def all_wrapped(functions: Iterable[str], values: Sequence[Any], results: Iterab
 
 
 def _shows_key(function: str, second: Any) -> bool:
-    """Tell whether the second part of a pair is a whole argument of the function, so the first is a key."""
+    """Return whether `second` is a complete argument of the function, so the first part is a key."""
     if function in COMPARE_AND_SET:
         return isinstance(second, list) and len(second) == 2
     if function in ("txn", "send", "poll") and isinstance(second, list):
@@ -104,5 +104,4 @@ def _shows_key(function: str, second: Any) -> bool:
 
 
 def same_key(value: list[Any], result: list[Any]) -> bool:
-    """Whether two pairs name the same key."""
     return bool(identity(value[0]) == identity(result[0]))

@@ -1,6 +1,6 @@
-"""Replaces operations that are no single step by their parts, which all may have happened while it ran.
+"""Replaces non-atomic operations by parts, each of which may take effect at any time during the operation.
 
-Positions count as if the history had been written so; lines stay those of the file.
+Positions are renumbered as if the parts had been logged. Line numbers remain those of the file.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class Part(NamedTuple):
-    """An operation, or a part of one. Each end is a position in the file, and a place behind that."""
+    """An operation, or a part of one. `begin` and `end` are (position in the file, tie-breaker)."""
 
     begin: tuple[int, int]
     end: tuple[int, int] | None
@@ -28,7 +28,7 @@ class Part(NamedTuple):
 
 
 def part_of(draft: Draft, row: int, place: int = 0) -> Part:
-    """Return an operation as a part of itself, for the caller to replace what differs."""
+    """Return a whole operation as a `Part`, for the caller to modify with `_replace`."""
     return Part(
         begin=(draft.invoke[row], place),
         end=None if draft.complete[row] == NEVER else (draft.complete[row], place),

@@ -1,17 +1,17 @@
-"""Reads a history file in one pass, after telling its format by the first characters.
+"""Detects the format of a history file from its first characters, and reads it in one pass.
 
-{"process": ...}            an object a line: JSON lines
-{"process": ... {           objects over several lines, or a history inside an object: JSON as well
-{:process ...}              any other map: EDN, a map a line
-[{"process": ...}, ...]     JSON array; so is []
-[{:process ...} ...] (...)  EDN, one vector or list
-; comment, #tag             EDN
-INFO  jepsen.util - 3 :ok   a line somewhere with a process and a type: a Jepsen log, whatever surrounds it
-w(0,1,2,3)  [[{"events": ...  sessions of transactions: PolySI and Plume, dbcop
-client,op,start,end         a line of names: a table
-12:00 INFO {"process": ...  a line somewhere with an object in it, or with name=value pairs: a log
+    {"process": ...}            an object a line: JSON lines
+    {"process": ... {           objects over several lines, or a history inside an object: JSON as well
+    {:process ...}              any other map: EDN, a map a line
+    [{"process": ...}, ...]     JSON array; so is []
+    [{:process ...} ...] (...)  EDN, one vector or list
+    ; comment, #tag             EDN
+    INFO  jepsen.util - 3 :ok   any line with a process and a type: a Jepsen log
+    w(0,1,2,3)  [[{"events": ...  sessions of transactions: PolySI and Plume, dbcop
+    client,op,start,end         a header line: a table
+    12:00 INFO {"process": ...  any line with an object or with name=value pairs: a log
 
-Any of them may be packed (`readers/packed.py`), and may name its fields in its own way (`readers/names.py`).
+Any of them may be compressed (`readers/packed.py`) and may use other field names (`readers/names.py`).
 """
 
 from __future__ import annotations
@@ -49,9 +49,9 @@ if TYPE_CHECKING:
 Format: TypeAlias = Literal["auto", "jsonl", "json", "edn", "jepsen-log", "csv", "log", "polysi", "dbcop"]
 FORMATS: tuple[Format, ...] = ("auto", "jsonl", "json", "edn", "jepsen-log", "csv", "log", "polysi", "dbcop")
 SCANNED = 1 << 15
-"""From so many bytes on, the scanner is faster than the general readers."""
+"""File size in bytes from which the scanner is faster than the general readers."""
 OURS = Names()
-"""Nothing is said of names."""
+"""No renamings."""
 
 
 def read_history(
@@ -64,14 +64,13 @@ def read_history(
     tolerate_torn: bool = False,
     max_memory_mb: float | None = None,
 ) -> History:
-    """Read a history in one pass; pipes and devices will do, and the directories that `directories` knows.
+    """Read a history in one pass from a file, pipe, device, or directory (see `directories`).
 
-    `format` is one of `FORMATS`: "auto" decides from the content, never from the name. `keyed` says whether
-    values are Jepsen's tuples of key and value (see `keys`), and `names` what fields and functions are called
-    in the file. `data_types` are the functions of those that it may be about: if it has others, these are
-    read by their usual names (see `function_names`). With `tolerate_torn` an entry that the end of the file
-    cuts off is dropped, and `notes` says so. Reading ends with `MemoryLimitError` when this process holds
-    more than `max_memory_mb`.
+    `format` is one of `FORMATS`: "auto" decides from the content, never from the name. `keyed` selects
+    whether values are Jepsen's tuples of key and value (see `keys`). `names` renames fields and functions.
+    `data_types` lists the functions of each candidate data type, to which synonyms are mapped (see
+    `function_names`). With `tolerate_torn` a truncated last entry is dropped and reported in `notes`.
+    Reading ends with `MemoryLimitError` when this process holds more than `max_memory_mb`.
 
     Raises `HistoryError`, naming file and line, for anything else that is not a history or can't be read, and
     `ValueError` for an unknown option.
@@ -103,7 +102,7 @@ def read_history(
         history = replace(translator.finish(builder.finish(keyed, notes, data_types)), format=found)
         history = _with_tested(history, files[0])
         if len(files) > 1:
-            history = replace(history, lines=None)  # several files have a first line
+            history = replace(history, lines=None)  # line numbers are ambiguous across files
         sorts = translator.whole or (len(files) > 1 and NO_TIME not in history.time)
         return _by_time(history) if sorts else history
 
@@ -159,7 +158,7 @@ def _scanned(
 
 
 def _with_tested(history: History, file: Path) -> History:
-    """Return the history with what its format, or the files beside it, say about the test."""
+    """Attach the test settings implied by the format or found in the files beside the history."""
     said = None
     if history.format in ("polysi", "dbcop"):
         from .readers.sessions import WITHOUT_CLOCK  # noqa: PLC0415 - as above
@@ -214,7 +213,7 @@ def _read(source: Source, found: str, builder: HistoryBuilder, translator: Trans
 
 
 def _are_ours(source: Source) -> bool:
-    """Tell whether a file of JSON lines has our names of fields, as far as its first line tells."""
+    """Return whether the first line of a JSON lines file uses the native field names."""
     first = _first_object(source.head)
     return first is None or not first or (is_ours(first) and not names_process(first))
 
@@ -225,7 +224,7 @@ def _first_object(head: bytes) -> dict[str, Any] | None:
 
 
 def _decoded(text: str) -> tuple[dict[str, Any] | None, int]:
-    """Return the object that a text begins with, and where it ends; None if it holds none whole."""
+    """Return the object that a text begins with, and its end; None if there is no complete object."""
     try:
         value, end = json.JSONDecoder().raw_decode(text)
     except (ValueError, RecursionError):
@@ -243,7 +242,7 @@ def _entries(source: Source, found: str) -> Iterator[Entry]:
 
 
 def _in_our_names(entries: Iterator[Entry], source: str, translator: Translator) -> Iterable[Entry]:
-    """Translate the entries if the first of them has other names than ours, or names are said."""
+    """Translate the entries if the first has foreign field names, or the caller gave renamings."""
     first = next(entries, None)
     if first is None:
         return ()
@@ -278,7 +277,7 @@ LOG = re.compile(rb"(?m)(?:^|\s)(?:-?[0-9]{1,18}|:nemesis)[ \t]+:(?:invoke|ok|fa
 _holds_list = _lazy("json_stream:holds_list")
 _is_dbcop = _lazy("sessions:is_dbcop")
 PYTHON = re.compile(rb"\{'")
-"""What `print` writes of a dictionary."""
+"""The beginning of a printed Python dict."""
 PYTHON_LIST = re.compile(rb"\[\s*[\[({]*'")
 ARCHIVES = (b"PK\x03\x04", b"7z\xbc\xaf")
 
@@ -325,11 +324,11 @@ RECOGNISED: tuple[tuple[str, Callable[[bytes], object]], ...] = (
     ("csv", _lazy("csv_table:find_header")),
     ("log", _lazy("log_lines:holds_entries")),
 )
-"""What the beginning of a file shows, the surest first."""
+"""Format detectors, the most reliable first."""
 
 
 def _detect_objects(head: bytes) -> str:
-    """Tell objects of a line each from those of several lines, and from one that holds a history."""
+    """Distinguish JSON lines, multi-line objects, and one object that contains a history."""
     text = head.decode(errors="replace")
     first, end = _decoded(text)
     if first is None:  # it is malformed, or longer than the head

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 class Tabled(list[Any]):
-    """The values of `table` at `places`. Once it is changed, it is a list like any other."""
+    """The values of `table` at `places`. Any mutation turns it into an ordinary list."""
 
     table: list[Any]
     places: Column
@@ -25,7 +25,7 @@ class Tabled(list[Any]):
 
 
 class _Changed(list[Any]):
-    """What was `Tabled`."""
+    """A `Tabled` list that has been mutated."""
 
 
 def _forgetting(name: str) -> Callable[..., Any]:

@@ -1,15 +1,15 @@
-"""Histories whose time stamps, and not their lines, tell the order of events.
+"""Orders the events of a history by time stamp instead of by line.
 
-Lines are in the order of time where one writer wrote them as things happened. Logs of several clients that
-were put one behind the other, and files that hold whole operations with two time stamps each, are not.
+Lines are in time order if one writer logged events as they happened. They are not in concatenated client
+logs, or in files of whole operations with two time stamps each.
 
-Operations of different clients that meet in one instant overlap, since a coarse clock must not make a
-violation. A client's own order holds: where it completes one operation and invokes the next in one instant
+Operations of different clients that meet at one time stamp overlap, since a coarse clock must not cause a
+violation. A client's own order holds: if it completes one operation and invokes the next at one time stamp
 (a *handoff*), the completion comes first.
 
-No single order of events says this about the handoffs of two clients in one instant, since whichever is first
-orders two operations of different clients. Such an instant is a *tie*. All operations in it overlap, unless
-the caller breaks it; `analysis/interpretations/ties.py` does so before a history is called valid.
+No total order of events can express both rules for simultaneous handoffs of two clients: whichever comes
+first orders two operations of different clients. Such an instant is a *tie*. All operations in it overlap,
+unless the caller breaks it; `analysis/interpretations/ties.py` does so before a history is called valid.
 """
 
 from __future__ import annotations
@@ -34,12 +34,12 @@ TIED = "several clients complete one operation and invoke the next at the same t
 
 
 class _Event(NamedTuple):
-    """One end of an operation, by the order in which events of one instant are sorted."""
+    """An invocation or completion. The field order is the sort order."""
 
     time: int
     ends: bool
     position: int
-    """Where it stood among the lines."""
+    """Its original position in the history."""
     operation: int
     """Its index, or `_NEMESIS`."""
 
@@ -171,7 +171,7 @@ def _named(history: History, index: int) -> str:
 
 
 def _placed(history: History, events: Sequence[_Event]) -> History:
-    """Return the history with its events at these places."""
+    """Return the history with positions renumbered in the order of `events`."""
     order = [event.operation for event in events if not event.ends and event.operation != _NEMESIS]
     invoke, complete = array("q", history.invoke), array("q", history.complete)
     moved = {}

@@ -1,7 +1,7 @@
-"""Writes a history in the forms that other checkers read: Jepsen's EDN, and Porcupine's operations.
+"""Exports a history as JSON lines, Jepsen's EDN, or Porcupine's operations.
 
-What a form can't say is left out in the safe direction: a cas that compared unequal is a fail in Jepsen's,
-and Porcupine has no operations that are known not to have happened.
+Information that a format can't express is dropped conservatively: a cas that compared unequal becomes a
+fail in EDN, and failed operations are omitted for Porcupine.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _REPEATED = ("write", "put", "append")
 
 
 def to_jsonl(history: History) -> Iterator[str]:
-    """Yield the lines of a history in our own form."""
+    """Yield the lines of a history in the native format."""
     for _, entry in _entries(history):
         yield json.dumps(entry, ensure_ascii=False)
 
@@ -57,7 +57,7 @@ def to_porcupine(history: History) -> Iterator[str]:
 
 
 FORMS = {".jsonl": to_jsonl, ".edn": to_edn, ".json": to_porcupine}
-"""The forms by the endings of file names."""
+"""The writers by file extension."""
 
 
 def _apart(history: History) -> Iterator[Operation]:

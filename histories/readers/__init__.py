@@ -1,1 +1,1 @@
-"""Readers of history files, one format a module; all of them stream."""
+"""Streaming readers of history files, one module per format."""

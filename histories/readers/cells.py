@@ -1,10 +1,10 @@
-"""The cells of a table as JSON values, with numbers as spreadsheets write them.
+"""Parses table cells into JSON values, including numbers as spreadsheets format them.
 
     1200.5   1,200.5   1'200.5   1 200,5   1.200,5      all the same number
     7   7.0   7,00                                      all the whole number 7: a table has no types
 
-Only `1,200` and `1.200` can be read in two ways. The table's other numbers tell which mark is decimal.
-If none does, the point is, and so is the comma where cells are separated by semicolons.
+Only `1,200` and `1.200` are ambiguous. The table's other numbers determine the decimal mark. If they don't,
+the point is decimal, and so is the comma in tables separated by semicolons.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ DIGITS = 17
 
 
 class Cells:
-    """Reads the cells of one table; `sample` are those of its first rows."""
+    """Parses the cells of one table. `sample` holds the cells of its first rows."""
 
     def __init__(self, separator: str, sample: Iterable[str]) -> None:
         shown = {_decimal_mark(text) for text in sample} - {None}
         self._is_shown = len(shown) == 1
         self._decimal = shown if self._is_shown else {".", ","} if separator == ";" else {"."}
         self.remark = ""
-        """Says how a number was read that can be read in two ways, if there was one."""
+        """How an ambiguous number was read, if there was one."""
 
     def cell(self, text: str, quoted: bool) -> tuple[Any, str]:  # noqa: FBT001 - for `map`
         """Return the value of a cell, and its spelling."""
@@ -47,7 +47,7 @@ class Cells:
         return self.value(bare) if bare == text else text, f'"{text}"'
 
     def value(self, text: str) -> Any:
-        """Return a cell as the JSON value that it reads as, or else as text."""
+        """Parse a cell as JSON, falling back to text."""
         if text in NULLS:
             return None
         if not (text.isdigit() or len(text) > 100) and (found := NUMBER.fullmatch(text)):
@@ -76,7 +76,7 @@ class Cells:
 
 
 def _decimal_mark(text: str) -> str | None:
-    """Return the decimal mark that a cell shows its table to have, if it does."""
+    """Return the decimal mark that a cell implies for its table, if any."""
     found = None if AMBIGUOUS.fullmatch(text) else NUMBER.fullmatch(text)
     return None if found is None else found["mark"] or {",": ".", ".": ","}.get(found["group"])
 

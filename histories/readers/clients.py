@@ -1,4 +1,4 @@
-"""Numbers the clients of a foreign history, one to one."""
+"""Assigns a unique process number to each client of a foreign history."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Clients:
     def number(self, rows: Sequence[Row]) -> None:
         """Replace each row's client by its number. A whole operation without one gets a client of its own."""
         names = [whole(row.fields.get("process")) for row in rows]
-        # A client of that name does what clients do.
+        # "nemesis" is an ordinary client if it reads or writes.
         has_nemesis = not any(
             name == NEMESIS and row.function in READS | PUTS | COMPARE_AND_SET
             for name, row in zip(names, rows, strict=True)

@@ -1,8 +1,8 @@
-"""Tables: a line of names, then an operation or an event a line.
+"""Reader for CSV and similar tables: a header line, then one operation or event per line.
 
-Separated by commas, semicolons, tabs or bars, as spreadsheets save tables and databases print them. Titles
-above the names, empty rows and rulers are skipped. A cell is a JSON value if it reads as one, and text
-otherwise; an empty one, and one that says NULL, is null (`cells.py`). Spaces count only inside quotes.
+Separators are commas, semicolons, tabs or bars. Titles above the header, empty rows and rulers are skipped.
+A cell is parsed as JSON, falling back to text. Empty cells and NULL are null (`cells.py`). Spaces are
+significant only inside quotes.
 """
 
 from __future__ import annotations
@@ -27,26 +27,25 @@ NAMES = re.compile(r'(?:"?[A-Za-z_][\w ./-]*"?[,;\t])+"?[A-Za-z_][\w ./-]*"?')
 """At least two names, and nothing else."""
 SEPARATORS = ",;\t|"
 TITLES = 20
-"""So many lines may stand above the names."""
+"""Number of lines that are searched for the header."""
 KNOWN = 3
-"""A line below the first has so many names whose meaning is known, or it is none of names."""
+"""Minimum number of known field names in a header below the first line."""
 RULER = re.compile(r"[-+:=| ]*|```\w*")
-"""A line that only draws, or a fence of Markdown."""
+"""A horizontal rule, or a Markdown fence."""
 ROW_COUNT = re.compile(r"\(?\d+ rows?\b")
 """What a database prints below a table."""
 SAMPLE = 2000
-"""So many rows show how the table writes its numbers."""
+"""Number of rows sampled to detect the number format."""
 
 
 class Header(NamedTuple):
-    """The line of names: its 1-based number, and what separates cells."""
+    """The header of a table: its 1-based line number and its separator."""
 
     line: int
     separator: str
 
 
 def find_header(head: bytes) -> Header | None:
-    """Return where the names of a table are, or None if there is no table."""
     for number, line in enumerate(head.decode(errors="replace").splitlines()[:TITLES], 1):
         separator = max(SEPARATORS, key=line.count)
         if separator not in line:
@@ -59,7 +58,6 @@ def find_header(head: bytes) -> Header | None:
 
 
 def read_csv(source: Source) -> Iterator[Entry]:
-    """Yield a row after the other."""
     header = find_header(source.head) or Header(1, ",")
     reader = Cells(header.separator, _sample(source.head, header))
     texts: list[str] = []
@@ -104,7 +102,7 @@ def _names(cells: list[str], source: str, line: int) -> list[str]:
 
 
 def _quoted(text: str, separator: str, count: int) -> list[bool]:
-    """Tell for each cell of a row whether it stands in quotes, which the csv module forgets."""
+    """Return for each cell of a row whether it is quoted. The csv module discards that."""
     if '"' not in text:
         return [False] * count
     cells = re.findall(rf'[{separator}]("(?:[^"]|"")*"|[^{separator}]*)', separator + text)
@@ -115,7 +113,7 @@ def _sample(head: bytes, header: Header) -> list[str]:
     lines = head.decode(errors="replace").split("\n")[header.line : header.line + SAMPLE]
     try:
         return [cell.strip() for row in csv.reader(lines, delimiter=header.separator) for cell in row]
-    except csv.Error:  # reading the rows says where
+    except csv.Error:  # the error is reported, with its line, when the rows are read
         return []
 
 

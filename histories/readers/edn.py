@@ -20,7 +20,7 @@ it ends, and drops it. (Format: github.com/edn-format/edn.)
 
 *Tokens.* One compiled expression matches any token, and `findall` hands them over as plain strings: the
 whole scan runs inside the expression engine. Whitespace and commas are skipped; newlines and comments are
-tokens, since somebody has to count lines. A token that touches the end of the text read so far may go on in
+tokens, since the parser counts lines. A token that touches the end of the text read so far may go on in
 the text to come: it is held back and scanned again together with what follows.
 """
 
@@ -61,7 +61,6 @@ TOKEN = re.compile(
 
 
 def tokenise(text: str) -> list[str]:
-    """Return the tokens of a text."""
     tokens = TOKEN.findall(text)
     while tokens and not tokens[-1]:
         tokens.pop()
@@ -87,18 +86,18 @@ CLOSING = {"{": "}", "#{": "}", "[": "]", "(": ")"}
 CLOSERS = frozenset(CLOSING.values())
 NEWLINE = "\n"
 DISCARDS = frozenset({"#_", "^", "#^"})
-"""Marks whose next form is dropped. That is all there is to do for metadata."""
+"""Marks whose next form is dropped. Metadata is dropped too."""
 PREFIXES = DISCARDS | {"@", "`", "~", "'"}
 WHOLE_FORMS = ('#"', "#'", "#<", "##")
-"""What begins with # and is no tag."""
+"""Forms that begin with # but are not tags."""
 DECISIVE = frozenset({"process", "type", "f", "key", "value"})
 """The fields that a verdict depends on."""
 REMEMBERED = 1 << 16
-"""How many different atoms keep their value: that atoms repeat is what makes histories quick to read."""
+"""Size of the atom cache. Atoms repeat, so the cache makes reading fast."""
 
 
 class _Frame(NamedTuple):
-    """An open bracket: what it holds so far, and the tags and discards that wait for the form it ends as."""
+    """An open bracket, with the items and the pending tags and discards of the enclosing form."""
 
     opening: str
     line: int
@@ -127,7 +126,7 @@ class _Parser:
         self._any = False
         self._began = 0
         self._flaws: list[tuple[Any, int, MalformedError]] = []
-        """What could not be read in the entry at hand: the field, the line and the reason."""
+        """Errors in the current entry: the field, the line and the reason."""
 
     def consume(self, tokens: list[str]) -> None:
         """Take a run of tokens; raises `MalformedError` at the first that is out of place."""
@@ -215,7 +214,7 @@ class _Parser:
         self._add(value)
 
     def _add(self, value: Any) -> None:
-        """Put a whole form where it belongs, once the tags and discards before it had their turn."""
+        """Apply the pending tags and discards to a complete form, and add it to its parent."""
         while self._pending:
             tag = self._pending.pop()
             if tag in DISCARDS:

@@ -1,4 +1,4 @@
-"""EDN's values as JSON values; see `edn.py` for the rules."""
+"""Converts EDN tokens and collections to JSON values. See `edn.py` for the rules."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ CHARACTERS = {"newline": "\n", "return": "\r", "space": " ", "tab": "\t", "backs
 WHOLE_STRING = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"', re.DOTALL)
 HEXADECIMAL = re.compile(r"[+-]?0[xX][0-9a-fA-F]{1,1000}N?")
 NOT_UTF8 = re.compile("[\udc80-\udcff]")
-"""What stands for a byte that could not be decoded."""
+"""The surrogates that replace undecodable bytes."""
 SYMBOLIC = frozenset({"##Inf", "##-Inf", "##NaN"})
 TUPLES = frozenset({"#jepsen.independent.Tuple", "#jepsen.independent/tuple", "#jepsen.independent/Tuple"})
 
 
 class MalformedError(Exception):
-    """What is wrong with the token at hand; the reader adds the line."""
+    """The current token is invalid. The reader adds the line number."""
 
 
 class UnendedError(MalformedError):
@@ -38,11 +38,7 @@ class UnendedError(MalformedError):
 
 
 def atom(token: str) -> Any:
-    """Return the value of a token that is a whole form.
-
-    Raises:
-        MalformedError: it has none.
-    """
+    """Return the value of a token that is a complete form, or raise `MalformedError`."""
     first = token[0]
     if not token.isascii() and NOT_UTF8.search(token):
         raise MalformedError("not UTF-8")
@@ -133,18 +129,14 @@ def _character(name: str) -> str:
 
 
 def unordered(items: list[Any]) -> list[Any]:
-    """Return the elements of a set in an order that depends only on what they are."""
+    """Return the elements of a set in a canonical order."""
     if set(map(type, items)) in ({int}, {str}):
         return sorted(items)
     return sorted(items, key=_text)
 
 
 def mapping(items: list[Any]) -> dict[str, Any]:
-    """Return a map, given as keys and values in turn, with text for keys.
-
-    Raises:
-        MalformedError: a value is missing, or two keys can't be told apart.
-    """
+    """Build a dict with string keys from alternating keys and values."""
     if len(items) % 2:
         raise MalformedError("a map has a key without a value")
     keys, values = items[::2], items[1::2]
@@ -166,11 +158,7 @@ def _text(value: Any) -> str:
 
 
 def tagged(tag: str, value: Any) -> Any:
-    """Return a value under a tag.
-
-    Raises:
-        MalformedError: the tag is that of a tuple, and the value is no pair.
-    """
+    """Apply a tag to a value."""
     if tag in TUPLES:
         if type(value) is not list or len(value) != 2:
             raise MalformedError(f"{tag} on {show(value)}, expected a vector of key and value")

@@ -1,9 +1,8 @@
-"""What etcd's robustness tests record of each client, `operations.json`, as operations of the model `etcd`.
+"""Translates `operations.json` of etcd's robustness tests into operations of the model `etcd`.
 
-An entry is one of Porcupine's, with the request and the answer in the test's own types. Their names are
-translated to those of etcd's JSON. The tests know more of some operations than their clients did: one
-whose answer was lost may be found in etcd's log (`Persisted`), perhaps with its revision. It did happen then,
-at some time after it began.
+An entry is a Porcupine operation with the request and response in the test's own types. Field names are
+translated to those of etcd's JSON API. An operation whose response was lost may have been found in etcd's
+log (`Persisted`), perhaps with its revision. It then took effect at some time after its invocation.
 """
 
 from __future__ import annotations
@@ -24,13 +23,12 @@ SKIPPED = "grants of leases, compactions and defragmentations change no key, and
 
 
 def is_etcd(entry: Mapping[str, Any]) -> bool:
-    """Tell whether an entry is such an operation."""
     asked = entry.get("Input")
     return isinstance(asked, dict) and "Type" in asked and "Txn" in asked and "Call" in entry
 
 
 def translate_etcd(name: str, entries: Iterable[Entry], remarks: list[str]) -> Iterator[Entry]:
-    """Yield where each operation began and, if its client heard of it, where it ended."""
+    """Yield the invocation and the completion of each operation."""
     for line, entry in entries:
         try:
             if entry["Input"]["Type"] not in WITHOUT_EFFECT:
@@ -49,7 +47,7 @@ def _operation(line: int, entry: Mapping[str, Any]) -> Iterator[Entry]:
     common = {"process": entry.get("ClientId", entry.get("ClientID", 0)), "f": f}
     yield Entry(line, {**common, "type": "invoke", "value": value, "time": entry["Call"]})
     revision = told.get("PersistedRevision")
-    # What is in the log may have changed nothing, if it put something under a lease that was gone.
+    # A persisted put may have had no effect if its lease was gone.
     if told.get("Persisted") and (revision or not _is_leased(value)):
         known = {"revision": revision} if revision else None
         yield Entry(line, {**common, "type": "ok", "value": known, "time": LAST})
@@ -126,7 +124,7 @@ def _told(action: Mapping[str, Any], answer: Mapping[str, Any]) -> dict[str, Any
 
 
 def _found(answer: Mapping[str, Any], asked: Mapping[str, Any]) -> dict[str, Any]:
-    """Return what a range found; who asked for keys only got empty values, which say nothing."""
+    """Translate a range response. The empty values of a keys-only request are dropped."""
     found = [
         {
             "key": each["Key"],
@@ -142,7 +140,7 @@ _NUMBERS = {"mod_revision": "ModRevision", "version": "Version"}
 
 
 def _held(value: Any) -> Any:
-    """Return a value, or the number that stands for a long one."""
+    """Return a value, or the hash that replaces a long one."""
     if isinstance(value, dict):
         return value.get("Hash") or value.get("Value", "")
     return value

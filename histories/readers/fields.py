@@ -1,4 +1,4 @@
-"""Which field of an entry means what: as the caller says it, or by its name (`names`)."""
+"""Maps the fields of foreign entries to native ones, by the caller's mapping or by name (`names`)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ MEANINGS = {
 
 
 class Fields:
-    """Tells the meaning of the fields of one history's entries."""
+    """Resolves the field names of one history's entries."""
 
     def __init__(self, source: str, names: Names) -> None:
         self._source = source
@@ -29,10 +29,10 @@ class Fields:
         self._known: dict[frozenset[str], dict[str, str]] = {}
 
     def of(self, line: int, entry: Mapping[str, Any]) -> dict[str, str]:
-        """Return the fields of an entry by our names; one with a `start` is a whole operation.
+        """Map native names to the entry's field names. An entry with a `start` is a whole operation.
 
         Raises:
-            HistoryError: it can't be told; the sentence says how to say it.
+            HistoryError: a field can't be identified. The message suggests a `--map` option.
         """
         known = self._known.get(frozenset(entry))
         if known is None:
@@ -40,11 +40,7 @@ class Fields:
         return known
 
     def refuse_unseen(self) -> None:
-        """Refuse a field that the caller named, and that no entry had.
-
-        Raises:
-            HistoryError: there is one.
-        """
+        """Raise `HistoryError` if the caller mapped a field that no entry had."""
         seen = sorted(frozenset().union(*self._known))
         if wrong := self._misnamed(seen):
             raise HistoryError(self._source, None, wrong)
@@ -75,7 +71,7 @@ class Fields:
         if "start" in found and "result" in found and "type" not in found:
             status = found.pop("result")
             take("result")
-            if "result" in found:  # a result beside an output tells what became of the operation
+            if "result" in found:  # beside an output, "result" is the status
                 found["type"] = status
             else:
                 found["result"] = status
@@ -84,7 +80,7 @@ class Fields:
         needed = ["f"] if whole else ["process", "type"] if ends else list(MEANINGS)
         missing = [own for own in needed if own not in found]
         if missing:
-            # One such name has many a file beside histories, such as a package's.
+            # Many other files, such as a package manifest, have one of these names.
             told = {"process", "f", "start", "type"} & found.keys()
             kind = HistoryError if len(told) > 1 else NoHistoryError
             raise kind(self._source, line, self._unknown(missing, entry, found))
@@ -92,7 +88,7 @@ class Fields:
         return found
 
     def _refuse_twins(self, line: int, entry: Mapping[str, Any], found: Mapping[str, str]) -> None:
-        """Refuse two fields such as `value` and `Value`, unless the caller has said which one counts."""
+        """Reject two fields such as `value` and `Value`, unless the caller has mapped one."""
         unused = {plain(name): name for name in entry if name not in found.values()}
         for own, name in found.items():
             if own not in self._names.fields and (twin := unused.get(plain(name))):
@@ -104,7 +100,7 @@ class Fields:
         return first_word(str(word)) in OF_TYPES or str(word)[:-2] in OF_HTTP
 
     def _ends(self, told: Any) -> bool:
-        """Tell whether an event is the end of something: what that was, its beginning had said."""
+        """Return whether an event is a completion, which may omit the function."""
         return OF_TYPES.get(first_word(str(self._names.word(told))), "invoke") != "invoke"
 
     def _unknown(self, missing: list[str], entry: Mapping[str, Any], found: Mapping[str, str]) -> str:

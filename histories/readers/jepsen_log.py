@@ -30,7 +30,7 @@ OPERATION = re.compile(
 FUNCTION = re.compile(r":(?P<f>\S+)(?:\s+(?P<rest>.*))?$")
 KEYWORD = re.compile(r":\S+")
 REMEMBERED, SHORT = 1024, 80
-"""So many texts behind the process, of up to so many characters, are parsed only once. Logs repeat a few."""
+"""Size of the parse cache, and the longest cached text in characters. Logs repeat a few texts."""
 
 
 def read_jepsen_log(source: Source) -> Iterator[Batch]:
@@ -83,7 +83,7 @@ def parse_line(line: bytes) -> dict[str, Any] | None:
 
 @lru_cache(REMEMBERED)
 def _remembered(kind: str, rest: str) -> dict[str, Any] | None:
-    """Return the fields if a copy of their value shares nothing that could be changed with it."""
+    """Return the fields, or None if a shallow copy of the value would share mutable objects."""
     fields = _fields(kind, rest, operation=True)
     value = fields.get("value")
     parts = [fields.get("error"), *(value if type(value) is list else [value])]
@@ -99,7 +99,7 @@ def _fields(kind: str, rest: str, *, operation: bool) -> dict[str, Any]:
 
 
 def _value_and_error(kind: str, text: str, *, operation: bool) -> dict[str, Any]:
-    """Split what follows the function. The nemesis may say anything there."""
+    """Parse the value and error after the function. Nemesis lines may contain arbitrary text."""
     try:
         forms = parse_forms(text)
     except ValueError as error:

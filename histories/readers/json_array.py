@@ -1,7 +1,7 @@
-"""One JSON array of objects, element by element.
+"""Streaming reader for a JSON array of objects.
 
-The standard library finds where an element ends (its decoder can start anywhere in a text and stops after one
-value); the element is then read like a line of JSON lines, so that both formats refuse the same things.
+The standard library's `raw_decode` finds where an element ends. The element is then parsed like a line of
+JSON lines, so that both formats reject the same input.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ BLANK = re.compile(r"[ \t\r\n]*")
 
 
 class Window:
-    """The part of the text that is not used up yet, with the line number of its first character."""
+    """The unconsumed part of the text, with the line number of its first character."""
 
     def __init__(self, source: Source) -> None:
         self._source = source
@@ -32,7 +32,7 @@ class Window:
         self.ended = False
 
     def extend(self) -> None:
-        """Drop what is used up and read on, at least as much again as is left."""
+        """Drop the consumed text and read at least as much as remains."""
         self.text = self.text[self.start :]
         self.start = 0
         more = self._source.read_text(max(CHUNK, len(self.text)))
@@ -40,7 +40,7 @@ class Window:
         self.text += more
 
     def advance(self, end: int) -> None:
-        """Use up the text before `end`."""
+        """Consume the text before `end`."""
         self.line += self.text.count("\n", self.start, end)
         self.start = end
 
@@ -73,7 +73,7 @@ def read_json_array(source: Source) -> Iterator[Entry]:
 
 
 def read_elements(window: Window, source: Source) -> Iterator[Entry]:
-    """Yield the elements of the array that the window stands at, and leave it behind."""
+    """Consume the array at the window's position and yield its elements."""
     window.advance(window.start + 1)
     if window.peek() != "]":
         yield read_element(window, source)
@@ -87,13 +87,13 @@ def read_elements(window: Window, source: Source) -> Iterator[Entry]:
                     source.name, window.line, f"found {following!r}, expected , or ] after an element"
                 )
             window.advance(window.start + 1)
-            if window.peek() != "]":  # who writes lists by hand ends them with a comma
+            if window.peek() != "]":  # allow a trailing comma
                 yield read_element(window, source)
     window.advance(window.start + 1)
 
 
 def read_element(window: Window, source: Source) -> Entry:
-    """Return the object that the window stands at, and leave it behind."""
+    """Consume and return the object at the window's position."""
     while True:
         try:
             _, end = window.decoder.raw_decode(window.text, window.start)

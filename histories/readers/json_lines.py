@@ -1,13 +1,11 @@
-"""JSON lines: one object a line, the project's own format.
+"""Reader for JSON lines, the native format: one object per line.
 
-Lines are parsed by orjson, which would turn integers beyond 64 bits into floats without a word, and two
-different values into one. So a line with a run of nineteen digits goes through the standard library's
-parser.
+Lines are parsed by orjson, which silently turns integers beyond 64 bits into floats and could merge two
+different values. A line with a run of nineteen digits therefore goes through the standard library's parser.
 
-A block of lines costs half as much when it is parsed as one array. But an array forgets where lines ended
-(`{"a": [1` and `2]}` are no objects, and one together), so a block is parsed so only if its text shows
-that each line is one flat object, and in which nothing could have gone unnoticed. All others are
-parsed line by line.
+Parsing a block of lines as one array takes half the time, but loses the line boundaries: `{"a": [1` and
+`2]}` are invalid alone and valid together. So a block is parsed as an array only if its text proves that
+each line is one flat object. Other blocks are parsed line by line.
 """
 
 from __future__ import annotations
@@ -30,13 +28,13 @@ if TYPE_CHECKING:
     from .source import Block, Source
 
 DEEPEST = NESTING.most
-"""Levels of nesting in one entry; far below what any recursion here or in a checker could trip over."""
+"""Maximum nesting depth of an entry, far below the recursion limits of readers and checkers."""
 MOST_DIGITS = DIGITS.most
-"""Digits of a whole number. Python writes none of more than 4,300, and a checker adds numbers up."""
+"""Maximum digits of an integer. Python prints at most 4,300, and checkers add numbers up."""
 LONG_NUMBER = re.compile(rb"[0-9]{19}")
 DIGITS_ALIKE = bytes(ord("0") if chr(code).isdigit() and code < 128 else code for code in range(256))
 LONG_NUMBER_DIGITS = b"0" * 19
-"""A long number in a text whose digits are alike; to look for it is six times as fast as the pattern."""
+"""A long number after translation by `DIGITS_ALIKE`. This search is six times as fast as the regex."""
 STRING = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"', re.DOTALL)
 BRACKETS = re.compile(rb"[\[\]{}]")
 
@@ -104,7 +102,7 @@ def _brackets(text: bytes) -> int:
 
 
 def parse_object(text: bytes, name: str, line: int) -> dict[str, Any]:
-    """Parse one JSON object that begins on this line of the file of this name."""
+    """Parse one JSON object. `name` and `line` locate it in error messages."""
     try:
         if LONG_NUMBER.search(text):
             value = json.loads(
@@ -121,7 +119,7 @@ def parse_object(text: bytes, name: str, line: int) -> dict[str, Any]:
         raise HistoryError(name, line, f"{_reason(error)}; expected a JSON object") from error
     if type(value) is not dict:
         raise HistoryError(name, line, f"found {show(value)}, expected a JSON object")
-    # Each member has one colon outside strings: no more colons than members, no member twice.
+    # Each member has a colon. If there are no more colons than members, no member is duplicated.
     if text.count(b":") != len(value):
         _refuse_doubled_members(text, name, line)
     if text.count(b"[") + text.count(b"{") > DEEPEST and depth(text) > DEEPEST:
@@ -164,11 +162,7 @@ def _reason(error: ValueError) -> str:
 
 
 def whole_number(digits: str) -> int:
-    """Convert the digits of a whole number.
-
-    Raises:
-        ValueError: there are too many.
-    """
+    """Convert digits to an integer, or raise `ValueError` if there are too many."""
     if len(digits.lstrip("-+0")) > MOST_DIGITS:
         raise ValueError(f"the number {digits[:40]}... is too long; {MOST_DIGITS} digits are the most")
     return int(digits)

@@ -1,8 +1,8 @@
-"""JSON objects in whatever they lie: one behind the other over several lines, or a list inside an object.
+"""Readers for concatenated multi-line JSON objects, and for a list of entries nested in an object.
 
 `jq` and Go's encoder write objects with line breaks. Test reports hold their history as one field among
-others: then the first list of objects is taken, wherever it is, and each other one whose objects are alike,
-such as one a client.
+others. The reader then takes the first list of objects at any depth, and every further list of similar
+objects, such as one per client.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ LIST_OF_OBJECTS = re.compile(r'"(?:[^"\\]|\\.)*"|\[\s*\{', re.DOTALL)
 
 
 def holds_list(text: str, end: int) -> bool:
-    """Tell whether there is a list of objects in a text before `end`."""
+    """Return whether `text[:end]` contains a list of objects."""
     return any(found[0][0] == "[" for found in LIST_OF_OBJECTS.finditer(text, 0, end))
 
 

@@ -1,8 +1,8 @@
-"""Objects among whatever else a program logged, one a line.
+"""Reader for application logs in which some lines contain an entry.
 
-    2024-01-31 23:59:58 INFO client-3: {"type": "invoke", ...}    JSON behind anything
-    {'type': 'invoke', ...}                                       what Python prints
-    time=2024-01-31T23:59:58Z level=INFO client=3 type=invoke     pairs of a name and a value
+    2024-01-31 23:59:58 INFO client-3: {"type": "invoke", ...}    JSON after any prefix
+    {'type': 'invoke', ...}                                       a Python dict
+    time=2024-01-31T23:59:58Z level=INFO client=3 type=invoke     name=value pairs
 
 Lines without an object are skipped and counted. One that begins an object and can't be read is an error,
 since leaving it out would change the history.
@@ -30,11 +30,11 @@ OBJECT = re.compile(rb"""(?m)\{\s*["'].*""")
 """The rest of a line from where an object begins."""
 PAIR = re.compile(r"""([A-Za-z_][\w.-]*)=("(?:[^"\\]|\\.)*"|[\[{].*?[\]}](?=\s|$)|\S*)""")
 PAIRS = re.compile(rb"(?m)^(?:.*\s)?(?:[A-Za-z_][\w.-]*=\S*\s+){2,}[A-Za-z_][\w.-]*=")
-"""A line with at least three pairs behind each other."""
+"""A line with at least three consecutive pairs."""
 
 
 def holds_entries(head: bytes) -> bool:
-    """Tell whether there are objects or pairs in the beginning of a file."""
+    """Return whether the beginning of a file contains objects or pairs."""
     return OBJECT.search(head) is not None or PAIRS.search(head) is not None
 
 
@@ -62,7 +62,7 @@ def read_log_lines(source: Source) -> Iterator[Entry]:
 
 
 def _is_in_pairs(head: bytes) -> bool:
-    """Tell whether a log has pairs and not objects. One of pairs may print its configuration as an object."""
+    """Return whether a log uses pairs. Such a log may still print its configuration as an object."""
     lines = head.splitlines()
     with_object = sum(OBJECT.search(line) is not None for line in lines)
     return not with_object or with_object < sum(_names_operation(line) for line in lines if b"{" not in line)

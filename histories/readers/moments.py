@@ -1,12 +1,12 @@
-"""Time stamps as programs, spreadsheets and people write them, as numbers that can be compared.
+"""Parses time stamps in common formats into comparable numbers.
 
-1706745598.125                            a number, of whatever unit
+1706745598.125                            a number, in any unit
 2024-01-31T23:59:58.125Z                  a date with a time: nanoseconds since 1970
-31.01.2024 23:59:58,125                   the same, in other orders and with other marks
-Wed, 31 Jan 2024 23:59:58 GMT             with the month's English name, wherever it stands
+31.01.2024 23:59:58,125                   the same, in other orders and with other separators
+Wed, 31 Jan 2024 23:59:58 GMT             with the month's English name, in any position
 2024-01-31 23:59:58.1 +0000 UTC m=+0.1    as Go prints it
-23:59:58.125                              a time of one day
-1m2.5s, 268.7ms                           what passed since the beginning
+23:59:58.125                              a time of day
+1m2.5s, 268.7ms                           elapsed time
 {"secs": 5, "nanos": 125}                 Rust's and Protobuf's
 """
 
@@ -41,21 +41,17 @@ EXPECTED = "expected a number, or a date with a time such as 2024-01-31T23:59:58
 
 
 class Moments:
-    """Reads the time stamps of one file; what one leaves open another one may tell."""
+    """Parses the time stamps of one file. One stamp may resolve the ambiguity of another."""
 
     def __init__(self) -> None:
         self._month_first: bool | None = None
         self._open = set[str]()
-        """Dates whose day may be their month, and nothing had told by then."""
+        """Dates with ambiguous day and month that were seen before the order was known."""
         self._hours = set[int]()
         """Hours of times without a date."""
 
     def read(self, told: Any) -> Any:
-        """Return a time stamp as a number; what is neither text nor an object stays as it is.
-
-        Raises:
-            ValueError: it can't be read; the text says what is wrong with it.
-        """
+        """Convert a string or object to a number, or raise `ValueError`. Other values pass through."""
         if isinstance(told, Mapping):
             parts = {re.split("[_-]", name)[0].lower(): value for name, value in told.items()}
             seconds, nanoseconds = parts.get("secs", parts.get("seconds")), parts.get("nanos", 0)
@@ -95,11 +91,7 @@ class Moments:
         return since
 
     def _day(self, text: str) -> int:
-        """Return the days from 1970 to a date.
-
-        Raises:
-            ValueError: there is no such date, or it may be two.
-        """
+        """Return the days since 1970, or raise `ValueError` for an invalid or ambiguous date."""
         first, second, last = re.split("[-/.]", text)
         if "/" in text and len(last) == 4 and self._is_month_first(text, int(first), int(second)):
             first, second = second, first
@@ -107,10 +99,10 @@ class Moments:
         return (date(int(year), int(month), int(day)) - date(1970, 1, 1)).days
 
     def _is_month_first(self, text: str, first: int, second: int) -> bool:
-        """Tell how 1/31/2024 is meant. Only a date that can be read in two ways leaves it open.
+        """Return whether a date such as 1/31/2024 has the month first.
 
         Raises:
-            ValueError: so do several, which may be in another order then.
+            ValueError: an ambiguous date occurs with other dates, so their order is uncertain.
         """
         if max(first, second) > 12:
             self._month_first = second > 12
@@ -122,7 +114,7 @@ class Moments:
 
 
 def _with_numbered_month(told: str) -> str:
-    """Return a time stamp that names its month as 2024-01-31 and the time; any other as it is."""
+    """Rewrite a time stamp with a month name as 2024-01-31 plus the time. Others pass through."""
     clock = _CLOCK.search(re.sub(r"(?<=/\d{4}):", " ", told))  # web servers write 31/Jan/2024:23:59:58
     rest = (told if clock is None else f"{told[: clock.start()]} {told[clock.end() :]}").lower()
     month = _MONTH.search(rest)
@@ -136,7 +128,7 @@ def _with_numbered_month(told: str) -> str:
 
 
 def _nanoseconds(moment: datetime, text: str) -> int:
-    """Return the nanoseconds since 1970; without a zone it is taken for UTC."""
+    """Return the nanoseconds since 1970. The default zone is UTC."""
     moment = moment if moment.tzinfo else moment.replace(tzinfo=UTC)
     below = _BELOW_MICROSECONDS.search(text)  # Go writes nine digits, and the library reads six
     since = moment - datetime(1970, 1, 1, tzinfo=UTC)

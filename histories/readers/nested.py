@@ -1,7 +1,7 @@
-"""Entries whose fields lie in objects inside them, as a request and its answer, or in Porcupine's own way.
+"""Flattens entries with nested objects, such as a request and a response, or Porcupine's events.
 
 {"ClientId": 0, "Input": {"Op": "put", "Key": "x"}, "Call": 1, "Output": {"Value": ""}, "Return": 2}
-{"ClientId": 0, "Kind": false, "Value": {"Op": "put", "Key": "x"}, "Id": 7}    and with true the answer
+{"ClientId": 0, "Kind": false, "Value": {"Op": "put", "Key": "x"}, "Id": 7}    Kind is true for the response
 {"client": 0, "op": {"Put": {"key": "x"}}, "ret": {"Ok": 5}}                   as Rust writes its enums
 """
 
@@ -25,28 +25,28 @@ INSIDE = (
     "context",
     "body",
 )
-"""What objects are called that hold fields of the entry."""
+"""Names of nested objects that may hold fields of the entry."""
 OF_ENTRIES = frozenset({"key", "value", "op", "f", "operation", "client", "process", "type"})
-"""One of these is in them, or they are a value."""
+"""A nested object is flattened only if it has one of these fields. Otherwise it is a value."""
 ASKED, TOLD = ("input", "request"), ("output", "response", "result", "ret")
 ANSWERS = ("value", "result", "output", "val")
 KINDS = {"false": "invoke", "0": "invoke", "call": "invoke", "true": "ok", "1": "ok", "return": "ok"}
-"""What Porcupine says for the beginning and the end of an operation."""
+"""Porcupine's event kinds and the corresponding entry types."""
 
 
 def plain(name: str) -> str:
-    """Return a name without case and marks, and without the unit in brackets behind it."""
+    """Normalise a name: drop case, separators and a trailing unit in brackets."""
     return re.sub(r"[ _-]|\(.*\)$", "", name).lower()
 
 
 OPERATIONS = ("op", "operation", "f", "action", "command", "input", "request")
-"""What may hold the name of a function and, as an object, what it was asked with."""
+"""Fields that may hold `{function: arguments}`."""
 
 
 def flattened(entry: Mapping[str, Any], more: tuple[str, ...]) -> Mapping[str, Any]:
-    """Return the entry with the fields of its request and its answer, where these are objects.
+    """Return the entry with the fields of its request and response objects at the top level.
 
-    Of an answer these are its value, if it has one, errors, and those that `more` names.
+    From a response only the value, errors, and the fields in `more` are taken.
     """
     names = {plain(name): name for name in entry}
     if names.keys() >= {"clientid", "kind", "value"}:
@@ -82,7 +82,7 @@ def flattened(entry: Mapping[str, Any], more: tuple[str, ...]) -> Mapping[str, A
 
 
 def _event(entry: Mapping[str, Any], names: Mapping[str, str]) -> Mapping[str, Any]:
-    """Return one of Porcupine's events with the names of its operations."""
+    """Convert a Porcupine event to the field names of a Porcupine operation."""
     kind, value = entry[names["kind"]], entry[names["value"]]
     known = KINDS.get(plain(str(kind)).removesuffix("event"))
     if known is None:

@@ -1,4 +1,4 @@
-"""Opens a file for reading, unpacked if it is gzip, bzip2, xz or zstd; its first bytes tell."""
+"""Opens a file for reading and decompresses gzip, bzip2, xz or zstd, detected by magic bytes."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ SAMPLE = 16 * MEGABYTE
 
 
 class UnpackError(Exception):
-    """A packed file can't be unpacked; the text says why."""
+    """A compressed file can't be decompressed."""
 
 
 class Opened:
-    """An open file, whose `read` returns unpacked bytes. Pipes and devices will do."""
+    """An open file whose `read` returns decompressed bytes. Pipes and devices work too."""
 
     def __init__(self, path: str | os.PathLike[str]) -> None:
         """Open the file, or raise OSError."""
@@ -64,7 +64,7 @@ class Opened:
             raise UnpackError(f"the packed file is cut off or damaged: {error}") from error
         self._unpacked += len(data)
         if self._unpacked >= SAMPLE:
-            # Reading up to the limit would take minutes, so the rest is taken to be packed like the start.
+            # Reading up to the limit would take minutes, so extrapolate the compression ratio.
             expected = self._unpacked * max(1.0, self._size / self._packed.count)
             if expected > UNPACKED.most:
                 raise UnpackError(
@@ -73,7 +73,6 @@ class Opened:
         return data
 
     def close(self) -> None:
-        """Close the file."""
         self._content.close()
         self._file.close()
 
@@ -104,7 +103,7 @@ UNPACKERS = {
 
 
 def _zstd() -> ModuleType:
-    """Return the standard library's module, which is there from Python 3.14 on, or its twin."""
+    """Return the standard library's zstd module (Python 3.14 and later), or its backport."""
     try:
         return import_module("compression.zstd")
     except ImportError:

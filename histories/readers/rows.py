@@ -1,4 +1,4 @@
-"""An entry of a foreign file with its fields under our names, before its values are interpreted."""
+"""`Row`: a foreign entry with native field names, before its values are interpreted."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from .names import Names
 
 NO_ERROR = ("", "<nil>", "nil", "null", "None")
-"""What programs print where there was no error."""
+"""Values of an error field that mean "no error"."""
 
 
 class Row(NamedTuple):
@@ -27,7 +27,7 @@ class Row(NamedTuple):
     spellings: Mapping[str, str]
     """The text of the cells that may be strings; see `spellings.py`."""
     function: str
-    """The name of the function without case and marks."""
+    """The function name without case and separators."""
 
     @property
     def is_read(self) -> bool:
@@ -48,7 +48,7 @@ class Row(NamedTuple):
         return error if error and error not in NO_ERROR else None
 
     def status(self, told: Any, names: Names, known: Mapping[str, str]) -> str:
-        """Return our type for the word that the row has for its type or outcome.
+        """Return the native type for the row's type or outcome word.
 
         Raises:
             HistoryError: the word is unknown. A guess could hide a violation, or invent one.

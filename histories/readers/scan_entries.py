@@ -45,13 +45,13 @@ _PROCESS, _TIME, _INDEX, _KEY, _VALUE = 1, 2, 4, 8, 16
 NULL = 0
 """The number of null among the simple values."""
 MISSING = 1 << 62
-"""In place of the number of a value: the entry has none."""
+"""The value number of an entry without a value."""
 _NO_PROCESS = -(2**63)
 _EACH_BYTE = 0x0101010101010101
 INVOKE, NEMESIS = 3, 4
-"""Beside the statuses of completions: what a shape says about its entries."""
+"""Kinds of shape, in addition to the completion statuses."""
 BEFORE, BARE, INSIDE, AFTER = range(4)
-"""Where in the file the scanner is: EDN may have brackets around all entries. Inside, their end is added."""
+"""Scanner states: EDN may have brackets around all entries. The closing byte is added to `INSIDE`."""
 
 
 class Entries(NamedTuple):
@@ -73,12 +73,12 @@ class Tables(NamedTuple):
     shapes: Texts
     layouts: Layouts
     recent: Column
-    """Whole numbers that were values lately, each before its number, at a place that its low bits give."""
+    """A cache of recent integer values: pairs of integer and text number, indexed by the low bits."""
     edn: int
 
 
 class Shapes(NamedTuple):
-    """By shape: its status, `INVOKE` or `NEMESIS`; its function (-1: none); whether it has more to say."""
+    """By shape: its status, `INVOKE` or `NEMESIS`; its function (-1: none); whether it has a remark."""
 
     kind: Column
     f: Column
@@ -101,7 +101,7 @@ class Operations(NamedTuple):
     remarked: Column
     before: int
     entries: int
-    """So many operations and entries came before."""
+    """`before` and `entries` count the operations and entries of earlier blocks."""
 
 
 @kernel
@@ -273,9 +273,9 @@ def _number_value(text: Text, at: int, tables: Tables) -> tuple[int, int]:
 def pair(
     entries: Entries, shapes: Shapes, process: Column, running: Column, found: Operations
 ) -> tuple[int, int]:
-    """Make operations of entries; `process` has dense numbers, by which `running` has its open operation.
+    """Pair entries into operations. `running` maps the dense numbers in `process` to open operations.
 
-    Returns how many operations (-1: some entry is not plain) and how many entries with remarks there are.
+    Returns the number of operations (-1: an entry is not plain) and of entries with remarks.
     """
     count, remarked = found.before, 0
     for entry in range(len(process)):
@@ -321,7 +321,7 @@ def _end(entries: Entries, entry: int, status: int, found: Operations, index: in
 
 @kernel
 def find_runs(line: Column, size: int, runs: Column) -> int:
-    """Collect the entries that don't stand on the line after the one before; return how many there are."""
+    """Collect the entries that start a run of consecutive lines, and return their count."""
     count = 0
     for entry in range(size):
         if entry == 0 or line[entry] != line[entry - 1] + 1:

@@ -1,8 +1,8 @@
-"""The layouts of entries that the scanner has seen, by which it reads the next ones without parsing them.
+"""The scanner's cache of entry layouts, which lets it read similar entries without parsing them.
 
-Take the process, time, index, key and value out of an entry: what remains are *pieces* of text with *holes*
-between them. An entry with the same pieces, and the same kind of thing in each hole, has the same shape. The
-layouts are a tree whose nodes are a piece and the hole behind it, and are compared eight bytes at a time.
+Removing the process, time, index, key and value from an entry leaves *pieces* of text with *holes* between
+them. An entry with the same pieces, and the same member in each hole, has the same shape. The layouts form
+a tree in which a node is a piece and the hole after it. Pieces are compared eight bytes at a time.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 ROOT = NO_NODE = NO_HOLE = 0
 _NODES, _WORDS, _SIBLINGS = 1 << 10, 1 << 13, 64
-"""Beyond so many nodes, words in all pieces, or children of one node, no layout is learned."""
+"""Limits on nodes, words in all pieces, and children of one node. Further layouts are not cached."""
 
 
 class Layouts(NamedTuple):
@@ -34,7 +34,7 @@ class Layouts(NamedTuple):
     """Where the piece of each node begins in `words`."""
     words: Column
     nodes: Column
-    """How many there are, at place 0."""
+    """The number of nodes, at index 0."""
     found: Column
     """For each hole of the entry that was parsed last: what it holds, where it begins and where it ends."""
 
@@ -47,7 +47,7 @@ def no_layouts() -> Layouts:
 
 @part
 def follow(layouts: Layouts, node: int, text: Text, at: int) -> int:
-    """Return a child of a node whose piece stands here in the text, or `NO_NODE`."""
+    """Return the child of a node whose piece matches the text at `at`, or `NO_NODE`."""
     node = layouts.child[node]
     while node != NO_NODE and not _stands_at(layouts, node, text, at):
         node = layouts.sibling[node]

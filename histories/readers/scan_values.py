@@ -31,7 +31,7 @@ _TENTH = (2**63 - 1) // 10
 
 
 def word_of(text: str) -> int:
-    """Return a word of at most seven letters as a number."""
+    """Pack a word of at most seven letters into an integer."""
     return int.from_bytes(text.encode(), "little")
 
 
@@ -104,7 +104,7 @@ def after_name(text: Text, at: int, edn: int) -> int:
 
 @part
 def read_integer(text: Text, at: int) -> tuple[int, int]:
-    """Return the end and the value of a whole number of 64 bits that is written in the one usual way."""
+    """Return the end and the value of a 64-bit integer in canonical form."""
     begin = end = at + (text[at] == MINUS)
     size = 0
     while ZERO <= text[end] <= NINE and size < _TENTH:
@@ -117,14 +117,12 @@ def read_integer(text: Text, at: int) -> tuple[int, int]:
 
 @part
 def after_integer(text: Text, at: int) -> int:
-    """Return the end of such a number."""
     end, _ = read_integer(text, at)
     return end
 
 
 @part
 def after_null(text: Text, at: int, edn: int) -> int:
-    """Return the end of null."""
     length = 3 if edn else 4
     is_null = eight_bytes(text, at) & (1 << 8 * length) - 1 == (NIL if edn else NULL)
     return at + length if is_null and _ends_atom(text[at + length]) else -1
@@ -209,7 +207,7 @@ def after_any(text: Text, at: int, edn: int) -> int:
 
 @part
 def _is_strange(letter: int) -> bool:
-    """Tell whether a byte outside strings may end a form, or a line, where these loops don't see it."""
+    """Return whether a byte outside strings could end a form or line unnoticed by these loops."""
     return letter in (BACKSLASH, SEMICOLON, CARET, AT, BACKTICK, LESS) or letter < SPACE or letter >= TILDE
 
 

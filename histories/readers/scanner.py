@@ -1,11 +1,11 @@
-"""Reads JSON lines and EDN with compiled code, where a file has one plain entry on each line.
+"""Compiled fast reader for JSON lines and EDN files with one plain entry per line.
 
 Lines differ mostly in their process, time, index, key and value. The kernels put these into columns, and
 number the distinct values and the distinct *shapes*, which are all the rest of an entry. Each distinct text
-is then parsed once, by the general parser of its format, and the builder's own loop says whether a shape is
-plain. So the scanner has no rule and no message of its own: at anything that it doesn't understand, or that
-is wrong, it gives up, and the general reader reads the file from the beginning. Most lines are not even
-parsed by the kernels, since they are laid out like an earlier one (`scan_layouts.py`).
+is then parsed once by the general parser of its format, and the builder's fast path decides whether a shape
+is plain. So the scanner has no rules or error messages of its own: on unsupported or invalid input it gives
+up, and the general reader starts from the beginning. Most lines match the layout of an earlier one and are
+not parsed at all (`scan_layouts.py`).
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ _OF_DRAFT = ("process", "f", "status", "invoke", "complete", "time", "end_time")
 
 
 class _GiveUp(Exception):  # noqa: N818 - no error
-    """The file is for the general readers."""
+    """The file needs the general reader."""
 
 
 class Scanned(NamedTuple):
@@ -55,7 +55,7 @@ class Scanned(NamedTuple):
     results: array[int]
     simple: TextSet
     other: list[Any]
-    """The values that are not simple, the last one first, so that their negative numbers find them."""
+    """The values that are not simple, reversed so that their negative numbers index them."""
 
     def with_values(self) -> Draft:
         """Return the whole draft. Operations with equal values share one object."""
@@ -73,7 +73,7 @@ class Scanned(NamedTuple):
 
 
 class _Shape(NamedTuple):
-    """What all entries of one shape say."""
+    """The content that all entries of one shape share."""
 
     kind: int
     f: str | None = None
@@ -83,7 +83,7 @@ class _Shape(NamedTuple):
 
 
 def scan_file(source: Source, *, edn: bool) -> Scanned | None:
-    """Scan a file, or return None if it is for the general readers."""
+    """Scan a file, or return None if it needs the general reader."""
     if not is_compiled(scan.scan_lines):
         return None
     try:
@@ -143,7 +143,7 @@ class _Scanner:
             self._others.append(entry["value"])
 
     def _describe(self, shape: _Shape) -> None:
-        """Take a new shape. Shapes are numbered as they appear, and so are the functions of invocations."""
+        """Register a new shape. Shapes and invoked functions are numbered in order of appearance."""
         numbers = self._draft.function_numbers
         if shape.kind == scan.INVOKE:
             numbers.setdefault(str(shape.f), len(numbers))
@@ -168,7 +168,7 @@ class _Scanner:
         raise _GiveUp
 
     def _shape(self, text: bytes) -> _Shape:
-        """Understand a shape by what the builder's loop makes of an entry that has it."""
+        """Interpret a shape by running a sample entry through the builder's fast path."""
         tag, _, members = text.partition(b"\n")
         if not members:
             entry = self._parse(text)
@@ -193,7 +193,7 @@ class _Scanner:
         return _Shape(kind, fields.get("f"), bool(draft.unapplied), draft.errors.get(0))
 
     def _pair(self, entries: Entries, size: int) -> None:
-        """Add so many entries to the operations."""
+        """Add the first `size` entries to the operations."""
         draft, before = self._draft, self._draft.lines.count
         for each in self._operations.values():
             if len(each) < self._count + size:  # in few steps, since each may copy the column

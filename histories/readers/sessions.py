@@ -1,4 +1,4 @@
-"""Sessions of transactions without any clock: the formats of PolySI, Plume and dbcop.
+"""Readers for the formats of PolySI, Plume and dbcop: sessions of transactions without time stamps.
 
     w(0,1,2,3)                       PolySI and Plume: a write of key 0, value 1, in session 2, transaction 3.
                                      Transaction -1 stands for those that aborted.
@@ -6,9 +6,9 @@
                                      dbcop's JSON: a list for each session, alone or as the field "data"
     [x:=1 y==?] [y==2]!              dbcop's text: ! marks an aborted transaction, and --- ends a session
 
-In all of them a key that nobody wrote is read as 0, which becomes null here. The transactions follow each
-other as in the file, which keeps the order of each session. Between sessions that order means nothing, and
-`WITHOUT_CLOCK` tells the checker so.
+In all of them an unwritten key reads as 0, which becomes null here. Transactions keep the order of the
+file, and thus of each session. The order between sessions is meaningless, which `WITHOUT_CLOCK` signals to
+the checker.
 """
 
 from __future__ import annotations
@@ -40,12 +40,10 @@ ABORTED = -1
 
 
 def is_dbcop(head: bytes) -> bool:
-    """Tell whether a file begins as one of dbcop's two formats does."""
     return bool(IS_DBCOP_JSON.match(head) or IS_DBCOP_TEXT.match(head))
 
 
 def is_polysi(head: bytes) -> bool:
-    """Tell whether a file begins with an event of PolySI."""
     return bool(IS_POLYSI.match(head))
 
 

@@ -1,8 +1,7 @@
-"""The bytes of a history file, read once from front to back.
+"""Sequential, chunked input from a history file.
 
-Files, pipes and devices alike: nothing here seeks. The first bytes stay visible for the detection of the
-format, and every read grows with what its caller could not use yet, so that even a file of one line costs
-linear time.
+Nothing here seeks, so pipes and devices work too. The first bytes stay available for format detection. The
+read size grows with the caller's unconsumed data, so even a file of one line takes linear time.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ CHUNK = 1 << 18
 NOT_UTF8 = "not UTF-8; if it is an older encoding, say iconv -f LATIN1 -t UTF-8"
 UTF8_MARK = b"\xef\xbb\xbf"
 UTF16 = {b"\xff\xfe": "utf-16", b"\xfe\xff": "utf-16", b"{\0": "utf-16-le", b"[\0": "utf-16-le"}
-"""What files in UTF-16 begin with; PowerShell writes them."""
+"""The first bytes of UTF-16 files, which PowerShell writes."""
 
 
 class Entry(NamedTuple):
@@ -51,7 +50,7 @@ class Block(NamedTuple):
 
 
 def check_memory(name: str, max_memory_mb: float | None, wanted: int = 0) -> None:
-    """Raise `MemoryLimitError` if this process, with `wanted` bytes more, has more memory than the limit."""
+    """Raise `MemoryLimitError` if `wanted` more bytes would put this process over the limit."""
     if max_memory_mb is not None and resident_megabytes() + wanted / MEGABYTE > max_memory_mb:
         reached = f"the memory limit of {max_memory_mb:g} MB was reached while the history was read"
         raise MemoryLimitError(name, None, f"{reached}; more --max-memory may help")
@@ -140,7 +139,7 @@ class Source:
             self._newlines = first - 1
 
     def whole_lines(self) -> Iterator[tuple[bytes, bool]]:
-        """Yield the text of each block and whether it is torn. Lines aren't counted, in errors neither."""
+        """Yield the text of each block and whether it is torn. Does not count lines, even for errors."""
         rest = b""
         while not self._ended:
             data = rest + self._take(len(rest))
@@ -158,7 +157,7 @@ class Source:
         return self._read_more(held)
 
     def _read_more(self, held: int) -> bytes:
-        """Read on for a caller that holds so many bytes of an unfinished line or entry."""
+        """Read more for a caller that holds `held` bytes of an unfinished line or entry."""
         if held > LINE.most:
             raise HistoryError(self.name, self._newlines + 1, f"{LINE.exceeded()}; is the file damaged?")
         size = max(CHUNK, min(held, LINE.most - held))
@@ -178,7 +177,7 @@ class Source:
         return data.replace(b"\r", b"\n") if self._ends_lines_with_cr else data
 
     def _in_utf8(self, data: bytes) -> bytes:
-        """Return what came from a file in another encoding."""
+        """Transcode UTF-16 input to UTF-8."""
         assert self._foreign is not None
         try:
             return self._foreign.decode(data, final=self._exhausted).encode()

@@ -1,4 +1,4 @@
-"""A set of byte strings that kernels fill: each distinct text is kept once, and has a number."""
+"""An interning table of byte strings for kernels: each distinct text is stored once and numbered."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Texts(NamedTuple):
 
 
 class TextSet:
-    """The memory of `Texts`, which grows between two calls of a kernel."""
+    """Owns the memory of `Texts`, and grows it between kernel calls."""
 
     def __init__(self) -> None:
         self.pool = bytearray()
@@ -43,7 +43,7 @@ class TextSet:
         return self.pool[self.begins[number] : self.begins[number + 1] - 1]
 
     def with_room(self, texts: int, size: int) -> Texts:
-        """Return the set for a kernel that adds at most so many texts, of so many bytes in all."""
+        """Return the set with room for `texts` more texts of `size` bytes in total."""
         count = len(self) + texts
         self.pool += bytes(max(0, self.begins[len(self)] + size + texts - len(self.pool)))
         _pad(self.begins, count + 1)

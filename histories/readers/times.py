@@ -1,7 +1,7 @@
-"""The time stamps of one history, whatever their unit: what counts is their order.
+"""Converts the time stamps of one history, in any unit, to integers in the same order.
 
-Operations may have a beginning and a duration instead of two stamps. Then units matter, and are known by the
-names of the fields (`latency_ms`) and by the size of stamps that count from 1970.
+An operation may have a start and a duration instead of two stamps. Units then matter, and are inferred from
+field names (`latency_ms`) and from the magnitude of Unix time stamps.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ NANOSECONDS = {"ns": 1, "us": 10**3, "ms": 10**6, "s": 10**9}
 UNIT = re.compile(r"(ns|us|ms|(?<!n|u|m)s)$")
 """A unit at the end of a field's name."""
 EPOCHS = {"ns": 10**17, "us": 10**14, "ms": 10**11, "s": 10**8}
-"""Stamps that count from 1970 are larger than that, from 1973 on."""
+"""By unit, a lower bound for Unix time stamps from 1973 on."""
 LARGEST = 1e100
 """Far beyond any clock, and small enough to compute with."""
 
@@ -38,11 +38,7 @@ class Times:
         self._stamps: list[float] = []
 
     def read(self, told: Any) -> Any:
-        """Return a stamp as a number; what is neither text nor an object stays as it is.
-
-        Raises:
-            ValueError: it can't be read; the text says what is wrong with it.
-        """
+        """Convert a string or object to a number, or raise `ValueError`. Other values pass through."""
         try:
             stamp = self._moments.read(told)
         except OverflowError:
@@ -52,7 +48,7 @@ class Times:
         return stamp
 
     def place(self, time: Any) -> int | None:
-        """Return the place of a stamp among all of them; `in_order` knows what it stands for."""
+        """Store a stamp and return its index, which `in_order` later replaces."""
         if type(time) not in (int, float):
             return None
         self._stamps.append(time)
@@ -78,14 +74,14 @@ class Times:
 
 
 def is_infinite(told: Any) -> bool:
-    """Tell whether a stamp that can't be read stands for "never"."""
+    """Return whether an unparsable stamp means "never"."""
     if isinstance(told, str):
         return told.lower().lstrip("+") in ("inf", "infinity", "never")
     return type(told) in (int, float) and told >= LARGEST
 
 
 def other_end(stamp: float, duration: float, stamp_field: str, duration_field: str) -> float:
-    """Return the stamp that lies a duration behind another one, in the unit of that; fields tell the units.
+    """Return `stamp + duration` in the unit of the stamp. The field names give the units.
 
     Raises:
         ValueError: the duration has a known unit, and the stamp doesn't.

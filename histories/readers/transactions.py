@@ -1,8 +1,8 @@
-"""Brings scanned transactions into columns, without making a Python object of any of them.
+"""Converts scanned transactions to columns without creating Python objects.
 
-A million transactions are 100 MB of text, and several gigabytes of lists. So their actions are read from the
-scanner's simple texts, and `History.values` parses a text when it is asked for. That is done for reads, and
-for appends or writes of whole numbers; with anything else the history is built as any other.
+A million transactions are 100 MB of text, but several gigabytes of lists. So their actions are read from the
+scanner's simple texts, and `History.values` parses a text on demand. This covers reads, and appends or
+writes of integers. Any other history is built in the usual way.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 READ, APPEND, WRITE = map(word_of, ("r", "append", "w"))
 NULL_ELEMENT = 1 << 62
-"""The number of null among the elements; all whole numbers must be nearer to zero."""
+"""The code for null among the elements. All integers must be closer to zero."""
 BATCH = 1 << 12
 """Transactions that one call of the kernel reads."""
 _SHORTEST = len('["r",0,0],')
@@ -139,7 +139,7 @@ def as_transactions(scanned: Scanned, name: str) -> History | None:
 
 @part
 def _told(source: _Source, transaction: int) -> int:
-    """Return the text whose actions count: that of the completion if it is ok, else what was asked."""
+    """Return the text number of a transaction's result if it is ok, else of its invocation."""
     return source.results[transaction] if source.status[transaction] == OK else source.values[transaction]
 
 
@@ -174,7 +174,7 @@ def _read_batch(source: _Source, begin: int, end: int, names: Texts, first: Colu
 def _read_action(
     source: _Source, transaction: int, asked: int, told: int, names: Texts, found: _Found
 ) -> tuple[int, int]:
-    """Read one action, and compare it with what was asked. Return the ends of both."""
+    """Read one action and compare it with its invocation. Return the ends of both."""
     text, action = source.text, found.counts[0]
     name = after_name(text, told + 1, 0) if text[told] == OPEN_LIST else -1
     if name < 0 or text[name] != COMMA:

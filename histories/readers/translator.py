@@ -34,7 +34,7 @@ OF_OPERATIONS = ("process", "type", "f", "key", "value", "result", "start", "end
 
 
 class Translator:
-    """Turns the entries of a history into ours."""
+    """Translates the foreign entries of one history into native entries."""
 
     def __init__(self, names: Names) -> None:
         self.names = names
@@ -46,7 +46,7 @@ class Translator:
         self._times = Times()
 
     def translate(self, source: str, entries: Iterable[Entry], *, is_log: bool = False) -> Iterator[Entry]:
-        """Yield our entries for those of a file. In a log, objects that are no operations are skipped."""
+        """Yield native entries for those of a file. In a log, other objects are skipped."""
         self._source = source
         rows: list[Row] = []
         torn = None
@@ -67,7 +67,7 @@ class Translator:
             raise torn
 
     def finish(self, history: History) -> History:
-        """Return the history with the remarks, and with its time stamps, which were numbered until now."""
+        """Return the history with the remarks, and with time stamps in place of their indices."""
         history = self._times.in_order(history)
         return replace(history, notes=(*history.notes, *self.remarks)) if self.remarks else history
 
@@ -132,11 +132,7 @@ class Translator:
         return Entry(row.line, ours)
 
     def _function(self, line: int, name: Any) -> Any:
-        """Return a function by our name.
-
-        Raises:
-            HistoryError: it is a number, and no option says what for.
-        """
+        """Apply the caller's renaming to a function. Raises `HistoryError` if it remains a number."""
         word = self.names.word(whole(name))
         if type(word) is int:
             said = "say what the numbers mean, such as --rename 0=read,1=write"
@@ -144,10 +140,10 @@ class Translator:
         return word
 
     def _read_times(self, line: int, ours: dict[str, Any], names: Mapping[str, str]) -> None:
-        """Make numbers of an entry's time stamps, and two of one and a duration.
+        """Convert an entry's time stamps to numbers, and derive a missing one from the duration.
 
         Raises:
-            HistoryError: one can't be read, and tells when an operation began or ended.
+            HistoryError: the start, end or duration can't be parsed.
         """
         for name in ours.keys() & {"time", "start", "end", "duration"}:
             try:
@@ -161,7 +157,7 @@ class Translator:
                 ours[name] = None
         duration = ours.get("duration")
         if "start" not in ours and "duration" in ours and "end" in ours:
-            ours["start"] = None  # unless the two tell it
+            ours["start"] = None  # unless it can be derived from the two
         if duration is None or names.keys() >= {"start", "end"}:
             return
         for known, other, sign in (("start", "end", 1), ("end", "start", -1)):

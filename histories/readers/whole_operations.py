@@ -33,7 +33,7 @@ The second bound is for a number that programs use for infinity: 999999, 10^9, 2
 """
 LARGEST_NUMBERS = (LAST, 2**63 - 1, 2**64 - 1)
 ZERO_VALUES = (None, "", 0)
-"""What Go writes in the output of an operation that never returned; `False` equals 0."""
+"""Go's zero values, the output of an operation that never returned. `False` equals 0."""
 
 
 class WholeOperations:
@@ -99,7 +99,7 @@ class WholeOperations:
         yield Entry(row.line, {**common, "type": status, **result, "time": time})
 
     def _order(self, row: Row) -> tuple[float, float]:
-        """Of rows with one start, one that never ended goes first: then nothing is said to precede it."""
+        """Sort by start, an unfinished operation first so that no row with the same start precedes it."""
         end = self._end(row)
         return row.fields["start"], -inf if end == inf else end
 
@@ -137,7 +137,7 @@ class WholeOperations:
         return isinstance(result, str) and first_word(result) in OF_TYPES and result not in self._written
 
     def _tells_outcome(self, row: Row) -> bool:
-        """Tell whether a row's result says how the operation ended, and not what it returned."""
+        """Return whether a row's result is a status rather than a return value."""
         result = row.fields.get("result")
         if not isinstance(result, str) or first_word(result) not in OF_TYPES:
             return False
