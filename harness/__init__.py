@@ -74,12 +74,12 @@ __all__ = [
 
 
 def __dir__() -> list[str]:
-    """List the public names too, although they are not imported yet."""
+    """Include the public names that are not imported yet."""
     return sorted({*globals(), *__all__})
 
 
 def __getattr__(name: str) -> Any:
-    """Import a public name from its home."""
+    """Import a public name on first use."""
     home = _HOMES.get(name)
     if home is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -1,4 +1,4 @@
-"""`splitbrain.run`: what the subcommand `run` does, for programs. The subcommand adds only its output."""
+"""`splitbrain.run`: the Python API behind the `run` subcommand."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ def execute_run(
 
 
 def describe(prepared: Prepared) -> str:
-    """Say in one line what is about to run."""
+    """Summarise a prepared run in one line."""
     spec = prepared.spec
     settings = f" ({as_typed(spec.settings)})" if spec.settings else ""
     bugs = f" with the seeded bug {' and '.join(spec.bugs)}" if spec.bugs else ""

@@ -14,7 +14,7 @@ VALID = 0
 INVALID = 1
 """A violation, proved."""
 UNKNOWN = 2
-"""Inconclusive or interrupted: never a pass. The sentence says whether to try again or to allow more."""
+"""Inconclusive or interrupted: never a pass. The message says whether to retry or to raise a limit."""
 MISSED = 3
 """All else is valid, but a bound that `--require` asked for was missed."""
 USAGE = 64
@@ -23,11 +23,11 @@ HARNESS = 70
 """The harness itself failed."""
 
 MILDEST_TO_WORST = (VALID, MISSED, UNKNOWN, INVALID, USAGE, HARNESS)
-"""With several files the worst one decides."""
+"""With several files, the worst code is returned."""
 
 
 NO_ROOM = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
-"""What the operating system says where a file can't grow."""
+"""The errors raised when a file can't grow."""
 
 
 def meant(name: str, known: Collection[str]) -> str:
@@ -58,6 +58,6 @@ class UndecidedError(Exception):
 
 
 class HarnessError(Exception):
-    """The harness could not do its work: the cluster never became ready, a fault of ours. Exit 70."""
+    """The harness failed: the cluster never became ready, or an internal error occurred. Exit 70."""
 
     exit_code = HARNESS

@@ -1,9 +1,8 @@
-"""The stated limits of splitbrain, and the check for a caller's own limit on memory.
+"""The documented size limits of splitbrain, and the measurement of resident memory.
 
-Each limit is far above real use. It turns a typing error or a broken file into one sentence, where there
-would be a hang or a machine without memory. `docs/limits.md` has the same table, and a test compares them.
-
-The module is in the lowest package so that all others can import it.
+Each limit is far above real use. It turns a typo or a broken file into an error message instead of a hang
+or memory exhaustion. `docs/limits.md` has the same table, and a test compares them. The module is in the
+lowest package so that all others can import it.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ class Limit(NamedTuple):
         return f"{scaled:,.0f} {self.unit}".rstrip() if scaled < 1e15 else f"over 10^15 {self.unit}".rstrip()
 
     def exceeded(self, found: float | None = None) -> str:
-        """Return the words for going past the limit, by how much if that is known."""
+        """Return the message for exceeding the limit, with the amount found if it is known."""
         amount = (
             "" if found is None or self.show(found) == self.show(self.most) else f", not {self.show(found)}"
         )
@@ -54,7 +53,7 @@ SETTINGS = Limit("the size of a campaign file or hosts file", MEGABYTE, "MB")
 
 
 def resident_megabytes() -> float:
-    """Return the memory of this process that is in use now (where the system doesn't tell: its peak)."""
+    """Return the resident memory of this process, or its peak where the current value is unavailable."""
     try:
         with open(_STATM, encoding="ascii") as statm:  # noqa: PTH123 - Path costs ten times as much in a hot loop
             return int(statm.read().split()[1]) * os.sysconf("SC_PAGE_SIZE") / MEGABYTE

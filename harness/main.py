@@ -22,9 +22,9 @@ if TYPE_CHECKING:
 
 
 OF_FILES = ("check", "explain", "verify")
-"""Subcommands that compute and end. A fifth of a small check would go to looking for cycles of garbage."""
+"""Short-lived subcommands. By default, garbage collection would take a fifth of a small check."""
 ALLOCATIONS = 50_000
-"""They look for such cycles after so many new objects, where Python does after 700, and not at their exit."""
+"""Their collection threshold, instead of Python's 700. They also skip the collection at exit."""
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -67,7 +67,7 @@ def _main(words: Sequence[str]) -> int:
 
 
 def _run(words: Sequence[str]) -> tuple[str, int]:
-    """Run a command; return the sentence that it failed with, if it did, and its exit code."""
+    """Run a command; return its error message, empty on success, and its exit code."""
     import click  # noqa: PLC0415  an interrupt or a broken install during imports is mapped too
 
     from .cli import command  # noqa: PLC0415  as above
@@ -95,7 +95,7 @@ def _run(words: Sequence[str]) -> tuple[str, int]:
 
 
 def _prepare_process() -> None:
-    """Make SIGTERM an interrupt, and give closed streams somewhere to go."""
+    """Turn SIGTERM into an interrupt, and redirect closed streams to /dev/null."""
     # Only the main thread may set handlers; elsewhere the caller's own are the right ones.
     with contextlib.suppress(ValueError):
         if signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:
@@ -110,7 +110,7 @@ def _interrupt(_signal: int, _frame: Any) -> None:
 
 
 def _flush() -> None:
-    """Write out what is left; a reader that went away (`| head`) changes no verdict."""
+    """Flush stdout. A closed pipe (`| head`) must not change the exit code."""
     try:
         sys.stdout.flush()
     except BrokenPipeError:
@@ -118,13 +118,13 @@ def _flush() -> None:
 
 
 def _discard_output() -> None:
-    """Let what is still buffered go nowhere, so that the interpreter's own flush at exit can't fail."""
+    """Redirect stdout to /dev/null, so that the interpreter's flush at exit can't fail."""
     with contextlib.suppress(OSError, ValueError):
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
 def _say(sentence: str, code: int, *, json_output: bool) -> None:
-    """Say why a command failed: to people, and with --json in place of the verdict as well."""
+    """Print an error to stderr, and with --json also to stdout in place of the verdict."""
     with contextlib.suppress(OSError, ValueError):
         print(f"splitbrain: {sentence}", file=sys.stderr)  # noqa: T201  the one place that ends a command
     if json_output:

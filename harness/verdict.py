@@ -1,8 +1,8 @@
-"""The verdict: what a command found out about a history or a run, as one object.
+"""`Verdict`: the result of checking a history or a run.
 
-Every verdict is made by `conclude`, so all follow the same rules: invalid outranks unknown outranks valid,
-a failed gate turns valid into unknown and never hides invalid, and a missed requirement leaves a valid run
-valid but changes the exit code. Its JSON form is what `--json` prints and what `verdict.json` holds.
+Every verdict is made by `conclude`, so all follow the same rules. Invalid outranks unknown, which outranks
+valid. A failed sanity check turns valid into unknown and never hides invalid. A missed requirement leaves a
+run valid but changes the exit code. The JSON form is what `--json` prints and what `verdict.json` holds.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ KINDS = {
     "SMS": "state-machine safety",
     "VALIDITY": "a value was chosen that was never proposed",
 }
-"""The kinds of violations in words. A promise of a user's own may have others."""
+"""Descriptions of the kinds of violations. User-defined promises may add other kinds."""
 
 
 def kind_in_words(kind: str, summary: str = "") -> str:
@@ -75,12 +75,12 @@ GATES = {
     "seeded-bug-found": "the bug that was seeded was found",
     "files-complete": "the files of the run are as it left them",
 }
-"""What each gate asks that a run may be called valid."""
+"""The condition of each sanity check. All must hold for a run to be valid."""
 
 
 @dataclass(frozen=True)
 class Gate:
-    """Something that must have happened in a run before "valid" means anything; `observed` is JSON."""
+    """A sanity check: a condition without which "valid" would be vacuous. `observed` is JSON."""
 
     gate: str
     held: bool
@@ -123,7 +123,7 @@ class Verdict:
     context: Mapping[str, Any] | None = None
     """Where and when the evidence was observed, and the faults of the run (`runner/context.py`)."""
     error: str | None = None
-    """What kept a command from a verdict: "usage", "harness" or "undecided"."""
+    """Why the command reached no verdict: "usage", "harness" or "undecided"."""
     history: History | None = field(default=None, repr=False, compare=False)
     """The history as it was read, after `check` of a single one. It is not part of the JSON."""
 
@@ -188,7 +188,7 @@ def exit_code(document: Mapping[str, Any]) -> int:
 
 
 def failed(sentence: str, code: int, file: str | None = None) -> Verdict:
-    """Return what stands in place of a verdict where a command ended without one, with that exit code."""
+    """Return the placeholder verdict for a command that failed with this message and exit code."""
     error = {USAGE: "usage", HARNESS: "harness"}.get(code, "undecided")
     return Verdict(valid="unknown", reason=sentence, error=error, file=file)
 
@@ -202,10 +202,10 @@ def conclude(
     not_promised: str = "",
     **more: Any,
 ) -> Verdict:
-    """Make a verdict of what the checkers said; `more` are further fields of `Verdict`.
+    """Combine the checkers' results into a verdict. `more` are further fields of `Verdict`.
 
-    `cut_short` is a sentence about a run that did not go to its end, `not_promised` one about faults that
-    the system doesn't promise to survive.
+    `cut_short` is a sentence about a run that ended early, `not_promised` one about faults that the system
+    doesn't promise to survive.
     """
     valid = worst([check.valid for check in checks])
     if valid is True and not all(gate.held for gate in gates):
@@ -226,7 +226,7 @@ def _reason(
     valid: Valid, checks: Sequence[CheckResult], gates: Sequence[Gate], requirements: Sequence[Requirement]
 ) -> str:
     if valid is True:
-        # Several promises may be kept for the same reason, which is told once.
+        # Several promises may give the same reason. Report it once.
         kept = " ".join(dict.fromkeys(check.reason for check in checks))
         missed = ", ".join(each.requirement for each in requirements if not each.held)
         return f"The run did not reach {missed}. All else is valid: {kept}" if missed else kept

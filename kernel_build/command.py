@@ -1,7 +1,7 @@
-"""The step of setuptools that compiles the kernels: in parallel, and none of them twice.
+"""The setuptools command that compiles the kernels, in parallel and with a cache.
 
-Built modules are kept by a hash of all that goes into them, in `build/kernels` or in the directory that
-SPLITBRAIN_BUILD_CACHE names. Where no C compiler works the package is built without them.
+Built modules are cached by a hash of all their inputs, in `build/kernels` or in the directory that
+SPLITBRAIN_BUILD_CACHE names. Without a working C compiler the package is built without them.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 FLAGS = ["-O2", "-g0", "-fwrapv", "-w"]
-"""Hash functions count on arithmetic that wraps around."""
+"""The hash functions rely on wrapping arithmetic."""
 
 
 class Kernels(Extension):

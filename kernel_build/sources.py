@@ -21,7 +21,7 @@ _KERNEL = re.compile(r"^@kernel\ndef (\w+)", re.MULTILINE)
 
 
 class Tree:
-    """The source tree; `folders` says where each top package is."""
+    """The source tree. `folders` maps each top-level package to its directory."""
 
     def __init__(self, folders: Mapping[str, Path]) -> None:
         self._folders = folders
@@ -44,7 +44,7 @@ class Tree:
         return found
 
     def value(self, module: str, name: str) -> Any:
-        """Return what a name means in a module, or None if the module doesn't define it."""
+        """Return the value of a name in a module, or None if the module doesn't define it."""
         if module == RUNTIME:
             return getattr(self.runtime, name)
         if not module.startswith("splitbrain"):

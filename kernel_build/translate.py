@@ -35,7 +35,7 @@ _COLUMNS = "splitbrain.histories.columns"
 _MAKERS = ("zeros", "filled", "shorter")
 """The functions of that module that return a column, and that the prelude has too."""
 _FAILED = "-9223372036854775807LL"
-"""What a function returns with an exception. If it returns this without one, that only costs time."""
+"""The return value that signals an exception. Returning it legitimately only costs an extra check."""
 _ALLOWED = (
     *(ast.If, ast.While, ast.For, ast.Break, ast.Continue, ast.Return, ast.Assign, ast.AugAssign, ast.Expr),
     *(ast.BoolOp, ast.BinOp, ast.UnaryOp, ast.IfExp, ast.Compare, ast.Call, ast.Tuple, ast.Subscript),
@@ -63,7 +63,7 @@ def translate(tree: Tree, kernels: Sequence[Callable[..., Any]]) -> str:
 
 
 def _results(count: int) -> str:
-    """Return where a tuple is handed over. Returned by value, it could not signal an exception."""
+    """Return the slots that pass a tuple result. Returned by value, it could not signal an exception."""
     return ", ".join(f"results[{place}]" for place in range(count))
 
 
@@ -117,7 +117,7 @@ class _Module:
         return f"from_{kind}({value})" if kind in BUFFERS else value
 
     def empty(self, kind: str) -> str:
-        """Return what a variable begins with, so that none points anywhere."""
+        """Return a variable's initial value, so that no pointer is uninitialised."""
         if kind in self.fields:
             return f"{kind}({', '.join(map(self.empty, self.fields[kind].values()))})"
         return f"{kind}(NULL, 0)" if kind in BUFFERS else "0"
@@ -214,7 +214,7 @@ class _Function(ast.NodeTransformer):
                 read = read or any(isinstance(each, ast.Subscript) for each in ast.walk(operand))
 
     def _writes(self, node: ast.AST) -> bool:
-        """Tell whether something may change a column."""
+        """Return whether a node may write to a column."""
         for each in ast.walk(node):
             if isinstance(each, ast.Subscript) and isinstance(each.ctx, ast.Store):
                 return True
@@ -223,7 +223,7 @@ class _Function(ast.NodeTransformer):
         return False
 
     def _loops(self, node: ast.AST) -> bool:
-        """Tell whether something has a loop, or calls what has one."""
+        """Return whether a node contains a loop, directly or through calls."""
         return any(
             isinstance(each, (ast.For, ast.While))
             or (isinstance(each, ast.Call) and (called := self._called(each)) is not None and called.loops)
@@ -231,7 +231,7 @@ class _Function(ast.NodeTransformer):
         )
 
     def _turn(self, loop: ast.For | ast.While) -> ast.stmt:
-        """Return what counts a turn of a loop. An innermost loop counts in a register, which costs less."""
+        """Return the statement that counts an iteration. Innermost loops use a cheaper local counter."""
         inner = [*loop.body, *([loop.test] if isinstance(loop, ast.While) else [])]
         return ast.Expr(
             ast.Name("turn()" if any(map(self._loops, inner)) else "SMALL_TURN(small_turns, turn)")
@@ -267,7 +267,7 @@ class _Function(ast.NodeTransformer):
         return self._named(node)
 
     def _named(self, node: ast.expr) -> str:
-        """Return the text of what is used twice, or by its address."""
+        """Return the code of an expression that is evaluated twice or passed by address."""
         if any(isinstance(each, ast.Call) for each in ast.walk(node)):
             self._refuse(node, "must be assigned to a variable first")
         return self._text(node)

@@ -1,4 +1,4 @@
-"""From a history to its verdict. Every command and function that checks a history goes through here.
+"""The pipeline from a history to its verdict, used by every command and function that checks a history.
 
     options.py        what the caller can state, and how that is stored
     loading.py        a path or entries -> History

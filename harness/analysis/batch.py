@@ -1,4 +1,4 @@
-"""Many histories at once: which files a folder or a pattern stands for, and their verdicts from all cores.
+"""Batch checking: expands folders and patterns into history files, and checks them in parallel.
 
 Each worker is forked from this process after the checkers are loaded. If the system kills a worker, usually
 for its memory, only the file that it was checking has no verdict.
@@ -32,9 +32,9 @@ if TYPE_CHECKING:
 ENDINGS = (".jsonl", ".json", ".edn", ".csv", ".log", ".txt")
 """In a folder, files with these endings may be histories. Reading them shows which are."""
 WORTH_SHARING = 2_000_000
-"""Bytes of histories from which on other cores help; they take a tenth of a second each to start."""
+"""Total size in bytes from which workers pay off. Each takes 0.1 s to start."""
 ALONE = 1.0
-"""Less than that is checked in this process for so many seconds. What is left then is shared as well."""
+"""Seconds for which a smaller batch is checked in this process before workers take the rest."""
 KILLED = (
     "The process that checked the file was ended by the system, probably for its memory;"
     " with --max-memory a check ends in time."
@@ -67,10 +67,10 @@ def check_all(
 
 
 def find_histories(paths: Sequence[Path]) -> Batch:
-    """Return what paths stand for: files, runs, directories of other tests, all in a folder, patterns.
+    """Expand files, runs, other tools' directories, folders and patterns into the paths to check.
 
     Raises:
-        UsageError: a folder holds nothing that could be a history, or a pattern fits nothing.
+        UsageError: a folder has no possible history, or a pattern matches nothing.
     """
     chosen: list[Path] = []
     found: set[Path] = set()
@@ -98,7 +98,7 @@ def _inside(folder: Path) -> Iterator[Path]:
             continue
         if path.is_dir():
             if path.is_symlink():
-                continue  # Jepsen's `latest` is a test that is there by its own name as well
+                continue  # Jepsen's `latest` links to a test that is also listed by name
             if is_run(path) or holds_history(path):
                 yield path
             else:
@@ -169,7 +169,7 @@ class _Checks(NamedTuple):
         return self.check
 
     def check(self, number: int) -> Verdict | None:
-        """Check one file. Whatever goes wrong with it, the others still get their verdicts."""
+        """Check one file. An error becomes its verdict, so that the other files are still checked."""
         path = self.batch.paths[number]
         try:
             verdict = check_source(path, self.options, self.watch)

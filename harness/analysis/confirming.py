@@ -23,11 +23,11 @@ if TYPE_CHECKING:
 ABSENT = re.compile(
     r"not.?(found|exist)|no.?such|no.?rows|missing|absent|KeyError|NoNode|\bnil\b|\b404\b", re.IGNORECASE
 )
-"""Errors by which a store may say that a key has no value."""
+"""Errors that a store may return for a missing key."""
 
 
 def confirm(valid: CheckResult, case: Case) -> tuple[CheckResult, History]:
-    """Return the verdict on a history that is valid as it was read, and the history that it is about."""
+    """Confirm or withdraw a valid verdict. Returns the result and the history that it refers to."""
     history, result = case.history, valid
     if case.options.order is None and TIED in history.notes:
         from .interpretations.ties import keep_client_order  # noqa: PLC0415  only for such files
@@ -43,7 +43,7 @@ def _doubt(case: Case) -> str:
     history = case.history
     if doubt := next((each for each in history.notes if isinstance(each, Doubt)), ""):
         return doubt
-    if case.options.null is not None or is_from_jepsen(history):  # Jepsen's clients say fail on purpose
+    if case.options.null is not None or is_from_jepsen(history):  # Jepsen's clients log fail on purpose
         return ""
     absent = {
         index: error

@@ -33,10 +33,9 @@ class Case(NamedTuple):
     options: CheckOptions
     budget: Budget
     initial: InitialState | None = None
-    """Takes the place of the initial state in the options."""
+    """Overrides the initial state in the options."""
 
     def at_level(self, consistency: str) -> Case:
-        """Return the same case with another consistency level."""
         return self._replace(options=replace(self.options, consistency=consistency))
 
 
@@ -63,7 +62,7 @@ def choose_model(history: History, options: CheckOptions, budget: Budget) -> tup
 
 
 def answering_for(model: Model) -> AbstractContextManager[None]:
-    """Turn what anyone's own model raises into a sentence with its file and line."""
+    """Report exceptions of a user-defined model as an error message with file and line."""
     if type(model) in BUILT_IN:
         return nullcontext()
     from ..plugins import registry  # noqa: PLC0415  as above

@@ -39,11 +39,11 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import Valid, Violation
 
 PAUSE = 0.2
-"""Seconds between two looks for new lines, when there were none."""
+"""Seconds between polls while there are no new lines."""
 LOOK_EVERY = 1.0
-"""Seconds between two looks for a violation."""
+"""Seconds between checks for a violation."""
 ENOUGH = 200
-"""So many lines show the model. With fewer, it is guessed again for each look."""
+"""Lines needed to fix the model. With fewer, it is guessed again for each check."""
 HEAD = 20_000
 CHUNK = 1 << 20
 WITHOUT_FOLLOW = "check the file without --follow"
@@ -92,7 +92,7 @@ class _Following:
         self._count = 0
         self._latest = float("-inf")
         self._latest_before: dict[Any, float] = {}
-        """For each open operation, the latest time at which an earlier line had invoked one."""
+        """For each open operation, the latest invocation time on any earlier line."""
         self._is_reversed = False
 
     def verdict(self) -> Verdict:
@@ -134,11 +134,11 @@ class _Following:
         )
 
     def _until_violation(self) -> Violation | None:
-        """Read and look until there is a violation, or nothing more to come."""
+        """Read and check until there is a violation or the input ends."""
         due, looked_at = monotonic(), 0
         try:
             for lines in self._lines():
-                # The head gets a look of its own, so that a violation in it is judged as `check` would.
+                # The head is checked separately, so that a violation in it is judged as `check` would.
                 room = max(0, HEAD - self._count)
                 for part in (lines[:room], lines[room:]):
                     self._add(part)
@@ -164,7 +164,7 @@ class _Following:
             self._note_time(line)
 
     def _note_time(self, line: dict[str, Any]) -> None:
-        """Notice an operation that ended before one began that the lines put first."""
+        """Detect an operation that ended before the start of one on an earlier line."""
         time, process = line.get("time"), line.get("process")
         if isinstance(time, int | float) and isinstance(process, int):
             if line.get("type") == "invoke":
@@ -187,7 +187,7 @@ class _Following:
         return (self._stream or self._stream_of_head()).look(timeout=self._options.timeout)
 
     def _lines(self) -> Iterator[list[dict[str, Any]]]:
-        """Yield the lines that came since the last time, if only none, until no more can come."""
+        """Yield batches of new lines, possibly empty, until the input ends."""
         number, rest = 0, b""
         with self._path.open("rb", buffering=0) as file:
             grows = stat.S_ISREG(self._path.stat().st_mode)

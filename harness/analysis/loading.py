@@ -98,11 +98,7 @@ def _data_types(options: CheckOptions) -> list[tuple[str, ...]]:
 
 
 def _refuse_missing_keys(history: History) -> None:
-    """Refuse a history in which an operation has no key that another one like it has.
-
-    Raises:
-        HistoryError: it names both lines.
-    """
+    """Raise `HistoryError` if one operation lacks a key and a similar one has a key."""
     if None not in history.keys or not history.keyed:
         return
     without = history.keys.index(None)
@@ -122,7 +118,7 @@ def _refuse_missing_keys(history: History) -> None:
 
 
 def _placed(history: History, index: int) -> str:
-    """Return the name of an operation and where it stands."""
+    """Describe an operation by its function and its line or position."""
     position, name = history.invoke[index], history.functions[history.f[index]]
     return (
         f"{name} of position {position}"

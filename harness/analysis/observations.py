@@ -1,7 +1,7 @@
-"""Whether a history without a violation tested anything.
+"""Detects vacuous histories, which have no violation only because they tested nothing.
 
-Any order explains writes that nobody read, and reads of a store that no write reached. Such a history is
-undecided, not valid. If only some other kind of operation never succeeded, the verdict stands and says so.
+Any order explains writes that were never read, and reads of a store that no write reached. Such a history is
+undecided, not valid. If only some other kind of operation never succeeded, the verdict stands with a remark.
 
 Two histories in which no read was tried stay valid, with a remark: a single operation, which is how people
 try out a format, and Jepsen's counter test, whose own checker passes it.
@@ -104,7 +104,7 @@ def _changes(history: History, index: int) -> bool:
 
 
 def _is_never_changed(history: History, initial: Any) -> bool:
-    """Tell whether changes were tried, and none was acknowledged or seen by a read."""
+    """Return whether changes were tried, and none was acknowledged or seen by a read."""
 
     def any_change(status: int) -> bool:
         indices = _with_status(history, status)

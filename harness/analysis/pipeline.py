@@ -41,7 +41,7 @@ ADVICE = {
     "memory of this machine": "A machine with more memory may help, or fewer operations that never returned.",
     "nothing was tested": "Check that completed operations have the type ok, and not fail or info.",
 }
-"""What may help, by the words in the reason why a history was not decided."""
+"""Advice for an undecided history, keyed by a phrase in the reason."""
 EMPTY_STRINGS = 'Keys without a value were read as "", so every key was taken to begin as the empty string.'
 
 
@@ -139,7 +139,7 @@ def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
 
 
 def _with_defaults(history: History, model: Model, options: CheckOptions) -> tuple[CheckOptions, list[str]]:
-    """Fill in the options that the file leaves no doubt about, and say so."""
+    """Fill in the options that the file clearly implies, with a remark for each."""
     remarks = []
     if model.name == "kv" and not options.states_initial:
         from .interpretations.values import begins_with_empty_strings  # noqa: PLC0415  only for this model
@@ -151,7 +151,7 @@ def _with_defaults(history: History, model: Model, options: CheckOptions) -> tup
 
 
 def _completed(result: CheckResult, options: CheckOptions) -> CheckResult:
-    """Add advice to an unknown verdict, and to a certificate how its history was read."""
+    """Add advice to an unknown verdict, and the reading options to a certificate."""
     if result.valid == "unknown":
         advice = next((sentence for words, sentence in ADVICE.items() if words in result.reason), "")
         return replace(result, reason=f"{result.reason} {advice}".rstrip())

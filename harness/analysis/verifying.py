@@ -38,12 +38,14 @@ if TYPE_CHECKING:
     from .loading import HistorySource
 
 ASSUMPTIONS = ("model", "initial", "nil_reads", "failed_cas", "keyed", "reading", "assume")
-"""What a certificate of linearizability takes for granted."""
+"""The assumptions in a certificate of linearizability."""
 SPARE_BYTES = 1 << 20
-"""A certificate names operations and values of its history, so it is hardly ever larger. This much more is
-allowed, so that no certificate takes much more memory to read than its history."""
+"""A certificate may have twice the size of its history plus this many bytes.
+
+It cites the history's operations and values, so it is rarely larger. The limit bounds the memory to read it.
+"""
 UNKNOWN_BYTES = 1 << 27
-"""For the size of a history that is no file, such as a pipe."""
+"""The assumed size of a history that is not a regular file, such as a pipe."""
 OF_LINEARIZABILITY = ("linearizations", "refutation", "prices")
 OF_VALID = ("linearizations", "commit-order", "workload-valid")
 
@@ -72,7 +74,7 @@ def verify(
     path = path_of(history)
     if isinstance(certificate, str | os.PathLike):
         certificate = read_certificate(Path(certificate), path or Path(os.devnull))
-    document: Any = certificate  # the verifier says what is wrong with one that is no object
+    document: Any = certificate  # the verifier reports a certificate that is not an object
     if document is None:
         where = "not every verdict has one, and those of a run are in its `checks`"
         return Verification(holds=False, reason=f"There is no certificate to check: {where}.")
@@ -186,7 +188,7 @@ def _recorded(run: RunDirectory) -> dict[str, Any]:
 
     record = read_record(run)
     recorded = {"model": record.model, "nil_reads": "exact", "failed_cas": "ignored"}
-    # The record may name anybody's code, which `verify` must not run. Of our own models we know the rest.
+    # The record may name user code, which `verify` must not run, so only built-in models are used.
     for model in BUILT_IN:
         if model.name == record.model:
             initial = model.initial if record.initial is None else record.initial

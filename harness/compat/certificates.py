@@ -1,4 +1,4 @@
-"""Certificates of liveness and of Raft's invariants as the first release wrote them."""
+"""Migrates the first release's certificates of liveness and of Raft's invariants."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ FIELDS = {"stall": {"calm": "span"}, "progress": {"calms": "spans"}}
 
 
 def current_certificate(certificate: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return a certificate, of which nothing is known but that it is JSON, with today's names."""
+    """Return a certificate with the current field names. The input is unvalidated JSON."""
     kind = certificate.get("kind")
     if kind == "invariants-held" and certificate.get("checker") == "raft-invariants":
         return {**certificate, "checker": "raft", "leaders": _terms(certificate.get("leaders"))}
@@ -32,5 +32,5 @@ def _terms(leaders: Any) -> Any:
 
 
 def versioned(certificate: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a certificate as it is stored."""
+    """Add the format version to a certificate for storage."""
     return {"version": VERSION, **certificate}

@@ -1,6 +1,6 @@
-"""IDs of findings as 01f1afb wrote them, which ended in the kinds of faults that the failure needed.
+"""Migrates finding IDs of release 01f1afb, which ended in the kinds of faults that the failure needed.
 
-`raft-lc-3f9a2c-crash` and `raft-lc-3f9a2c-network` both stand for today's `raft-lc-3f9a2c`.
+`raft-lc-3f9a2c-crash` and `raft-lc-3f9a2c-network` both become `raft-lc-3f9a2c`.
 """
 
 from __future__ import annotations

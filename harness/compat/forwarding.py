@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class OldFormWarning(DeprecationWarning):
-    """Something of an earlier release was used. It goes on working; the message names what replaces it."""
+    """A deprecated API was used. It still works; the message names its replacement."""
 
 
 def deprecated(old: str, new: str, stacklevel: int = 3) -> None:
@@ -74,7 +74,7 @@ class _Finder:
 
 
 class _Loader:
-    """Loads a module as its own loader does, if it still has one, and then adds what it used to have."""
+    """Wraps a module's own loader, if it still exists, and adds the module's old names."""
 
     def __init__(self, own: Any) -> None:
         self._own = own
@@ -124,7 +124,7 @@ def _homes(module: str) -> tuple[str, ...] | None:
 
 
 def on_subclass(base: Any, amend: Any) -> None:
-    """Have `amend` called with each further subclass."""
+    """Call `amend` with each subclass of `base` that is defined from now on."""
     before = vars(base).get("__init_subclass__")
 
     def hook(cls: Any, /, **options: Any) -> None:
@@ -151,7 +151,7 @@ def _alias_methods(base: Any, renamed: Mapping[str, str]) -> None:
 
 
 def _alias_fields(cls: Any, renamed: Mapping[str, str]) -> None:
-    """Let a class answer to the old names of its fields, as attributes and as arguments."""
+    """Make a class accept the old names of its fields, as attributes and as arguments."""
     for old, new in renamed.items():
         setattr(cls, old, property(attrgetter(new)))
     method = "__new__" if issubclass(cls, tuple) else "__init__"

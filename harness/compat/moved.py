@@ -40,7 +40,7 @@ MODULES: dict[str, tuple[str, ...]] = {
     "splitbrain.checkers.linearizability.fast.registers_numpy.to_lists": _REGISTERS,
     "splitbrain.checkers.linearizability.fast.registers_numpy.zones": _REGISTERS,
 }
-"""A module that is gone, and the modules in which its names are looked for, in this order."""
+"""For each removed module, the modules that are searched for its names, in order."""
 
 NAMES: dict[str, dict[str, str]] = {
     "splitbrain.explore.explore": {"Campaign": "splitbrain.search.tally:SearchResult"},
@@ -52,9 +52,9 @@ NAMES: dict[str, dict[str, str]] = {
     "splitbrain.cli.deciding": {"Asked": "splitbrain.analysis.options:CheckOptions"},
     "splitbrain.histories.text_numbers": {"are_numbers_told_as_text": f"{_VALUES}:are_numbers_text"},
 }
-"""By module, whether it is gone or not: a name that it had, and what stands for it, as "module:name"."""
+"""By module, existing or removed: each old name and its replacement as "module:name"."""
 
-# What was moved between the first release and the second.
+# Moves between the first and the second release.
 
 _KINDS, _OLD_NAMES = "splitbrain.faults.kinds", "splitbrain.compat.old_names"
 
@@ -98,7 +98,7 @@ NAMES |= {
     },
 }
 
-# What was moved or renamed after 01f1afb. Names are relative to `splitbrain`.
+# Moves and renames after release 01f1afb. Names are relative to `splitbrain`.
 
 _MOVED_MODULES = {
     "adversary_actions": "support.adversary_actions",
@@ -233,7 +233,7 @@ INSTEAD = {
     "splitbrain.compat.old_systems:TIMEOUT": "0",
     "splitbrain.compat.old_systems:mutated": "splitbrain.systems.system.node_classes",
 }
-"""What a warning recommends where the forwarded name is itself only kept for old programs."""
+"""The replacement that a warning recommends if the forwarded name is itself deprecated."""
 
 AMENDED = {
     "splitbrain.checkers.models.base": "models",
@@ -255,4 +255,4 @@ METHODS = (
     *("counters", "grow-sets", "mutexes", "priority-queues", "queues"),
     *("sets", "stacks", "unordered-queues", "zones"),
 )
-"""Values of `--method` that `fast` stands for."""
+"""Old values of `--method` that `fast` replaces."""

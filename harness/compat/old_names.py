@@ -1,4 +1,4 @@
-"""Small functions and constants of the first release that nothing replaces one to one."""
+"""Small functions and constants of the first release that have no direct replacement."""
 
 from __future__ import annotations
 

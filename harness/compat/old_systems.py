@@ -1,6 +1,6 @@
-"""Systems, seeded bugs and checkers of notes as the first release described them.
+"""Adapters for the first release's API for systems, seeded bugs and checkers of notes.
 
-A system had one `node` class and a number of `nodes` where it has roles now, and `roles` told who leads.
+A system had one `node` class and a number of `nodes` instead of roles, and `roles` identified the leader.
 Checkers of notes were named in `invariants` and returned a whole result; they are promises now.
 """
 
@@ -84,7 +84,7 @@ class System(current.System):
 
 
 def add_old_attributes(system: Any) -> None:
-    """Give one of our systems the attributes that it had."""
+    """Add the first release's attributes to a built-in system."""
     role = system.roles[ROLE]
     system.node, system.nodes, system.smallest = role.node, role.count, role.least
     system.availability = "majority" if role.count > 1 else "all"
@@ -126,12 +126,12 @@ def mutated(system: type[current.System], names: tuple[str, ...]) -> type[BaseNo
 
 
 def as_promise(checker: Any) -> Any:
-    """Return the promise that stands for a checker of notes; any other class as it is."""
+    """Wrap a checker of notes in a promise. Other classes are returned unchanged."""
     ours = any(base.__module__.startswith("splitbrain.") for base in checker.__mro__)
     if ours or not hasattr(checker, "name") or not callable(getattr(checker, "check", None)):
         return checker
     if "run" in inspect.signature(checker.check).parameters:
-        return checker  # a promise that lacks its base class, and is told so
+        return checker  # a promise without its base class, which is reported later
     deprecated(f"The checker of notes {checker.__qualname__}", "a subclass of splitbrain.systems.Promise")
     attributes = {
         "__module__": checker.__module__,

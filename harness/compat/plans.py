@@ -1,4 +1,4 @@
-"""Fault plans of version 1, whose triggers waited for notes and whose entries needed no `id`."""
+"""Migrates fault plans of version 1, whose triggers waited for notes and whose entries needed no `id`."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from .versions import version_of
 
 VERSION = 2
 KV_NOTES = {"answered": "answer", "appended": "persist"}
-"""The notes that the system kv no longer makes, and the effects that they stood right behind."""
+"""Notes that the system kv no longer emits, and the effects that they directly followed."""
 
 
 def current_plan(document: Any, what: object, system: str = "") -> Any:
-    """Return the JSON of a plan for that system in today's version. What is malformed stays so.
+    """Migrate the JSON of a plan for `system` to the current version. Malformed parts are kept.
 
     Raises:
         UsageError: its version is unknown.

@@ -1,7 +1,7 @@
-"""Replay files of earlier versions.
+"""Migrates replay files of earlier versions.
 
-Version 2 has no `scenario`. Version 1 has no `effects` either, and its case has a number of nodes where there
-are members now.
+Version 2 has no `scenario`. Version 1 has no `effects` either, and its case has a number of nodes instead of
+members.
 """
 
 from __future__ import annotations

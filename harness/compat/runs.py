@@ -1,7 +1,7 @@
-"""Runs of the first release, which had no `run.json`.
+"""Reads run directories of the first release, which had no `run.json`.
 
 Its contents were spread over `test.json`, `plan.json`, `outcome.json` and, for a simulated run, `case.json`.
-Notes were in `events.jsonl`. No file had a digest, so an edit of such a run can't be noticed.
+Notes were in `events.jsonl`. No file had a digest, so edits of such a run can't be detected.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ FAULT = ("id", "fault", "nodes", "triggered", "began", "ended", "cleared", "evid
 
 
 def is_old_run(path: Path) -> bool:
-    """Tell whether a directory is a run of the first release."""
+    """Return whether a directory is a run of the first release."""
     return (path / TEST).is_file() and (path / "nodes").is_dir() and not (path / "run.json").exists()
 
 
@@ -93,7 +93,7 @@ def _first_note_time(path: Path) -> int:
 
 
 def current_notes(path: Path, system: str, notes: dict[str, list[NodeNote]]) -> dict[str, list[NodeNote]]:
-    """Return the notes of any run under today's names: kv said `appended` for a write, and says `applied`."""
+    """Return a run's notes with current names: kv's `appended` is now `applied`."""
     if system != "kv" or not is_old_run(path):
         return notes
     return {

@@ -37,7 +37,7 @@ VERSIONS = 13
 
 
 def _parameters(cls: type, method: str) -> int:
-    """Return how many arguments beside `self` a method needs that the class defines itself."""
+    """Count the required arguments, other than `self`, of a method that the class itself defines."""
     function = vars(cls).get(method)
     code = getattr(function, "__code__", None)
     return 0 if code is None else code.co_argcount - 1 - len(getattr(function, "__defaults__", None) or ())
@@ -63,7 +63,7 @@ def _also_takes(cls: Any, method: str, is_old: Any, old_form: Any, instead: str)
 
 
 def _begins_with_nodes(arguments: Any, named: Any) -> bool:
-    """Tell whether a call has the names of nodes where a `Cluster` belongs."""
+    """Return whether a call has the names of nodes where a `Cluster` belongs."""
     return type(arguments[0]) in (tuple, list) if arguments else "nodes" in named and "cluster" not in named
 
 
@@ -74,7 +74,7 @@ def _cluster(nodes: Any, roles: Any) -> Any:
 
 
 def history(module: Any) -> None:
-    """A history had no versions. They are a mapping, and the names of its functions never are."""
+    """Accept `History(...)` without `versions`. That argument is a mapping, and `functions` never is."""
 
     def is_old(arguments: Any, _named: Any) -> bool:
         return len(arguments) > VERSIONS and not isinstance(arguments[VERSIONS], Mapping)
@@ -86,7 +86,7 @@ def history(module: Any) -> None:
 
 
 def models(module: Any) -> None:
-    """A model named its data type, and so its fast algorithm. A subclass with other rules named another."""
+    """Support `Model.discipline`, which named a model's data type and thereby its fast algorithm."""
 
     def name(cls: Any) -> None:
         if cls.__module__.startswith("splitbrain.") and cls.__name__ in DISCIPLINES:
@@ -100,7 +100,7 @@ def models(module: Any) -> None:
 
 
 def contract(module: Any) -> None:
-    """A node was built from its name, its peers and its settings, and its records were values, not text."""
+    """Support `Node(name, peers, settings)`, and records that are values instead of text."""
     node, member = module.BaseNode, module.Member
     build = node.__init__
 
@@ -158,7 +158,7 @@ def _old_records(module: Any) -> None:
 
 
 def client(module: Any) -> None:
-    """A session always sent the requests of a key-value store."""
+    """Default `SessionClient` to key-value requests, which it always used to send."""
     build = module.SessionClient.__init__
 
     def build_either(  # noqa: PLR0917  as the class
@@ -171,7 +171,7 @@ def client(module: Any) -> None:
 
 
 def reference_system(module: Any) -> None:
-    """Subclasses of these systems set `node` and the like. Ignoring that would test our node, not theirs."""
+    """Honour `node` and similar attributes in subclasses, or the built-in node would be tested instead."""
     old_systems = import_module(f"{__package__}.old_systems")
     system = vars(module).get("RaftSystem") or module.KvSystem
     old_systems.add_old_attributes(system)
@@ -179,7 +179,7 @@ def reference_system(module: Any) -> None:
 
 
 def faults(module: Any) -> None:
-    """A fault counted the nodes that it cost, checked its own parameters and named its backends."""
+    """Support faults that count lost nodes, check their own parameters and name their backends."""
     draw, build, check_usable = module.Draw.__new__, module.Injection.__init__, module.check_usable
     # Unlike the tuple itself, an instance of a subclass can have a further attribute.
     counted = type("Draw", (module.Draw,), {"__reduce__": lambda each: (module.Draw, (*each, each.lost))})
@@ -188,7 +188,7 @@ def faults(module: Any) -> None:
         if not lost:
             return draw(cls, target, parameters)
         drawn = draw(counted, target, parameters)
-        drawn.lost = lost  # only to be read: what a fault costs follows from its actions now
+        drawn.lost = lost  # informational: a fault's cost now follows from its actions
         return drawn
 
     def old_room(nodes: Any, roles: Any, spare: int, turn: int, clock_bound: float = 0.0) -> Any:
@@ -247,7 +247,7 @@ def _old_checks(fault: Any) -> None:
 
 
 def targets(module: Any) -> None:
-    """A view told who plays each role, and at which node a trigger fired."""
+    """Support the old `ClusterView`, with one node per role and the `noter` of a trigger."""
 
     def roles(view: Any) -> dict[str, str | None]:
         return {kind: next(iter(view.leading.get(kind, ())), None) for kind in view.cluster.leaders}

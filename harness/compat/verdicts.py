@@ -1,4 +1,4 @@
-"""Verdicts of the first release, which had other words for some gates and for the sensitivity."""
+"""Migrates verdicts of the first release, which named some sanity checks and the sensitivity differently."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ WORDS = {
     "ways": "by_kind",
     "unnoticed": "missed",
 }
-"""The fields of `coverage.vacuity`, and those of `sensitivity` for them."""
+"""The fields of `coverage.vacuity`, and their names in `sensitivity`."""
 EVIDENCE = {"story": "explanation", "calm": "span"}
 GATES = {
     "faults-bit": "faults-took-effect",

@@ -1,4 +1,4 @@
-"""Refuses a file that a newer splitbrain stored, so that it is not taken for a damaged or a false one."""
+"""Rejects files stored by a newer splitbrain, so that they are not mistaken for damaged or wrong ones."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from ..errors import UsageError
 
 
 class NewerVersionError(UsageError):
-    """A file that is not to be read, and not to be replaced either."""
+    """The file is from a newer release, and must be neither read nor overwritten."""
 
 
 def version_of(document: Any, newest: int, what: object) -> int:

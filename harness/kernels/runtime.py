@@ -54,7 +54,7 @@ def kernel(function: _Function) -> _Function:
 
 
 def is_compiled(function: Callable[..., Any]) -> bool:
-    """Tell whether a kernel runs as compiled code."""
+    """Return whether a kernel runs as compiled code."""
     return not _uncompiled.get() and _compiled(written(function)) is not None
 
 
@@ -149,5 +149,5 @@ def _warn_once() -> None:
     import logging  # noqa: PLC0415 - rarely needed, and slow to import
     import multiprocessing  # noqa: PLC0415 - as above
 
-    if multiprocessing.parent_process() is None:  # or each worker would say it
+    if multiprocessing.parent_process() is None:  # or each worker would warn
         logging.getLogger("splitbrain").warning(SLOWER)

@@ -1,4 +1,4 @@
-"""The initial state of a history's objects: as the caller states it, or as the reads show it.
+"""Determines the initial state of a history's objects, from the options or from the reads.
 
 A value that was read before anything could have written it was there initially. A key *shows* its initial
 value if an operation read or compared such a value. A key that shows two values is invalid under any initial
@@ -6,7 +6,7 @@ state, and then none is offered.
 
 Not every unexplained value was there initially. A store that mixes up its keys returns what was written to
 another key, and one that applies a refused write returns its value. So where no value is written twice, a
-value that some client had already asked to write is not taken for an initial one.
+value that a client had already tried to write is not treated as initial.
 """
 
 from __future__ import annotations
@@ -34,18 +34,18 @@ if TYPE_CHECKING:
 _READS = frozenset({"read", "get"})
 _PAIR = 2
 LOOKED_AT = 20
-"""So many different answers of a key are looked at where operations do more than write a value."""
+"""Maximum distinct results examined per key when some operations do more than write a value."""
 _CELL_READS, _CELL_WRITES = frozenset({"r", "read"}), frozenset({"w", "write"})
 
 
 class InitialState(NamedTuple):
-    """What all keys held at first, and those that held something else; cells of transactions are keys."""
+    """The default initial value, and per-key exceptions. Cells of transactions count as keys."""
 
     initial: Any
     initials: tuple[tuple[Any, Any], ...] = ()
 
     def states(self, history: History, model: Model) -> InitialState:
-        """Return the same in the model's own terms: transactions begin with one state, of all cells."""
+        """Convert to the model's representation. Transactional models have one state for all cells."""
         if not _has_cells(model) or (isinstance(self.initial, dict) and not self.initials):
             return self
         if self.initial is None:
@@ -56,7 +56,7 @@ class InitialState(NamedTuple):
 
 
 class _Shown(NamedTuple):
-    """A value that a key began with, and when it was first known to have been read."""
+    """An initial value of a key, and the position at which its first read returned."""
 
     key: Any
     value: Any
@@ -103,10 +103,10 @@ def _known_key(history: History, named: Any) -> Any:
 def shown_state(
     history: History, model: Model, options: CheckOptions, budget: Budget, suspect: Any = None
 ) -> InitialState | None:
-    """Return what the objects held at first; None if they show nothing, or contradict every beginning.
+    """Infer the initial state from reads; None if they show none or contradict every initial state.
 
-    `suspect` is a key that contradicts itself if it began as usual. If it shows no other beginning, none of
-    the others is looked at.
+    `suspect` is a key that is invalid under the default initial state. If it shows no other initial value,
+    the other keys are skipped.
 
     Raises:
         BudgetExceeded: the time or the memory is spent.
@@ -141,7 +141,7 @@ def shown_state(
 
 
 def _shown(columns: Normalised, model: Model) -> list[_Shown] | None:
-    """Return what the keys began with that show it; None if one shows two values."""
+    """Return the initial values that keys show; None if a key shows two."""
     shown = []
     for calls in columns.keys:
         values = list(_shown_by(calls, columns.kinds, model))
@@ -160,7 +160,7 @@ def _alike(shown: Sequence[_Shown]) -> bool:
 
 
 def _shown_by(calls: Calls, kinds: Kinds, model: Model) -> Iterator[_Shown]:
-    """Yield what was read before any operation had begun that may have left it there."""
+    """Yield the values that were read before any operation that could have written them began."""
     written: dict[int, int] = {}
     others: dict[int, int] = {}
     for kind, invoke in zip(calls.kinds, calls.invokes, strict=True):
@@ -186,7 +186,7 @@ def _shown_by(calls: Calls, kinds: Kinds, model: Model) -> Iterator[_Shown]:
 
 
 class _Asked:
-    """What operations of any outcome asked to write."""
+    """The values of all attempted writes, regardless of outcome."""
 
     def __init__(self, history: History) -> None:
         self._first: dict[Hashable, int] = {}
@@ -199,12 +199,12 @@ class _Asked:
                 self._first.setdefault(written, invoke)
 
     def explains(self, shown: _Shown) -> bool:
-        """Tell whether a value is likelier to come from a write that should not have had this effect."""
+        """Return whether a value more likely comes from a misapplied write than from the initial state."""
         return not self._repeats and self._first.get(freeze(shown.value), FOREVER) < shown.returned
 
 
 def _of_lists(history: History) -> InitialState | None:
-    """Return what lists held: the elements that nobody appended, with which several reads all begin."""
+    """Infer initial lists: a common prefix of several reads that no transaction appended."""
     actions = [action for value in history.values for action in value or ()]
     appended = {freeze(action[1:]) for action in actions if action[0] == "append"}
     heads: dict[Any, list[list[Any]]] = {}
@@ -221,10 +221,10 @@ def _of_lists(history: History) -> InitialState | None:
 
 
 def _of_queues(history: History, *, keyed: bool) -> InitialState | None:
-    """Return what queues held: the elements that came out first and that nobody tried to enqueue."""
+    """Infer initial queues: the elements that were dequeued first and that no client enqueued."""
     known = {freeze(value) for value in (None, *history.values)}
     held: dict[int, list[Any]] = {}
-    past: set[tuple[int, int]] = set()  # queues, and processes that found nothing old in them any more
+    past: set[tuple[int, int]] = set()  # (queue, process) pairs past the initial elements
     for each in history:
         if each.f != "dequeue" or each.status != "ok":
             continue
@@ -241,7 +241,7 @@ def _of_queues(history: History, *, keyed: bool) -> InitialState | None:
 
 
 def _of_cells(history: History) -> InitialState | None:
-    """Return what the cells of transactions held: for each the value that was read before it was written."""
+    """Infer initial cells of transactions: the values that were read before they were written."""
     written: dict[Hashable, int] = {}
     repeats = False
     for invoke, value in zip(history.invoke, history.values, strict=True):
@@ -257,7 +257,7 @@ def _of_cells(history: History) -> InitialState | None:
         invoked = written.get(freeze((read.key, read.value)), FOREVER)
         if read.returned >= invoked:
             continue
-        # A value that was written later, and once, says that these lines are in no order of time.
+        # A value whose only write comes later means that the lines are not in time order.
         known = shown.setdefault(freeze(read.key), read)
         if freeze(known.value) != freeze(read.value) or (invoked != FOREVER and not repeats):
             return None

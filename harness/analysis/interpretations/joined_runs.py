@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import History
 
 FEWEST = 20
-"""Operations of a run that only a pause tells from another one."""
+"""Minimum operations in a run that is separated from another only by a pause."""
 
 
 def joined_runs(history: History, *, by_pauses: bool = True) -> list[History]:
@@ -36,13 +36,13 @@ def joined_runs(history: History, *, by_pauses: bool = True) -> list[History]:
 
 
 def _returned(history: History) -> int:
-    """Return the position at which the last answer came."""
+    """Return the position of the last ok completion."""
     ends = zip(history.complete, history.status, strict=True)
     return max((end for end, status in ends if status == OK), default=0)
 
 
 def _new_clocks(history: History) -> list[int]:
-    """Return the operations at which a process is back at times that it had left behind."""
+    """Return the operations at which a process's time stamps restart."""
     cuts, latest = [], dict[int, int]()
     first = last = history.time[0]
     for index, (process, time) in enumerate(zip(history.process, history.time, strict=True)):
@@ -56,7 +56,7 @@ def _new_clocks(history: History) -> list[int]:
 
 
 def _pauses(history: History) -> list[int]:
-    """Return the operations before which nothing happened for longer than all operations took together."""
+    """Return the operations that follow a pause longer than all operations together."""
     gaps, latest = [], history.time[0]
     for time, end, status in zip(history.time, history.end_time, history.status, strict=True):
         gaps.append(max(0, time - latest))
@@ -73,7 +73,7 @@ def _pauses(history: History) -> list[int]:
 
 
 def _part(history: History, begin: int, end: int) -> History:
-    """Return some operations that follow each other, at the positions where they are."""
+    """Return a slice of the history, keeping the original positions."""
     within = range(begin, end)
     columns = ("process", "f", "key", "status", "invoke", "complete", "time", "end_time", "values", "results")
     return replace(

@@ -33,7 +33,7 @@ JEPSEN_FORMATS = ("edn", "jepsen-log")
 
 
 def is_from_jepsen(history: History) -> bool:
-    """Tell whether one process recorded all clients, in the order of events and by one clock.
+    """Return whether one process recorded all clients, in the order of events and with one clock.
 
     Jepsen and Maelstrom do. A file in their format that lists one client after the other is not theirs.
     """
@@ -46,7 +46,7 @@ def _is_by_client(history: History) -> bool:
 
 
 def _starts_over(history: History) -> bool:
-    """Tell whether time stamps fall back by much of the whole time, as where another client's log begins."""
+    """Return whether time stamps jump back by over a tenth of their span, as between clients' logs."""
     time = history.time
     if len(time) < 2 or NO_TIME in time:
         return False
@@ -54,7 +54,7 @@ def _starts_over(history: History) -> bool:
 
 
 def is_out_of_order(history: History) -> bool:
-    """Tell whether every event has a time stamp, and some line has an earlier one than the line before."""
+    """Return whether every event has a time stamp, and some line has an earlier one than the line before."""
     if not len(history) or NO_TIME in history.time:
         return False
     last = max(chain(history.invoke, history.complete))
@@ -71,7 +71,7 @@ def is_out_of_order(history: History) -> bool:
 
 
 def needs_time_order(history: History) -> bool:
-    """Tell whether a history that is valid by its lines must also be checked by its time stamps.
+    """Return whether a history that is valid by its lines must also be checked by its time stamps.
 
     That is so if an operation ended before one began that the lines put first. A logger that only lags a
     little can't cause that.
@@ -85,7 +85,7 @@ def needs_time_order(history: History) -> bool:
 
 
 def are_joined_logs(history: History) -> bool:
-    """Tell whether the lines seem to be one client's log behind another's, and no time stamps say more.
+    """Return whether the lines seem to be one client's log behind another's, and no time stamps say more.
 
     If clients took turns at random, each of the N! / (n1! n2! ...) orders of their operations would be as
     likely, and only p! of them let each of the p clients finish before the next one begins.
@@ -112,7 +112,7 @@ def overlapping(history: History) -> History:
 
 
 def _writers(history: History) -> dict[tuple[int, Any], int | None]:
-    """Return the operation that wrote each key and value; None where several did."""
+    """Map each key and value to the operation that wrote it, or to None if several did."""
     writers: dict[tuple[int, Any], int | None] = {}
     for index, (key, f, value) in enumerate(zip(history.key, history.f, history.values, strict=True)):
         if value is not None:
@@ -123,7 +123,7 @@ def _writers(history: History) -> dict[tuple[int, Any], int | None]:
 
 
 def _client_goes_back(history: History) -> bool:
-    """Tell whether a client saw a value again after a newer one, although it was written only once."""
+    """Return whether a client saw a value again after a newer one, although it was written only once."""
     writers = _writers(history)
     seen: dict[tuple[int, int], dict[Any, None]] = {}
     for each in history:
@@ -157,10 +157,10 @@ def _early_reads(history: History) -> Iterator[tuple[int, int]]:
 
 
 def clocks_differ(history: History, initial: Collection[Any]) -> bool:
-    """Tell whether a read came too early with a value that can't be an initial one.
+    """Return whether a read ended before its write began, with a value that can't be initial.
 
-    `initial` are the values that are known to be. The first value that was read from a key may be one too.
-    No clock excuses a client that goes back to an older value.
+    `initial` lists the known initial values. The first value read from a key may be initial too. Clock
+    skew can't explain a client that goes back to an older value.
     """
     early = [index for index, _ in _early_reads(history)]
     if not early or _client_goes_back(history):

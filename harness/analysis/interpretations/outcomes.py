@@ -1,4 +1,4 @@
-"""Evidence that a file says `fail` where the outcome is unknown.
+"""Evidence that a file logs `fail` for operations whose outcome is unknown.
 
 `fail` means that nothing happened. Many clients log it for any error, even a timeout. A write that took
 effect then looks like a value that the system made up.

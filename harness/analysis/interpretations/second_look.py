@@ -35,14 +35,14 @@ if TYPE_CHECKING:
     from .initial_state import InitialState
 
 SECONDS, TIMES_FIRST, PER_OPERATION = 5.0, 2.0, 1e-4
-"""Second looks get 5 s, plus twice what the first check took, plus 0.1 ms an operation.
+"""Second looks get 5 s, plus twice the time of the first check, plus 0.1 ms per operation.
 
-That is processor time, so that a busy machine comes to the same verdict. `--timeout` ends them too.
+This is CPU time, so that a busy machine reaches the same verdict. `--timeout` ends them too.
 """
 WORK, WORK_PER_OPERATION = 2_000_000, 100
-"""Configurations for one look, so that a hard one leaves time for the others."""
+"""Search configurations per interpretation, so that a hard one leaves time for the others."""
 OF_UNWRITTEN = frozenset({"garbage-read", "duplicate-elements"})
-"""The anomalies of transactions that involve a value that nobody wrote."""
+"""Transaction anomalies that involve a value that was never written."""
 
 KNOSSOS = (
     "Knossos passes this history, because it ignores reads of nil. The option --nil-reads any does the same."
@@ -99,7 +99,7 @@ class _SecondLook:
         self._case = case
         self._proof = invalid.certificate
         self._suspect = invalid.violations[0].evidence.get("key") if invalid.violations else None
-        # Named anomalies spare us from parsing a million transactions to look for unwritten values.
+        # Known anomalies avoid parsing a million transactions in search of unwritten values.
         anomalies = {each.evidence.get("anomaly") for each in invalid.violations}
         self._of_values = not anomalies or None in anomalies or not anomalies.isdisjoint(OF_UNWRITTEN)
         self._of_jepsen = is_from_jepsen(case.history)
@@ -121,7 +121,7 @@ class _SecondLook:
         return next((each.words for each in proposals if each.cases and self._holds(each)), "")
 
     def passes_in_knossos(self) -> bool:
-        """Tell whether Jepsen's own checker comes to another verdict, by ignoring reads of nil."""
+        """Return whether Knossos, which ignores reads of nil, would pass the history."""
         case = self._case
         if (
             not self._of_jepsen
@@ -137,7 +137,7 @@ class _SecondLook:
         )
 
     def _may_rest_on_nil(self) -> bool:
-        """Tell whether the witness has a read of nil. Without one it holds however those are understood."""
+        """Return whether the witness may depend on a read of nil."""
         proof, history = self._proof, self._case.history
         if proof is None or "operations" not in proof or "past" not in proof:
             return True
@@ -185,7 +185,7 @@ class _SecondLook:
             self._is_open = True
             self.remarks = [f"It was not decided whether the history is valid if {words} ({flags})."]
         elif result.violations and not self._is_open:
-            # The first reason may be about the reading and not about the system, and this is the real one.
+            # The first violation may be an artifact of the interpretation; this one is real.
             self.remarks = [
                 f"The history is invalid even if {words} ({flags}): {result.violations[0].summary}"
             ]

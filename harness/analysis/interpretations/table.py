@@ -1,4 +1,4 @@
-"""The table of interpretations: everything that a file may mean besides its plain reading.
+"""The table of alternative interpretations of a history file.
 
 A history proves a violation only under assumptions that its file does not state: the initial state, that the
 lines are in the order of events, that "83" is not 83. Each row of `TABLE` questions one of them. Its function
@@ -43,11 +43,11 @@ if TYPE_CHECKING:
     from ..options import CheckOptions
 
 EVIDENCE_MIN_OPERATIONS = 10
-"""So many operations are more than an example, and so many unwritten values more than a corrupted read."""
+"""Fewer operations may be a toy example, and fewer unwritten values may be corrupted reads."""
 ENOUGH_TO_RENAME = 30
-"""So many operations show by their order whether `push` and `pop` are those of a queue."""
+"""Minimum operations whose order shows whether `push` and `pop` belong to a queue."""
 MOST_NAMED = 3
-"""So many keys are named with their initial values. For more there is `--initial any`."""
+"""Maximum keys listed with their initial values. For more, `--initial any` is suggested."""
 
 
 class Proposal(NamedTuple):
@@ -71,11 +71,11 @@ class Interpretation(NamedTuple):
     option: str
     propose: Callable[[Case], Proposal | None]
     of_values: bool = False
-    """Whether it can only explain a read of a value that nobody wrote."""
+    """Whether it can only explain a read of a value that was never written."""
     of_jepsen: bool = True
     """Whether it can apply to a history that one process recorded for all clients, by one clock."""
     apply: Callable[[History, Any], History] | None = None
-    """Reads a history as the value of the option says."""
+    """Transforms a history according to the value of the option."""
 
 
 def _one_client(case: Case) -> Proposal | None:
@@ -194,7 +194,7 @@ def _other_model(case: Case) -> Proposal | None:
 
 
 def _was_overtaken(history: History) -> bool:
-    """Tell whether an element left a queue after one that was enqueued later.
+    """Return whether an element left a queue after one that was enqueued later.
 
     Without that, an element that was skipped and never came out is lost, in a queue that keeps its order.
     """
@@ -209,7 +209,7 @@ def _was_overtaken(history: History) -> bool:
     ]
     events = [(history.invoke[index], False, enqueue) for index, enqueue in taken]
     events += [(history.complete[index], True, enqueue) for index, enqueue in taken]
-    latest: dict[int, int] = {}  # by queue: of the elements that have left it, when the last enqueue began
+    latest: dict[int, int] = {}  # by queue, the latest enqueue invocation among dequeued elements
     for _, has_left, enqueue in sorted(events):
         key = history.key[enqueue]
         if has_left:
@@ -248,7 +248,7 @@ TABLE = (
     Interpretation("model", _other_model),
     Interpretation("numbers", _values_not_logged, of_values=True),
 )
-"""Another initial state is no row, because it combines with the others: see `other_initial_state`."""
+"""The initial state has no row, because it combines with the others: see `other_initial_state`."""
 
 
 def as_stated(history: History, options: CheckOptions) -> History:

@@ -102,7 +102,7 @@ class _Greedy:
         self._order = list(self._due)
 
     def run(self, state: Any) -> list[int]:
-        """Return a linearization, or the longest beginning of one that was found."""
+        """Return a linearization, or the longest prefix of one that was found."""
         path: list[int] = []
         longest: list[int] = []
         visited = set()
@@ -134,7 +134,7 @@ class _Greedy:
     def _moves(
         self, state: Any, waiting: tuple[int, ...], begun: int
     ) -> Iterator[tuple[int, Any, tuple[int, ...], int]]:
-        """Yield each call that may go next, with what follows. A legal read goes at once: it harms none."""
+        """Yield each possible next call and its successor state. A legal read is always safe to take."""
         kinds, step = self._calls.kinds, self._model.step
         free = sorted(
             (call for call in waiting if self._after[call] not in waiting), key=self._due.__getitem__

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ..deciding import Case
 
 MAX_CHECKED_OPERATIONS, MIN_CHECKS = 500_000, 3
-"""The limit on checks times the operations of the history, and the checks that any history may have."""
+"""The limit on checks times operations, and the number of checks that is always allowed."""
 CHECK_OVERHEAD_OPERATIONS = 100
 MAX_TIES, MAX_HANDOFFS = 12, 7
 """The most ties whose orders are enumerated together, and the most handoffs in one of them."""
@@ -101,7 +101,7 @@ def _tie_breaks(tied: Sequence[tuple[int, Sequence[Handoff]]]) -> Iterator[dict[
 
 
 def _orders(handoffs: Sequence[Handoff]) -> Iterator[list[Handoff]]:
-    """Yield each order of the handoffs that keeps those of one client in theirs."""
+    """Yield each order of the handoffs that preserves every client's own order."""
     if not handoffs:
         yield []
         return

@@ -32,7 +32,7 @@ _ACTION = 3
 
 
 def _is_action(value: Any) -> bool:
-    """Tell whether a value is one action of a transaction, such as ["r", "x", 3]."""
+    """Return whether a value is one action of a transaction, such as ["r", "x", 3]."""
     return isinstance(value, list) and len(value) == _ACTION and isinstance(value[0], str)
 
 
@@ -62,7 +62,7 @@ def _leaves(value: Any) -> Iterator[Any]:
 
 
 def are_numbers_text(history: History) -> bool:
-    """Tell whether all written values are numbers and all read values their texts, or the other way round."""
+    """Return whether all written values are numbers and all read values their texts, or vice versa."""
     written, read = set[type](), set[type]()
     for wrote, found in _accesses(history):
         written.update(map(_kind, _leaves(wrote)))
@@ -93,7 +93,7 @@ def as_numbers(history: History) -> History:
 
 
 def null_word(history: History) -> str | None:
-    """Return the one word for a missing value that was read and never written; None unless there is one."""
+    """Return the word for a missing value that was read but never written, if there is exactly one."""
 
     def words(value: Any) -> Iterator[str]:
         for each in value if isinstance(value, list) else [value]:
@@ -136,9 +136,9 @@ def _as_text(value: Any) -> str:
 
 
 def begins_with_empty_strings(history: History) -> bool:
-    """Tell whether a key-value store answers "" for a key without a value, as Go's maps do.
+    """Return whether a key-value store returns "" for a missing key, as Go's maps do.
 
-    That is certain if "" was read, nobody wrote it, no read returned null, and no key was deleted.
+    That is certain if "" was read but never written, no read returned null, and no key was deleted.
     """
     if "delete" in history.functions or "" not in history.results:
         return False
