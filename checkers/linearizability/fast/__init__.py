@@ -1,1 +1,1 @@
-"""Near-linear algorithms, each for one data type; what they can't decide goes to the general searches."""
+"""Near-linear algorithms for specific data types. Undecided keys fall back to the general searches."""

@@ -1,4 +1,4 @@
-"""Sorts the calls of a queue, stack or priority queue by value, into the `Contents` of `containers.py`."""
+"""Groups the calls of a queue, stack or priority queue by value, into the `Contents` of `containers.py`."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _INSERTS, _REMOVES, _PEEKS, _FINDS_NOTHING, _CRASHED = range(5)
 """The roles of calls."""
 _FINE, _STRANGE, _THERE_TWICE, _NEVER_INSERTED, _INSERTED_TWICE = range(5)
 _REMOVED_TWICE, _FROM_THE_FUTURE, _PEEKED_LATE = range(5, 8)
-"""What a kernel found. It returns this with the call that shows it."""
+"""Result codes of the kernels, returned together with the offending call."""
 
 
 class _Numbers(NamedTuple):
@@ -45,7 +45,7 @@ class _Numbers(NamedTuple):
 
 
 class _Rows(NamedTuple):
-    """By call: its role, the name (a number) of its value, and when it ran."""
+    """By call: its role, the name (a number) of its value, and its invocation and return."""
 
     roles: Column
     names: Column
@@ -54,7 +54,7 @@ class _Rows(NamedTuple):
 
 
 class _Matched(NamedTuple):
-    """What was found, with the call and the value that show it. The contents are whole if it is `_FINE`."""
+    """A result code, and the offending call and value. The contents are complete only for `_FINE`."""
 
     wrong: int
     call: int
@@ -63,7 +63,7 @@ class _Matched(NamedTuple):
 
 
 def gather(calls: Calls, kinds: Kinds, words: Words, watch: Watch) -> Contents | Refutation | Undecided:
-    """Sort the calls by value, or refute them by what holds for any container, or say what doesn't fit."""
+    """Group the calls by value, refute them by rules common to all containers, or report a misfit."""
     fields, kind_of, functions, numbering = numbered(calls, kinds, watch)
     numbers = _Numbers(
         functions.index(words.insert) if words.insert in functions else NOBODY,
@@ -98,7 +98,7 @@ def _objection(wrong: int, call: int, contents: Contents, value: int) -> Refutat
 
 @kernel
 def _match(fields: Fields, kind_of: Column, numbers: _Numbers, invokes: Column, returns: Column) -> _Matched:
-    """Name the values densely, those that are there from the start first, and sort the calls by them."""
+    """Number the values densely, the initial ones first, and group the calls by value."""
     initial = len(numbers.initial)
     rows = _Rows(zeros(len(kind_of)), zeros(len(kind_of)), invokes, returns)
     wrong, call, names = _describe(fields, kind_of, numbers, rows)
@@ -123,7 +123,7 @@ def _match(fields: Fields, kind_of: Column, numbers: _Numbers, invokes: Column, 
 
 @part
 def _describe(fields: Fields, kind_of: Column, numbers: _Numbers, rows: _Rows) -> tuple[int, int, int]:
-    """Fill in the roles and the names. With `_FINE` comes the number of names."""
+    """Fill in the roles and the names. On `_FINE`, the last result is the number of names."""
     initial = len(numbers.initial)
     operands = zeros(initial + len(kind_of))
     for place in range(initial):
@@ -153,7 +153,7 @@ def _describe(fields: Fields, kind_of: Column, numbers: _Numbers, rows: _Rows) -
 
 @part
 def _no_values(rows: _Rows, count: int) -> Contents:
-    """Return contents with room for so many values, and all peeks in the order of their invocations."""
+    """Return contents with space for `count` values, and all peeks in order of invocation."""
     return Contents(
         filled(count, NOBODY),
         filled(count, NOBODY),
@@ -206,7 +206,7 @@ def _fill(rows: _Rows, initial: int, value_at: Column, contents: Contents) -> tu
 
 @part
 def _check_names(rows: _Rows, initial: int, seen: Column, inserted: Column) -> tuple[int, int]:
-    """Mark the names that were seen, each of which must be inserted, and no name twice."""
+    """Mark the observed names; check that each was inserted, and that no name was inserted twice."""
     twice = NOBODY
     for name in range(initial):
         inserted[name] = 0

@@ -1,29 +1,28 @@
-"""What the algorithms for queues, stacks and priority queues share: the history, value by value.
+"""Shared theory and data of the queue, stack and priority queue algorithms: the history grouped by value.
 
-Every value is put in at most once, so it has an insertion, perhaps a removal, and any number of peeks.
-Their *restriction* lemma is the ground of everything: take a linearization and leave out some values with
-all their operations; what remains is a linearization. For each of the three types this is plain: whoever
-stands first in line, on top, or is largest, still does when others are gone. So
+Every value is inserted at most once, so it has an insertion, at most one removal, and any number of peeks.
+Everything rests on the *restriction* lemma: dropping some values with all their operations from a
+linearization leaves a linearization. This holds for all three types, since the oldest, topmost or largest
+value remains so when others are gone. Hence:
 
-- a contradiction among the operations of a few values (and of calls that found the container empty)
-  refutes the whole;
+- a contradiction among the operations of a few values (and calls that found the container empty)
+  refutes the whole history;
 - *a crashed insertion is free*: if no completed operation saw its value, the value may be left out;
-  if one did, the insertion took effect and its return is infinite.
+  otherwise the insertion took effect and its return is infinite.
 
-*A crashed removal* may have taken any value that nobody else removed, or nothing: see `crashed_removals.py`.
+*A crashed removal* may have taken any value that no other call removed, or nothing (`crashed_removals.py`).
 
-*Time* is counted in gaps: gap g is behind the event at position g, up to the next. An operation may take
-effect in the gaps from its invocation to the one before its return. In each gap there are three phases:
-values go, then whoever looks looks, then values come.
+*Time* is counted in gaps: gap g lies between the event at position g and the next. An operation may take
+effect in the gaps from its invocation to the one before its return. Each gap has three phases: removals, then
+observations, then insertions.
+
+*Certainly present.* Let f be the earliest return of a value's operations and s their latest invocation. If f
+< s, the value is certainly present in the gaps from f up to but excluding s: one of its operations took
+effect before f and one after s, and only its insertion and removal change whether it is present.
 
 Sources: Henzinger, Sezgin & Vafeiadis (CONCUR 2013) and Bouajjani, Emmi, Enea & Hamza (ICALP 2015) for the
 conditions by values; Lee & Mathur (arXiv 2410.04581) for doing it in n log n; Abdulla et al. (arXiv
-2509.17795) for where earlier proofs go wrong. The proofs in these modules stand on their own.
-
-*When a value is in for certain.* A value is in for certain from the earliest return of its operations, f, to
-their latest invocation, s, if f < s: what returned first came before, what was invoked last came after, and
-only insertions and removals change whether it is in. So it is in for certain in the gaps from f up to, and
-without, s.
+2509.17795) for errors in earlier proofs. The proofs in these modules are self-contained.
 """
 
 from __future__ import annotations
@@ -45,17 +44,17 @@ if TYPE_CHECKING:
 
 
 NOBODY: Final = -1
-"""In place of a call: there is none."""
+"""Placeholder for a missing call."""
 NEVER: Final = FOREVER + 1
-"""When a value that stays is removed: after everything, crashed calls too."""
+"""The removal time of a value that is never removed: after everything, including crashed calls."""
 UNSETTLED: Final = "the crashed operations found may not have taken the values that are missing"
-"""Why there is no answer where a linearization needs more crashed removals, or earlier ones."""
+"""The reason for `Undecided` when a linearization needs more crashed removals, or earlier ones."""
 LEAVES, LOOKS, COMES = 0, 1, 2
 """The phases of a gap."""
 
 
 class Words(NamedTuple):
-    """What a type calls its insertions and removals; every other call is a peek."""
+    """The function names of a type's insertions and removals. Every other call is a peek."""
 
     insert: str
     remove: str
@@ -64,10 +63,10 @@ class Words(NamedTuple):
 class Contents(NamedTuple):
     """The calls of one container, by value (values are numbered in the order of their insertions).
 
-    `insertions` and `removals` are calls or `NOBODY`; a value that was there from the start has no
-    insertion. `added` and `stored` are when the insertion was invoked and when it returned, `asked` and
-    `taken` the same of the removal. `first` is the earliest return of all calls of the value and `last`
-    their latest invocation. A removal that is made up has no call but a time (`crashed_removals.py`).
+    `insertions` and `removals` are calls or `NOBODY`; an initial value has no insertion. `added` and `stored`
+    are the invocation and return of the insertion, `asked` and `taken` those of the removal. `first` is the
+    earliest return of all calls of the value, and `last` their latest invocation. A made-up removal has a
+    time but no call (`crashed_removals.py`).
     """
 
     insertions: Column
@@ -79,7 +78,7 @@ class Contents(NamedTuple):
     first: Column
     last: Column
     begin: Column
-    """Where the peeks of each value begin in `peeks`, and at last where those end."""
+    """The offset of each value's peeks in `peeks`, followed by the end offset."""
     peeks: Column
     empties: Column
     """The calls that found nothing, by invocation."""
@@ -92,7 +91,7 @@ class Contents(NamedTuple):
 
 @part
 def is_made_up(contents: Contents, value: int) -> bool:
-    """Tell whether the removal of a value is made up."""
+    """Return whether the removal of a value is made up."""
     return contents.removals[value] == NOBODY and contents.asked[value] != NEVER
 
 
@@ -106,7 +105,7 @@ def seen_last(contents: Contents, value: int) -> int:
 
 
 def core(contents: Contents, values: Iterable[int], others: Iterable[int] = ()) -> list[int]:
-    """Return all calls of some values, and others; with the crashed removals that may have taken one."""
+    """Return all calls of the values, the crashed removals that may have taken one, and `others`."""
     chosen, calls = list(dict.fromkeys(values)), list[int]()
     for value in chosen:
         peeks = contents.peeks[contents.begin[value] : contents.begin[value + 1]]
@@ -118,7 +117,7 @@ def core(contents: Contents, values: Iterable[int], others: Iterable[int] = ()) 
 
 @kernel
 def certain(contents: Contents) -> Column:
-    """Return the values that are in for certain at some time, by the beginning of that time."""
+    """Return the values that are certainly present at some time, sorted by the start of that time."""
     stays, count = zeros(len(contents.first)), 0
     for value in range(len(stays)):
         if contents.first[value] < contents.last[value]:
@@ -131,7 +130,7 @@ def certain(contents: Contents) -> Column:
 
 
 def free_gaps(contents: Contents, watch: Watch) -> Column | Refutation:
-    """Return for each call that found nothing the first gap inside it in which nothing is in for certain."""
+    """Return, for each call that found nothing, its first gap in which no value is certainly present."""
     gaps = zeros(len(contents.empties))
     if not gaps:
         return gaps
@@ -146,7 +145,7 @@ def free_gaps(contents: Contents, watch: Watch) -> Column | Refutation:
 
 @kernel
 def _find_gaps(contents: Contents, gaps: Column) -> int:
-    """Fill in the next free gap of each call, up to the first that returned before; return its place."""
+    """Fill in each call's next free gap; return the index of the first that returns before it."""
     stays = certain(contents)
     starts, ends, runs = zeros(len(stays)), zeros(len(stays)), 0
     for value in stays:
@@ -168,7 +167,7 @@ def _find_gaps(contents: Contents, gaps: Column) -> int:
 
 @kernel
 def covering(contents: Contents, stays: Column, start: int, end: int) -> Column:
-    """Return few of some `certain` values, so that one is in in each gap from `start` up to `end`."""
+    """Return a few of the `certain` values that together cover the gaps from `start` up to `end`."""
     chosen, count = zeros(len(stays)), 0
     reach, furthest, best = start, start, NOBODY
     for value in stays:

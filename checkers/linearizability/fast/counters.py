@@ -1,30 +1,29 @@
-"""The near-linear algorithm for counters to which always the same number is added: n log n.
+"""The n log n algorithm for counters in which every addition adds the same amount.
 
-Let a be that number, not zero. A read of v stands behind exactly k = (v - initial) / a additions, its
-*level*; if that is no whole number from 0 on, no order explains it. Levels only rise, so reads stand in the
-order of their levels, and what remains is to say between which levels each addition stands. Let the levels
-that were read be k1 < k2 < ... Slot i is in front of the reads of level ki, and takes ki - k(i-1) additions,
-no more and no fewer. The last slot, behind all reads, takes any number.
+Let a be that amount, not zero. A read of v follows exactly k = (v - initial) / a additions, its *level*. If
+that is not a non-negative integer, no order explains the read. Levels only rise, so reads are ordered by
+level, and it remains to place each addition between two levels. Let the levels that were read be k1 < k2 <
+... Slot i precedes the reads of level ki, and takes exactly ki - k(i-1) additions. The last slot, after all
+reads, takes any number.
 
-*Real time* between reads says that no read returned before another one of a lower level was invoked. Between
-an addition and reads it gives the addition a first slot, behind all reads that had returned when it was
-invoked, and a last slot, in front of all reads that were invoked after it returned; a crashed one has no
-last slot, and may be left out. Between two additions it asks for nothing more: if x returned before y was
-invoked, neither the first nor the last slot of x is behind that of y. So if y stands in a slot before x, they
-may change slots.
+*Real time* between reads requires that no read returned before one of a lower level was invoked. It gives
+each addition a first slot, after all reads that had returned when it was invoked, and a last slot, before all
+reads that were invoked after it returned. A crashed addition has no last slot, and may be left out. Real time
+between two additions adds no constraint: if x returned before y was invoked, neither the first nor the last
+slot of x is later than that of y. So if y is in an earlier slot than x, they can swap.
 
-*Filling slots.* Go through them in order, and give each the additions that may stand there and have the
-earliest last slots, crashed ones last. If too few may, there is no order: each slot so far took what it had
-to, so however it was filled, as many were left. If one waits or comes whose last slot was before, there is
-none either, for some order fills the slots this way if any order does: look at the first slot where it takes
-y and we take x, whose last slot is no later. It has x in a later slot, or nowhere if x crashed, and then so
-did y. Let x and y change places: the later slot is none too late for x, so none for y, and y may stand there.
+*Filling slots.* Go through the slots in order, and give each the eligible additions with the earliest last
+slots, crashed ones last. If too few are eligible, there is no order: each earlier slot took the number that
+it had to, so any filling leaves as many. If an unplaced addition has missed its last slot, there is no order
+either, because if any order exists, one fills the slots this way. Consider the first slot where that order
+takes y and the algorithm takes x, whose last slot is no later. The order has x in a later slot, or nowhere if
+x crashed, in which case y crashed too. Swap x and y: the later slot is not too late for x, so not for y.
 
-*The order* is slot by slot: the additions of each by invocation, the reads of its level by invocation. An
-addition of zero changes nothing and is put in afterwards (`observers.py`).
+*The order* is slot by slot: its additions by invocation, then the reads of its level by invocation. An
+addition of zero changes nothing and is inserted afterwards (`observers.py`).
 
-Conditions: all additions that change something add the same number. (With any numbers, which of the crashed
-ones happened is the problem of subset sums.)
+Conditions: all non-zero additions add the same amount. (With arbitrary amounts, deciding which crashed ones
+happened is the subset sum problem.)
 """
 
 from __future__ import annotations
@@ -72,7 +71,7 @@ class _Slots(NamedTuple):
 
 
 class _Sorted(NamedTuple):
-    """The calls by what they do; `levels` goes with `reads`. `idle` ones hold at any level."""
+    """The calls by function; `levels` is parallel to `reads`. `idle` calls are legal at any level."""
 
     reads: list[int]
     levels: list[int]
@@ -81,11 +80,7 @@ class _Sorted(NamedTuple):
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one counter, or say why the algorithm doesn't apply to it.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Decide one counter, or report why the algorithm doesn't apply."""
     those = _sorted(calls, kinds, watch)
     if not isinstance(those, _Sorted):
         return those
@@ -159,7 +154,7 @@ def _behind(slots: _Slots) -> Column:
 
 @kernel
 def _first_backwards(slots: _Slots, behind: Column) -> int:
-    """Return a read that finds less than another one had that returned before it was invoked."""
+    """Return a read of a lower level than a read that returned before it was invoked."""
     for at in range(len(slots.reads)):
         if behind[slots.reads[at]] > slots.of_read[at]:
             return slots.reads[at]

@@ -1,20 +1,20 @@
-"""Decides queues and stacks with crashed removals by an algorithm for histories without them.
+"""Reduces queue and stack histories with crashed removals to histories without them.
 
-A crashed removal may have taken any value that nobody else removed, or nothing. Let c be the earliest
-invocation among them. Give every value that was never removed a removal of its own, from c to infinity.
-Each linearization of the history is one of this *generous* history too: move each crashed removal to the
-value that it took, and take out at the very end, in the order in which the container gives them, what is
-still in. So a contradiction in the generous history refutes the original.
+A crashed removal may have taken any value that no other call removed, or nothing. Let c be the earliest
+invocation of a crashed removal. Give every value that was never removed a *made-up* removal from c to
+infinity. Each linearization of the history yields one of this *generous* history: replace each crashed
+removal by that of the value it took, and at the very end remove the remaining values in the container's
+order. So a contradiction in the generous history refutes the original.
 
-Conversely, take a linearization of the generous history. A made-up removal that nobody needs is left out:
-no later call sees that the value is gone. Another one moves directly in front of the first call that needs
-it: until then nobody notices. Sort these by where they stand and the crashed removals by invocation; the
-i-th made-up removal becomes the i-th crashed one, if that was invoked before all those returned that stand
-behind it. If all find theirs, this is a linearization of the original.
+Conversely, take a linearization of the generous history. Drop a made-up removal if no later call observes
+that the value is gone. Move each other one directly before the first call that needs it, which no call in
+between can notice. Sort these by position and the crashed removals by invocation. The i-th made-up removal
+becomes the i-th crashed one, provided that was invoked before all later calls of the order returned. If this
+works for all of them, the result is a linearization of the original.
 
-If one doesn't, the crashed removals are *assigned* to the values in this order, which makes a history
-without crashed removals. If that has a linearization, so has the original. If not, another assignment
-might, and there is no answer.
+Otherwise the crashed removals are *assigned* to the values in this order, which gives a history without
+crashed removals. If that has a linearization, so has the original. If not, another assignment might work, and
+the key is undecided.
 """
 
 from __future__ import annotations
@@ -41,8 +41,9 @@ if TYPE_CHECKING:
 class Steps(NamedTuple):
     """The steps of a linearization of the generous history.
 
-    The call is `NOBODY` if the removal is made up; then the rank is that of its value. If the call *sees*, it
-    needs that all values of a higher rank than this are gone. The value is that which it is about, if any.
+    The call is `NOBODY` for a made-up removal, whose rank is then that of its value. A call that *sees*
+    requires all values of a higher rank than its own to be gone. The value is the one that the call involves,
+    if any.
     """
 
     calls: Column
@@ -61,7 +62,7 @@ class _Needs(NamedTuple):
 def settled(
     contents: Contents, solve: Callable[[Contents, Watch], Steps | Refutation], watch: Watch
 ) -> Outcome:
-    """Decide contents that may have crashed removals with a solver for such that have none."""
+    """Decide contents that may have crashed removals, using a solver for contents without them."""
     steps = solve(generous(contents) if contents.crashed else contents, watch)
     if isinstance(steps, Refutation):
         return steps
@@ -85,7 +86,7 @@ def generous(contents: Contents) -> Contents:
 
 
 def assigned(contents: Contents, values: Column) -> Contents:
-    """Let the first crashed removal have taken the first of these values, and so on."""
+    """Assign the i-th crashed removal to the i-th of these values."""
     changed = _with_own_removals(contents)
     _assign_removals(changed, values)
     return changed
@@ -168,7 +169,7 @@ def _moved(steps: Steps, needs: _Needs, contents: Contents, watch: Watch) -> Col
 
 @kernel
 def _write_backwards(steps: Steps, needed_at: Column, contents: Contents, order: Column) -> int:
-    """Fill `order` from its end; return where it begins, or `NOBODY` if a crashed removal comes too late."""
+    """Fill `order` from its end; return where it begins, or `NOBODY` if a crashed removal is too late."""
     crashed, invokes, returns = contents.crashed, contents.invokes, contents.returns
     left, begin, soonest = len(needed_at), len(order), FOREVER
     for place in range(len(steps.calls) - 1, -1, -1):

@@ -1,52 +1,51 @@
-"""The near-linear algorithm for sets that only grow and are read as a whole: n log n, and no conditions.
+"""The n log n algorithm for grow-only sets that are read as a whole. It applies to every history.
 
-*Restriction.* Choose some elements, leave out the adds of all others, and let every read name the chosen ones
-only. A linearization stays one, since what a call does to one element has nothing to do with the others. So a
-contradiction about few elements refutes the whole. A read that names an element twice is refuted by itself,
-as is one of an element that nobody adds and that was not there at first.
+*Restriction.* Choose some elements, and remove all others from the adds and the reads. This preserves
+linearizations, since elements are independent. So a contradiction about a few elements refutes the whole
+history. A read that contains an element twice is refuted by itself, as is a read of an element that is
+neither added nor initial.
 
-*Stages.* The set never shrinks, so any two reads are ordered by inclusion: S1 < S2 < ... < Sk are the sets
-that were read. An element belongs to the first stage i whose Si has it (to none if it was there at first).
-Cut a linearization into slots: in slot 2i elements of stage i come in, in slot 2i+1 the set is Si and is
-read. Calls get a *lower* and an *upper* slot:
+*Stages.* The set never shrinks, so the sets that were read form a chain S1 < S2 < ... < Sk. An element
+belongs to the first stage i whose Si contains it (to none if it is initial). Cut a linearization into slots:
+in slot 2i the elements of stage i are added, and in slot 2i+1 the set is Si and is read. Each call gets a
+*lower* and an *upper* slot:
 
-- a read of Si: 2i+1, both;
-- *the bringer* of an element of stage i, which is the add of it that was invoked first, whatever became of
-  it: 2i, both;
-- another completed add of that element: 2i at least;
-- a completed add of an element that nobody read: behind all reads;
-- a completed add of what was there at first, and a read that any state explains: anywhere;
+- a read of Si: both 2i+1;
+- the *bringer* of an element of stage i, which is its first invoked add, whatever the outcome: both 2i;
+- another completed add of that element: at least 2i;
+- a completed add of an element that was never read: after all reads;
+- a completed add of an initial element, and a read that any state explains: anywhere;
 - the other crashed adds are left out, as nothing needs them.
 
-*Necessary.* Let L be a linearization, and e of stage i. Some add a of e is the first in L; it stands behind
-the reads of S(i-1) and in front of those of Si, and so does any other add of e stand behind these reads. Move
-the bringer directly in front of a, or put it there if it crashed and isn't in L. Nobody whom it passes had
-returned when it was invoked: such a call would have returned before a was invoked as well, and stands behind
-it. For all others nothing changes. Then leave out the crashed adds that bring nothing. So if there is a
-linearization, there is one in which each call is in a slot from its lower to its upper one; and therefore
-*no call with a lower slot L returned before one with an upper slot less than L was invoked*.
+*Necessary.* Let L be a linearization, and e of stage i. Let a be the first add of e in L. It follows the
+reads of S(i-1), as do all adds of e, and precedes those of Si. Move the bringer directly before a, or insert
+it there if it crashed and isn't in L. No call that it passes had returned when it was invoked: such a call
+would also have returned before a was invoked, yet it follows a. Nothing changes for the other calls. Then
+drop the crashed adds that are not bringers. So if there is a linearization, there is one in which each call
+lies between its lower and its upper slot. Therefore *no call with a lower slot L returned before one with an
+upper slot less than L was invoked*.
 
-*Sufficient.* Give each call the slot s: the lower one if that is the upper one, too; else the largest lower
-slot of the call itself and of all that had returned when it was invoked. Order by s, and by invocation in a
-slot. Real time: let x have returned before y was invoked. Whoever had returned before x was invoked, had
-before y was. So s(x) is a lower slot of x, or of somebody before y; by the condition it is at most the upper
-slot of y, and at most s(y) if y has a choice. Thus x stands in front. Legality: in slot 2i+1 just the
-elements of stages up to i, and those from the start, are in. Their bringers are in slots up to 2i. No add is
-in a slot below 2j if its element is of stage j, or below 2k+2 if nobody read it.
+*Sufficient.* Give each call a slot s: its lower slot if that equals the upper one, and otherwise the largest
+lower slot of the call itself and of all calls that had returned when it was invoked. Order by s, and by
+invocation within a slot. Real time: let x have returned before y was invoked. Every call that returned before
+x was invoked also returned before y was. So s(x) is the lower slot of x or of another call before y. By the
+condition it is at most the upper slot of y, and at most s(y) if y has a choice. Thus x comes first. Legality:
+in slot 2i+1 exactly the initial elements and those of stages up to i are present. Their bringers are in slots
+up to 2i. No add is in a slot below 2j if its element is of stage j, or below 2k+2 if it was never read.
 
-*Evidence.* A call b whose upper slot is below the lower one of a call a that had returned, is about at most
-two elements and two reads, whichever these are:
+*Evidence.* If the upper slot of a call b is below the lower slot of a call a that had returned, the
+contradiction involves at most two elements and two reads:
 
-- b is a read without some element e, and a an add of e, or a read that has e: e was in, and b *missed* it;
-- b brings e2, and a is a read that has e2: it read what *nobody had added* yet;
-- b brings e2, and a adds some e of a later stage: the read of e2's stage has e2 and not e, out of *order*.
-  (If it was invoked after a had returned, it missed e, which is plainer.)
+- b is a read without some element e, and a is an add of e or a read that contains e: b *missed* e;
+- b brings e2, and a is a read that contains e2: it read an element that was *not added yet*;
+- b brings e2, and a adds some e of a later stage: the read of e2's stage contains e2 and not e, which is *out
+  of order*. (If it was invoked after a had returned, it missed e, which is simpler to report.)
 
-Of the adds of an element its bringer is evidence enough, beside a: without the others the condition still
-fails.
+Of the adds of an element, the evidence needs only the bringer and a: the condition still fails without the
+others.
 
-Values may repeat, anything may crash. Abdulla et al. (arXiv 2509.17795) treat sets whose operations are about
-one element each; reads of the whole tie the elements together, and their inclusions untie them.
+Values may repeat, and any call may crash. Abdulla et al. (arXiv 2509.17795) treat sets whose operations each
+involve one element. Reads of the whole set couple the elements, and the chain of inclusions decouples them.
 """
 
 from __future__ import annotations
@@ -68,15 +67,11 @@ _ANYWHERE: Final = 0
 _NO_END: Final = 1 << 62
 """The upper slot of a call that may be late."""
 _LEFT_OUT: Final = -1
-"""In place of a slot: the call is in no linearization that is looked for."""
+"""Placeholder for the slot of a call that is left out of the linearization."""
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one set.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Decide one set."""
     history = _History(calls, kinds, watch)
     stages = _stages(history, watch)
     if isinstance(stages, Refutation):
@@ -86,11 +81,11 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 
 
 class _History:
-    """The calls of one set by what they do.
+    """The calls of one set, grouped by function.
 
-    `added` has the element that a call of some kind adds, `reads` the kinds of completed reads that say what
-    is in; of the `silent` kinds it is known whether they completed. `bringers` are the adds that were invoked
-    first, by element, and `initial` are the elements that are there from the start.
+    `added` maps the kind of an add to its element, and `reads` lists the kinds of completed reads with a
+    result. `silent` maps the kinds of the other reads to whether they completed. `bringers` are the first
+    invoked adds, by element, and `initial` the initial elements.
     """
 
     def __init__(self, calls: Calls, kinds: Kinds, watch: Watch) -> None:
@@ -126,7 +121,7 @@ class _History:
         return [number for number, kind in enumerate(self.calls.kinds) if kind in chosen]
 
     def completed_adds(self, elements: Iterable[Hashable]) -> list[int]:
-        """Return the completed adds of some elements, the one that returned first in front."""
+        """Return the completed adds of some elements, in order of return."""
         chosen = set(elements)
         kinds = [kind for kind, element in self.added.items() if element in chosen]
         found = [number for number in self.calls_of(*kinds) if self.calls.returns[number] != FOREVER]
@@ -145,7 +140,7 @@ class _History:
         return Refutation(rule, list(dict.fromkeys(calls)), elements=values)
 
     def _value(self, element: Hashable, core: Iterable[int]) -> Any:
-        """Return an element as it was given: at first, by an add, or by a read of the core."""
+        """Return the original value of an element, from the initial state, an add, or a read of the core."""
         if element in self.initial:
             return self.initial[element]
         if element in self.bringers:
@@ -155,7 +150,7 @@ class _History:
 
 
 class _Stages(NamedTuple):
-    """The stage of each element that was read and not there at first, of each kind of read, and the last."""
+    """The stage of each non-initial element that was read, that of each kind of read, and the last."""
 
     of_element: Mapping[Hashable, int]
     of_read: Mapping[int, int]
@@ -254,7 +249,7 @@ def _in_slots(
 
 
 def _too_late(history: _History, stages: _Stages, early: int, late: int) -> Refutation:
-    """Refute two calls of which the early one had returned, and has the larger lower slot."""
+    """Refute two calls of which the early one returned first but has the larger lower slot."""
     calls, added = history.calls, history.added
     early_kind, late_kind = calls.kinds[early], calls.kinds[late]
     if late_kind not in added:
@@ -277,9 +272,9 @@ def _apart(
     one: frozenset[Hashable],
     other: frozenset[Hashable],
 ) -> Refutation:
-    """Refute the larger of two kinds of reads, or both: it is without something that the smaller one has.
+    """Refute the larger of two kinds of reads, or both, because it lacks an element of the smaller.
 
-    Where there is no smaller one, that was there at first.
+    If `smaller` is None, the missing element is an initial one.
     """
     gone, more = _by_bringer(history, one - other), _by_bringer(history, other - one)
     for rule, suspects in (
@@ -305,9 +300,9 @@ def _by_bringer(history: _History, elements: Iterable[Hashable]) -> list[Hashabl
 
 
 def _missed(history: _History, elements: Iterable[Hashable], early: int, late: int) -> Refutation:
-    """Refute a read without elements that were in: they are *stale* if a later read has them, else *lost*.
+    """Refute a read that misses present elements: *stale* if a later read has them, else *lost*.
 
-    A completed add that had returned says more plainly that its element was in than a read does.
+    A completed add is preferred to a read as evidence that the element was present.
     """
     elements = _by_bringer(history, elements)
     adds = history.completed_adds(elements)

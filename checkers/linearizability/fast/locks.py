@@ -1,20 +1,20 @@
 """The near-linear algorithm for mutexes: one sort.
 
-*Condition*: every process alternates acquire and release, beginning with acquire; it calls one thing at a
-time, and calls nothing after a crashed call. So each process has a row of *holds*: an acquire, and the
-release behind it.
+*Condition*: every process alternates acquire and release, beginning with acquire. It makes one call at a
+time, and none after a crashed call. So each process has a sequence of *holds*: an acquire and the next
+release.
 
-*Necessary.* A process holds the lock for certain from the return of its acquire to the invocation of the
-release. Suppose two do at one instant. In a linearization cut there, each process has acquired as often as
-it has released, or once more, and these two once more: two acquires without a release between them. That
-holds whether or not the lock minds who releases it.
+*Necessary.* A process certainly holds the lock from the return of its acquire to the invocation of the
+release. Suppose two do at one instant. In a linearization cut there, each process has acquired as often as it
+has released, or once more, and these two once more. So there are two acquires without a release between them,
+whether or not the lock checks who releases it.
 
-*Enough.* If no two do, let each hold take effect from directly before the return of its acquire to directly
-after the invocation of its release. A crashed acquire never happened: nobody waits for its process. A
-crashed release happened at once. An acquire without a release holds to the end.
+*Sufficient.* If no two holds overlap, let each take effect from directly before the return of its acquire to
+directly after the invocation of its release. A crashed acquire never happened, since its process makes no
+further call. A crashed release happened at once. An acquire without a release holds to the end.
 
-So sort the holds by the return of the acquire; each release must have been invoked before the next of these.
-Where one wasn't, the two acquires had returned, and up to then no process could have released either hold.
+So sort the holds by the return of the acquire; each release must have been invoked before the next such
+return. Otherwise both acquires returned before either hold could have been released.
 """
 
 from __future__ import annotations
@@ -31,14 +31,14 @@ if TYPE_CHECKING:
     from ..outcome import Outcome
 
 HELD_BY_TWO = "held-by-two"
-"""The rule of two whole holds that are certain at one time: nothing else is needed to refute them."""
+"""The rule for two holds that certainly overlap. No other calls are needed to refute them."""
 _NOBODY = -1
 _FREE = (None, "free")
-"""The states in which nobody holds the lock."""
+"""The states in which the lock is free."""
 
 
 class _Hold(NamedTuple):
-    """A hold for certain: when, and by which calls."""
+    """The interval in which the lock is certainly held, and the two calls."""
 
     start: int
     end: int
@@ -47,11 +47,7 @@ class _Hold(NamedTuple):
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one mutex, or say why the algorithm doesn't apply to it.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Decide one mutex, or report why the algorithm doesn't apply."""
     if kinds.values[kinds.initial] not in _FREE:
         return Undecided("the lock is held from the start")
     holds = _holds(calls, kinds, watch)
@@ -71,7 +67,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 
 
 def _holds(calls: Calls, kinds: Kinds, watch: Watch) -> list[_Hold] | Undecided:
-    """Return the holds, or say which process does something else."""
+    """Return the holds, or report a process that doesn't alternate acquire and release."""
     acquired: dict[int | None, int] = {}
     released_at: dict[int | None, int] = {}
     crashed: set[int | None] = set()

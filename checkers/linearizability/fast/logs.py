@@ -1,16 +1,16 @@
 """The near-linear algorithm for logs with offsets to which every value is sent once.
 
-Offsets say the order. Gather what sends and polls tell of them: each offset has one value, and each value one
-offset. A poll must return a stretch of the log that leaves out nothing between: offsets rise with time, so
-whatever stands between two entries was there when the later one was.
+Offsets determine the order. According to all sends and polls, each offset must have one value, and each value
+one offset. A poll must return a contiguous part of the log: offsets rise with time, so every entry between
+two others was present when the later one was.
 
-*Time.* Entry e was appended after its send began, and before its end: the earliest return of its send and of
-all polls that have it. An entry can be appended only behind all lower ones. So it is refuted if some lower
-entry's send began after its end. Otherwise let each entry be appended when the last of the sends up to its
-own has begun, and let each poll look then, or when it begins. Each call then takes effect while it runs: a
-linearization.
+*Time.* Entry e was appended after its send began and before its *end*: the earliest return of its send and of
+all polls that contain it. An entry is appended after all lower ones. So the history is refuted if the send of
+a lower entry began after e's end. Otherwise append each entry when the last of the sends up to its own has
+begun, and place each poll when its last entry is appended, or when it begins if that is later. Each call then
+takes effect while it runs, which is a linearization.
 
-A send without an answer whose value nobody saw is left out.
+A crashed send whose value was never observed is left out.
 
 Conditions: no value is sent twice; a send that was acknowledged without an offset was polled.
 """
@@ -33,31 +33,27 @@ if TYPE_CHECKING:
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one log, or say why the algorithm doesn't apply to it.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Decide one log, or report why the algorithm doesn't apply."""
     if any(kinds.values[kinds.initial]) and kinds.values[kinds.initial][0]:
         return Undecided("the log is not empty at first")
     return _Log(calls, kinds).decide(watch)
 
 
 class _Log:
-    """What sends and polls say of each offset."""
+    """The value at each offset, according to sends and polls."""
 
     def __init__(self, calls: Calls, kinds: Kinds) -> None:
         self._calls = calls
         self._described = [kinds.calls[kind] for kind in calls.kinds]
         self._senders: dict[Hashable, int] = {}
         self._value_at: dict[int, tuple[Hashable, int]] = {}
-        """By offset: the value there, and the call that told it."""
+        """By offset: its value, and the call that reported it."""
         self._offset_of: dict[Hashable, tuple[int, int]] = {}
         self._ends: dict[int, int] = {}
         """By offset: the call whose return shows that the entry was there."""
 
     def decide(self, watch: Watch) -> Outcome:
-        """Gather, compare, and put in order."""
+        """Collect the offsets, check them, and order the calls."""
         for call, each in enumerate(watch.over(self._described, "gathered what was sent")):
             if each.f == "send":
                 name = freeze(each.value)
@@ -79,7 +75,7 @@ class _Log:
         return self._skipping(watch) or self._in_order(watch)
 
     def _tell(self, offset: int, value: Hashable, call: int) -> Refutation | None:
-        """Take what a call says of an offset."""
+        """Record a call's value for an offset, or refute it."""
         if value not in self._senders:
             return Refutation("never-sent", (call,))
         there, teller = self._value_at.setdefault(offset, (value, call))
@@ -94,7 +90,7 @@ class _Log:
         return None
 
     def _skipping(self, watch: Watch) -> Refutation | None:
-        """Refute polls that leave out what stands between, or go back."""
+        """Refute polls that skip an entry or go backwards."""
         self._offsets = sorted(self._value_at)
         place = {offset: number for number, offset in enumerate(self._offsets)}
         for call, each in enumerate(watch.over(self._described, "compared the polls with the log")):
@@ -112,7 +108,7 @@ class _Log:
         return self._senders[self._value_at[offset][0]]
 
     def _in_order(self, watch: Watch) -> Outcome:
-        """Append each entry as soon as it can be, and let polls look as soon as they can."""
+        """Place each entry, and each poll, as early as possible."""
         invokes, returns = self._calls.invokes, self._calls.returns
         latest, moments = -1, dict[int, int]()
         placed: list[tuple[int, int, int, int]] = []

@@ -1,7 +1,7 @@
-"""Rows of calls of which some are placed, for searches that place one call after the other.
+"""Compact sets of already placed calls, for searches that place calls one at a time.
 
-Calls that ran one after the other are placed in that order, so what is placed is nearly a beginning of the
-row: a number and a few bits say it.
+Calls that ran in sequence are placed in that order, so the placed calls are nearly a prefix of the row. A
+number and a few bits represent them.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 NOWHERE = -1
-"""In place of a place in a row: there is none."""
+"""Placeholder for a missing index into a row."""
 
 
 class Row:
-    """Calls by invocation, with what searches look for among those that aren't placed yet."""
+    """Calls in order of invocation, with queries about those not yet placed."""
 
     def __init__(self) -> None:
         self.calls: list[int] = []
@@ -64,7 +64,7 @@ class Placed(NamedTuple):
     mask: int
 
     def plus(self, place: int) -> Placed:
-        """Return them with one more."""
+        """Return the set with one more call placed."""
         base, mask = self.base, self.mask | 1 << (place - self.base)
         while mask & 1:
             base, mask = base + 1, mask >> 1

@@ -1,4 +1,4 @@
-"""Calls of a container with their places in time (`containers.py`), from which their order follows."""
+"""Places the calls of a container in gaps and phases (`containers.py`), and sorts them into an order."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Placed(NamedTuple):
 
 
 class Placements(NamedTuple):
-    """Room for calls in any order. `within` orders those of one gap, and `used[0]` is their number."""
+    """A buffer of unsorted calls. `within` orders those of one gap, and `used[0]` is their number."""
 
     placed: Placed
     within: Column
@@ -37,7 +37,7 @@ class Placements(NamedTuple):
 
 @kernel
 def no_placements(contents: Contents) -> Placements:
-    """Return room for all calls, and for those that are made up."""
+    """Return an empty buffer with space for all calls, including made-up ones."""
     room = 2 * len(contents.first) + len(contents.peeks) + len(contents.empties)
     placed = Placed(zeros(room), zeros(room), zeros(room), zeros(room))
     return Placements(placed, zeros(room), zeros(1), len(contents.first) + 1)
@@ -45,7 +45,7 @@ def no_placements(contents: Contents) -> Placements:
 
 @part
 def put(room: Placements, gap: int, phase: int, place: int, does: int, value: int, call: int) -> None:  # noqa: PLR0917 - a kernel takes positional arguments
-    """Put a call at a place in a phase of a gap. Those of one place that do the same keep their order."""
+    """Put a call at a place in a phase of a gap. Calls with equal place and action keep their order."""
     at = room.used[0]
     room.placed.gaps[at], room.placed.does[at] = gap, does
     room.placed.values[at], room.placed.calls[at] = value, call

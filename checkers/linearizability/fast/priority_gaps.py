@@ -1,4 +1,4 @@
-"""The kernels of `priority_queues.py`, which explains the algorithm and its words."""
+"""Kernels of the priority queue algorithm. See `priority_queues.py` for the theory and terms."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ if TYPE_CHECKING:
     from .placements import Placements
 
 FINE, COVERED, CONFLICT = range(3)
-"""What was found: a call without a free gap is `COVERED`; in a `CONFLICT` a peek can't precede the poll."""
+"""Result codes. `COVERED`: a call has no free gap. `CONFLICT`: a peek can't precede the poll."""
 _HOLES = 4
-"""More positions a call than this are numbered anew."""
+"""Positions are renumbered if there are more than this many per call."""
 
 
 class Planned(NamedTuple):
-    """The steps if all is `FINE`; else the value and the call that show what was found, or `NOBODY`."""
+    """The steps if the result is `FINE`; otherwise the offending value and call, or `NOBODY`."""
 
     steps: Steps
     found: int
@@ -48,7 +48,7 @@ class _Plan(NamedTuple):
 
 @kernel
 def close_holes(invokes: Column, returns: Column) -> bool:
-    """Number the positions without holes if there are many holes; tell whether there were."""
+    """Renumber the positions densely if they are sparse; return whether they were."""
     count = len(invokes)
     if _last_position(invokes, returns) <= _HOLES * count:
         return False
@@ -125,7 +125,7 @@ def _last_free(plan: _Plan, gap: int) -> int:
 
 @part
 def _cover(plan: _Plan, start: int, end: int) -> None:
-    """Take the gaps from `start` up to, and without, `end`."""
+    """Mark the gaps from `start` up to but excluding `end` as covered."""
     gap = _next_free(plan, start) if start < end else end
     while gap < end:
         plan.following[gap + 1], plan.previous[gap + 2] = gap + 2, gap + 1
@@ -134,7 +134,7 @@ def _cover(plan: _Plan, start: int, end: int) -> None:
 
 @part
 def _find_gaps(contents: Contents, plan: _Plan, value: int) -> tuple[int, int, int, int]:
-    """Look at the peeks and the poll of a value. Return what was found, the call that shows it, A and B."""
+    """Check the peeks and the poll of a value. Return the result code, the offending call, A and B."""
     come = max(-1, min(contents.stored[value] - 1, plan.end))
     polled, peeks_end = contents.asked[value] != NEVER, contents.begin[value + 1]
     go, delayed = -1 if polled else NEVER, 0

@@ -1,39 +1,40 @@
-"""The near-linear algorithm for priority queues whose values are put in once: n log n.
+"""The n log n algorithm for priority queues whose values are inserted once.
 
-The largest number is taken first. 1.0 counts as larger than 1, so that there is one order.
+The largest number is taken first. 1.0 counts as larger than 1, so that the order is total.
 
-*Free gaps.* A peek or poll of v needs an instant at which nothing larger is in. Call a gap free for v if no
-larger value is in for certain there (`containers.py`). Let q be a peek or the poll of v, tightened: it can't
-come before the insertion was invoked. Let e(q) and l(q) be the first and the last gap inside it that is free
-for v. If there is none, there is no linearization. Otherwise q comes in a gap from e(q) to l(q). So v is
+*Free gaps.* A peek or poll of v needs an instant at which nothing larger is present. Call a gap free for v if
+no larger value is certainly present there (`containers.py`). Let q be a peek or the poll of v, tightened so
+that it starts no earlier than the insertion. Let e(q) and l(q) be its first and last gap that is free for v.
+If there is none, there is no linearization. Otherwise q takes effect in a gap from e(q) to l(q). So v is
 inserted no later than A = min(the last gap of the insertion, l(q) of each q) and polled no earlier than B =
-max(e(q) of each q), after everything if it wasn't polled. If B > l(poll), some peek can't precede the poll:
-no linearization.
+max(e(q) of each q), or after everything if it wasn't polled. If B > l(poll), some peek can't precede the
+poll, and there is no linearization.
 
-*That is enough.* Insert v at the end of gap A and poll it at the beginning of gap B, or if A >= B do
-everything at one instant in gap B. Gap B is free for v: it is e(q) of some q. Peek in l(q) if that isn't
-behind B; else in e(q) if that isn't before A; else e(q) < A and l(q) > B, so gap B is inside q. So everyone
-looks in a gap that is free for what it sees; it remains that larger values are not in there though they
-needn't be. A value is in between A and B; where it isn't in for certain there, larger ones are, for those
-gaps lie between A and the return of that q for which A is l(q), or between the invocation of that q for
-which B is e(q) and B. (If A < B though no value is in for certain, these two meet.) So, from the largest
-value down, the gaps in which some value from v up is in are those in which one is in for certain.
+*Sufficient.* Insert v at the end of gap A and poll it at the beginning of gap B, or if A >= B do everything
+at one instant in gap B. Gap B is free for v, as it is e(q) of some q. Place a peek in l(q) if that isn't
+after B; else in e(q) if that isn't before A; else e(q) < A and l(q) > B, so gap B is inside q. So every peek
+and poll is in a gap that is free for its value, and it remains to show that no larger value is placed across
+such a gap. A value is present between A and B. Where it isn't certainly present there, larger ones are,
+because those gaps lie between A and the return of the q with A = l(q), or between the invocation of the q
+with B = e(q) and B. (If A < B although the value is never certainly present, these two intervals meet.) So,
+by induction from the largest value down, some value from v up is present in exactly the gaps in which one is
+certainly present.
 
-In a gap polls go from the largest down (each directly behind its peeks of that gap), then come values that
-are there for an instant only and the other peeks and calls that found the queue empty, then insertions from
-the smallest up, each directly followed by its peeks of that gap: so nobody looks while something larger is
-in.
+Within a gap, polls come first, from the largest down, each directly after its peeks of that gap. Then come
+the values that are present for an instant only, the other peeks, and calls that found the queue empty. Last
+come insertions, from the smallest up, each directly followed by its peeks of that gap. So no call observes a
+value while a larger one is present.
 
-*Found empty*: needs a free gap, below the smallest value.
+*Found empty*: such a call needs a gap that is free even for a value below the smallest.
 
-*The gaps* are kept as two forests: the next free gap and the previous one. Values come from the largest down,
-and each gap is covered once.
+*The gaps* are kept as two union-find forests: the next free gap and the previous one. Values are processed
+from the largest down, and each gap is covered once.
 
-*Crashed polls*: see `crashed_removals.py`. A value that would be there for an instant only is inserted as
+*Crashed polls*: see `crashed_removals.py`. A value that would be present for an instant only is inserted as
 late as possible.
 
-Conditions: no value is put in twice, and all are numbers. Lee & Mathur (arXiv 2410.04581) decide this in n
-log n too, by other rules. The loops are in `priority_gaps.py`.
+Conditions: no value is inserted twice, and all are numbers. Lee & Mathur (arXiv 2410.04581) also decide this
+in n log n, by other rules. The loops are in `priority_gaps.py`.
 """
 
 from __future__ import annotations
@@ -61,11 +62,7 @@ if TYPE_CHECKING:
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one priority queue, or say why the algorithm doesn't apply to it.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Decide one priority queue, or report why the algorithm doesn't apply."""
     invokes, returns = column(calls.invokes), column(calls.returns)
     if close_holes(invokes, returns):
         calls = calls._replace(invokes=invokes, returns=returns)

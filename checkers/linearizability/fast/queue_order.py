@@ -1,7 +1,6 @@
-"""The kernels of `queues.py`, which explains the algorithm and its words.
+"""Kernels of the FIFO queue algorithm. See `queues.py` for the theory and terms.
 
-The calls that found the queue empty cut the values into *parts*. Each order of the values has one part after
-the other.
+The calls that found the queue empty split the values into *parts*, which are ordered one after the other.
 """
 
 from __future__ import annotations
@@ -25,9 +24,9 @@ _ENQUEUES, _HEADS = 1, 2
 
 
 class Order(NamedTuple):
-    """The values in order, where each part ends, and the calls that found nothing and cut them.
+    """The values in order, where each part ends, and the calls between parts that found nothing.
 
-    Where no value could go next, it has v0, v1 and v2; else they are `NOBODY`.
+    v0, v1 and v2 are set if no value could go next, and are `NOBODY` otherwise.
     """
 
     values: Column
@@ -39,14 +38,14 @@ class Order(NamedTuple):
 
 
 class Written(NamedTuple):
-    """Steps, and whether they respect real time, as the proof says that they do."""
+    """Steps, and whether they respect real time, which the proof guarantees."""
 
     steps: Steps
     in_time: bool
 
 
 class Sorting(NamedTuple):
-    """The values in four orders, and room to sort them by the demands, which begins with zeros."""
+    """The values in four orders, and zeroed working space for sorting them by the constraints."""
 
     heads: Column
     """By value, the earliest return of its head."""
@@ -55,7 +54,7 @@ class Sorting(NamedTuple):
     by_stored: Column
     by_head: Column
     rank: Column
-    """Of values that can go next, the least goes: its place by head or, behind all those, by `stored`."""
+    """The ready value of least rank goes next. Ranks go by head, then by `stored` for made-up removals."""
     released: Column
     gone: Column
     ready: Column
@@ -63,7 +62,7 @@ class Sorting(NamedTuple):
 
 
 class Heads(NamedTuple):
-    """Room for the head operations of a part, in order."""
+    """Working space for the head operations of a part, in order."""
 
     places: Column
     """Of their values, in the order of values."""
@@ -77,7 +76,7 @@ class Heads(NamedTuple):
 
 @kernel
 def in_order(contents: Contents, gaps: Column) -> Order:
-    """Order the values by the demands; `gaps` are those of the calls that found nothing."""
+    """Order the values by the constraints; `gaps` are those of the calls that found nothing."""
     count, by_gap = len(contents.last), counting(len(gaps))
     sort_by(gaps, by_gap)
     rising, parts, ends = at_places(gaps, by_gap), zeros(count), zeros(len(gaps) + 1)

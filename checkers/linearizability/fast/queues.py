@@ -1,39 +1,38 @@
-"""The near-linear algorithm for first-in-first-out queues whose values are put in once: n log n.
+"""The n log n algorithm for FIFO queues whose values are enqueued once.
 
-Let e(v) be the enqueue of v, and the *head* of v its peeks and, as the last of them, its dequeue: while they
-happen, v is the first in line. A value that stays has a dequeue after everything. A head operation
-can't precede its enqueue, so let it be invoked no earlier than that was.
+Let e(v) be the enqueue of v. The *head* of v is its peeks followed by its dequeue: while they happen, v is
+first in the queue. A value that is never dequeued gets a dequeue after everything. A head operation can't
+precede its enqueue, so treat it as invoked no earlier than that.
 
-*Order of values.* a must come before b if e(a) returned before e(b) was invoked, or if some head operation
-of a returned before one of b was invoked. These demands must not form a circle.
+*Order of values.* a must precede b if e(a) returned before e(b) was invoked, or if some head operation of a
+returned before one of b was invoked. These constraints must not form a cycle.
 
-*That is enough*, where nobody found the queue empty and no head operation contradicts its own enqueue or
-dequeue. Put the values in an order that respects the demands; the enqueues follow it, and so do the heads.
-It remains to interleave the two: e(v) before the head of v, and real time between them. Suppose this has a
-circle. Real time is an interval order: if p precedes q and r precedes s, then p precedes s or r precedes q.
-So a shortest circle goes only once from the heads to the enqueues, by h, a head operation of b, that
-returned before e(a) was invoked. From e(a) it goes down the enqueues to some e(c), over to a head operation
-g of d, and down the heads to h. Going down never means going back in real time: e(a) was invoked before
-e(c) returned, g before h returned. If it goes over by real time, e(c) returned before g was invoked, so
-e(a) was invoked before h returned: no. Else c = d, and so a is b or before it; but h returned before e(a)
-was invoked, and with it the whole head of a: b before a is demanded.
+*Sufficient*, if no call found the queue empty and no head operation contradicts its own enqueue or dequeue.
+Put the values in an order that respects the constraints; the enqueues follow it, and so do the heads. It
+remains to interleave the two, with e(v) before the head of v and in real-time order. Suppose this has a
+cycle. Real time is an interval order: if p precedes q and r precedes s, then p precedes s or r precedes q. So
+a shortest cycle crosses only once from the heads to the enqueues, by h, a head operation of b that returned
+before e(a) was invoked. From e(a) it follows the enqueues to some e(c), crosses to a head operation g of d,
+and follows the heads to h. Neither sequence goes back in real time: e(a) was invoked before e(c) returned,
+and g before h returned. If it crosses by real time, e(c) returned before g was invoked, so e(a) was invoked
+before h returned, a contradiction. Otherwise c = d, so a is b or precedes it. But h returned before e(a), and
+hence the whole head of a, was invoked, so b must precede a.
 
-*Circles.* Take the values that are still unordered; v0 is the one whose enqueue returned first, v1 and v2
-are those with the earliest return of a head operation. Whoever can't go next has v0 before it, or v1, or
-(being v1) v2. If nobody can go next, then there is a circle of two or three of these. (Two don't always
-suffice: with peeks, "some of a before some of b" is not transitive.)
+*Cycles.* Among the values that are still unordered, let v0 be the one whose enqueue returned first, and v1
+and v2 the two with the earliest return of a head operation. A value that can't go next must follow v0, or v1,
+or (if it is v1) v2. If no value can go next, two or three of these form a cycle. (Two don't always suffice:
+with peeks, "some of a before some of b" is not transitive.)
 
-*Found empty.* Each value has f, the earliest return of all its operations, and s, their latest invocation.
-If f < s, it is in the queue for certain in between: in the gaps from f up to the one before s. A call that
-found the queue empty needs a gap inside it in which no value is in for certain. And that is enough: given
-such a gap p, let the values with s before p go before and all others behind. This contradicts no demand,
-for if a goes behind and b before, then s(b) < p < f(a), so nothing of a returned before something of b was
-invoked.
+*Found empty.* Each value has f, the earliest return of all its operations, and s, their latest invocation. If
+f < s, it is certainly in the queue in the gaps from f up to the one before s. A call that found the queue
+empty needs a gap in which no value is certainly present. That is also sufficient: given such a gap p, put the
+values with s before p first and all others after them. This violates no constraint: if a goes after and b
+before, then s(b) < p < f(a), so no operation of a returned before one of b was invoked.
 
-*Crashed dequeues*: see `crashed_removals.py`. Values that stay come as late as the demands allow, those first
-that are in the way of the earliest return.
+*Crashed dequeues*: see `crashed_removals.py`. Values that are never dequeued come as late as the constraints
+allow, starting with those that block the earliest return.
 
-Conditions: no value is put in twice. Otherwise, or where crashed dequeues remain a riddle,
+Conditions: no value is enqueued twice. Otherwise, or if crashed dequeues leave the key undecided,
 `repeated_queues.py` decides. The loops are in `queue_order.py`.
 """
 
@@ -57,11 +56,7 @@ _WORDS = Words("enqueue", "dequeue")
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one queue, or say why the algorithm doesn't apply to it.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Decide one queue, or report why the algorithm doesn't apply."""
     contents = gather(calls, kinds, _WORDS, watch)
     outcome = settled(contents, _solve, watch) if isinstance(contents, Contents) else contents
     if not isinstance(outcome, Undecided):
@@ -87,7 +82,7 @@ def _solve(contents: Contents, watch: Watch) -> Steps | Refutation:
 
 
 def _cycle(contents: Contents, v0: int, v1: int, v2: int) -> list[int]:
-    """Follow the waits of values of which none can go next, until they come back."""
+    """Follow the waits of values of which none can go next, and return the cycle."""
     path = [v0]
     while True:
         value = path[-1]

@@ -1,43 +1,43 @@
-"""Registers: cheap necessary conditions, and zones where every observed value has one writer.
+"""Register algorithms: cheap necessary conditions, and zones if every observed value has one writer.
 
-Gibbons & Korach (1997) decide such histories in n log n; Golab, Li & Shah (2011) restate their argument
-with zones. This module extends it to compare-and-set and crashed calls.
+Gibbons & Korach (1997) decide such histories in n log n; Golab, Li & Shah (2011) restate their argument with
+zones. This module extends it to compare-and-set and crashed calls.
 
 *Clusters.* A cluster is the call that wrote a value and the calls that read it. In any linearization a
-cluster is contiguous, since the value is there only once. Let f be its earliest return and s its latest
-invocation. Some call of A returned before some call of B was invoked exactly if f(A) < s(B), strictly
-(line positions differ); then A must precede B.
+cluster is contiguous, since the value is written only once. Let f be its earliest return and s its latest
+invocation. Some call of A returned before some call of B was invoked exactly if f(A) < s(B), strictly (line
+positions differ); then A must precede B.
 
 *Blocks.* A cas from v to w is the writer of w and needs v just before, so cluster w comes directly after
-cluster v. Following these links gives blocks, contiguous in any linearization, whose inner order is
-fixed. A linearization exists inside a block exactly if no call returned before its value's writer was
-invoked, and no later cluster must precede an earlier one: f of each is at least the greatest s before it.
-Two links out of one cluster, or a circle of links, can't be put in any order.
+cluster v. Following these links gives blocks, which are contiguous in any linearization and have a fixed
+inner order. A linearization exists inside a block exactly if no call returned before its value's writer was
+invoked, and no later cluster must precede an earlier one: f of each is at least the greatest s before it. Two
+links out of one cluster, or a cycle of links, can't be put in any order.
 
-*Between blocks* "some call of A precedes some call of B" is again f(A) < s(B), with f and s of the whole
-block. If such demands form a circle, let A be the block on it with the greatest s. Every other block B on
-it has f(B) < s(its successor) <= s(A), so B must precede A; so must A's successor, which A must precede.
-So there is a circle exactly if two blocks demand each other, and otherwise some order of the blocks, each
-written out as writer, readers by invocation, next writer, ..., is a linearization.
+*Between blocks*, "some call of A precedes some call of B" is again f(A) < s(B), with f and s of the whole
+block. If these constraints form a cycle, let A be the block on it with the greatest s. Every other block B on
+it has f(B) < s(its successor) <= s(A), so B must precede A. That includes A's successor, which A must
+precede. So there is a cycle exactly if two blocks must precede each other. Otherwise some order of the
+blocks, each written out as writer, readers by invocation, next writer, ..., is a linearization.
 
-*The order.* Sort blocks by min(f, s). Suppose A demands to precede B: f(A) < s(B). If B comes first in
-the order, then min(f(B), s(B)) < min(f(A), s(A)) <= f(A) < s(B), so it is f(B) that is small: f(B) <
-min(f(A), s(A)) <= s(A), and B demands to precede A as well. So without a conflict the order is right, and
-a conflict shows as f(B) less than the greatest s of the blocks before B.
+*The order.* Sort blocks by min(f, s). Suppose A must precede B: f(A) < s(B). If B comes first in the order,
+then min(f(B), s(B)) < min(f(A), s(A)) <= f(A) < s(B), so the minimum is f(B). Then f(B) < min(f(A), s(A)) <=
+s(A), and B must precede A as well. So without a conflict the order is right, and a conflict shows as f(B)
+less than the greatest s of the blocks before B.
 
-*Crashed calls* have no return. One whose value nobody observed is left out: the call may be taken from
-any linearization, since the next call that isn't a blind write would have had to observe its value.
-*Observed* means read or compared by a completed call, or by a crashed cas whose own value is observed.
-One that is observed must have happened, with f = infinity.
+*Crashed calls* have no return. One whose value was never observed is left out: it can be removed from any
+linearization, since the next call that isn't a blind write would have had to observe its value. *Observed*
+means read or compared by a completed call, or by a crashed cas whose own value is observed. An observed
+crashed call must have happened, with f = infinity.
 
 *Conditions.* Every observed value has exactly one writer of any status, where the initial value counts as
-written before everything and a delete writes null; and no call compared unequal. Calls that compared
-unequal (and reads that any state explains) are taken out first: they are pure observers, so a refutation
-without them stands. A linearization of the rest must take them in (`fast/observers.py`); if this one can't,
-another might, and the algorithm gives no answer.
+written before everything and a delete writes null; and no call compared unequal. Calls that compared unequal
+(and reads that any state explains) are removed first. They are pure observers, so a refutation without them
+is valid. They must then be inserted into the linearization of the rest (`fast/observers.py`). If that fails,
+another linearization might work, and the key is undecided.
 
-*Necessary conditions* (`refute`) take one pass, and most real bugs stop there. Each holds whatever values
-repeat and whoever crashed, so breaking one refutes the history, with a contradiction of two or three calls:
+*Necessary conditions* (`refute`) take one pass, and catch most real bugs. They hold even with repeated values
+and crashed calls, so breaking one refutes the history, with a contradiction of two or three calls:
 
 - *never-written*: a completed call read (or compared equal with) a value that is not the initial one and
   that no call writes. Only a write puts a value into a register.
@@ -45,10 +45,10 @@ repeat and whoever crashed, so breaking one refutes the history, with a contradi
   linearization respects real time, so all of those come after the read.
 - *two-cas*: two completed calls each replaced the value v, and v was there at most once: it has a single
   writer of any status, or it is the initial value and has none. (A cas from v to v is itself a writer of
-  v, so both replaced it by something else.) After the first of them v is gone for good.
+  v, so both replaced it by something else.) After the first of them v never returns.
 
-The conditions speak about accesses, so the caller passes only keys whose calls are all `flat`.
-The loops are in `zones.py`.
+The conditions apply to accesses, so the caller passes only keys whose calls are all `flat`. The loops are in
+`zones.py`.
 """
 
 from __future__ import annotations
@@ -93,11 +93,7 @@ def accesses_of(calls: Calls, kinds: Kinds) -> Accesses | None:
 
 
 def refute(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None = None) -> Refutation | None:
-    """Return the first broken necessary condition in the order of invocations, or None.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Return the first broken necessary condition in the order of invocations, or None."""
     accesses = accesses or accesses_of(calls, kinds)
     assert accesses is not None
     watch.begin("looked at what was read")
@@ -114,11 +110,7 @@ def refute(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None =
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None = None) -> Outcome:
-    """Decide one key, or say why the algorithm doesn't apply to it.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Decide one key by zones, or report why the algorithm doesn't apply."""
     accesses = accesses or accesses_of(calls, kinds)
     if accesses is None:
         return Undecided("a call is more than an access to one register")

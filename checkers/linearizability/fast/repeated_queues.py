@@ -1,27 +1,23 @@
-"""Decides first-in-first-out queues whose values repeat, in time exponential only in the number of clients.
+"""Decides FIFO queues with repeated values, in time exponential only in the number of clients.
 
-*Why not by states.* Enqueues that ran side by side may stand in either order, and each choice stays in the
-queue until it is dequeued. So a general search has ever more queues alive that differ in what stands far
-behind.
+*Why not search states.* Concurrent enqueues may be in either order, and each choice stays in the queue until
+it is dequeued. So a general search accumulates queue states that differ only far from the head.
 
-*In lockstep.* The first dequeue takes what the first enqueue put in, and so on. So the search doesn't follow
-time, but pairs: it chooses the i-th enqueue, the peeks that see it, and the i-th dequeue, which must be about
-one value. What matters of a choice is who has been placed, and that differs only among calls that ran side by
-side (Lee & Mathur, arXiv 2509.05586, who prove 4^k n^2 steps for k clients; the rules here are those of
-`fast/queues.py`).
+*Lockstep.* The i-th dequeue takes the value of the i-th enqueue. So the search advances by pairs instead of
+by time: it chooses the i-th enqueue, the peeks that see it, and the i-th dequeue, which must all have one
+value. Only the set of placed calls matters, and that varies only among concurrent calls (Lee & Mathur, arXiv
+2509.05586, who prove 4^k n^2 steps for k clients; the rules here are those of `fast/queues.py`).
 
-*Rules*, for calls in two rows, enqueues and heads (peeks and dequeues), and pairs i:
+*Rules*, for calls in two rows, enqueues and heads (peeks and dequeues):
 
 - Each row respects real time: no unplaced call of the row had returned before the next one was invoked.
-- No unplaced head had returned before the next enqueue was invoked: it would be about a later value than one
-  that was enqueued after it. Nothing else stands between two rows that respect this: `fast/queues.py` proves
-  that they can be interleaved.
-- A call that found nothing stands between two pairs, where everything placed can go before it and everything
-  unplaced behind it. It must be placed before whatever was invoked after it returned.
+- No unplaced head had returned before the next enqueue was invoked, since it would involve a later value than
+  one that was enqueued after it. `fast/queues.py` proves that two rows which respect this can be interleaved.
+- A call that found nothing goes between two pairs, where all placed calls can precede it and all unplaced
+  ones can follow it. It must be placed before any call that was invoked after it returned.
 
-*Of calls that do the same* and may come next, the one that returns first is taken: in any order that takes
-another one first, the two can change places. So there are as many choices as there are values among the calls
-that run.
+*Among equivalent calls* that may come next, the one that returns first is taken: in any order that takes
+another one first, the two can swap. So there is one choice per value among the running calls.
 
 *Crashed enqueues* are placed like others, or never. *Crashed dequeues* take any value, or never happen; the
 one that was invoked first is as good as any. *A peek* goes as early as it can, unless some call still has to
@@ -45,17 +41,17 @@ if TYPE_CHECKING:
     from ..outcome import Outcome
 
 NOTHING = -1
-"""In place of a value: no element is first in line, or nothing was found."""
+"""Placeholder for a value: the queue has no head, or nothing was found."""
 
 MOST = 100_000
 PER_CALL = 200
-"""So many situations, and so many for each call, are explored before the search is given up."""
+"""The search gives up after `MOST` states plus this many per call."""
 
 
 class _State(NamedTuple):
-    """Who is placed: enqueues, crashed ones by a bit each, heads, lost dequeues by number, empty finds.
+    """The placed calls: enqueues, crashed enqueues (a bit each), heads, crashed dequeues (a count), empties.
 
-    `first` is the value that is first in line, enqueued but not dequeued, or `NOTHING`.
+    `first` is the value at the head of the queue, enqueued but not dequeued, or `NOTHING`.
     """
 
     enqueues: Placed
@@ -67,11 +63,7 @@ class _State(NamedTuple):
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one queue.
-
-    Raises:
-        BudgetExceeded: the time, the memory or the work is spent.
-    """
+    """Decide one queue."""
     search = _Search()
     if not search.gather(calls, kinds):
         return Undecided("a call has a result that the algorithm doesn't know")
@@ -88,7 +80,7 @@ class _Search:
         self._count = 0
 
     def gather(self, calls: Calls, kinds: Kinds) -> bool:
-        """Sort the calls into rows; tell whether all are known."""
+        """Sort the calls into rows; return whether all are supported."""
         numbers: dict[Hashable, int] = {}
         initial: Sequence[Any] = kinds.values[kinds.initial] or ()
         self._count = len(calls.kinds)
@@ -115,7 +107,7 @@ class _Search:
         return True
 
     def run(self, watch: Watch) -> Outcome:
-        """Place pair after pair, and turn back where nothing fits."""
+        """Place pair after pair, and backtrack where nothing fits."""
         none = Placed(0, 0)
         waiting: list[tuple[_State, Any]] = [(_State(none, 0, none, 0, none, NOTHING), None)]
         seen = {waiting[0][0]}

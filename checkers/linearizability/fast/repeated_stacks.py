@@ -1,19 +1,19 @@
-"""Decides stacks whose values repeat, in time exponential only in the number of clients.
+"""Decides stacks with repeated values, in time exponential only in the number of clients.
 
-A stack with calls that ran side by side may hold any of very many strings, but only its top matters for what
-comes next. So the search keeps no strings. A *node* says which calls are placed; it is one of n 2^k for n
-calls of k clients. An *element* is a push, and the node behind it. What is searched for is: from the push of
-an element, which nodes can be reached while it stays on top? If a call pops it there, the search goes on
-wherever somebody pushed that element, under what was on top before. So each element is explored once, however
-often and onto whatever it is pushed. (These are the summaries of interprocedural analysis: Reps, Horwitz &
-Sagiv, POPL 1995. Lee & Mathur, arXiv 2509.05586, prove 8^k n^3 steps for stacks by the same idea.)
+With concurrent calls a stack has very many possible contents, but only its top matters for the next call. So
+the search doesn't store contents. A *node* is a set of placed calls; there are n 2^k for n calls of k
+clients. An *element* is a push and the node after it. For each element, the search finds the nodes that can
+be reached from its push with the element on top. If a call pops it there, the search continues at every place
+where that element was pushed, with the previous top. So each element is explored once, however often and onto
+whatever it is pushed. (These are the summaries of interprocedural analysis: Reps, Horwitz & Sagiv, POPL 1995.
+Lee & Mathur, arXiv 2509.05586, prove 8^k n^3 steps for stacks by the same idea.)
 
-*Next* may come any call that was invoked before the earliest return of those unplaced. Peeks, and calls that
-found nothing, go as soon as they are right. Of calls that do the same, the one that returns first goes first:
-in any order they could change places.
+*The next call* may be any that was invoked before the earliest return of the unplaced calls. Peeks, and calls
+that found nothing, are placed as soon as they are legal. Among equivalent calls the one that returns first
+goes first, since they could swap in any order.
 
-*Crashed pushes* are placed like others, or never. *Crashed pops* take whatever is on top, or never happen;
-the one that was invoked first is as good as any.
+*Crashed pushes* are placed like others, or never. *Crashed pops* take the top value, or never happen; the one
+that was invoked first is as good as any.
 """
 
 from __future__ import annotations
@@ -34,14 +34,14 @@ if TYPE_CHECKING:
 
 PUSH, POP, LOOK = range(3)
 EMPTY = -1
-"""In place of a value: the stack is empty."""
+"""Placeholder for the top value of an empty stack."""
 MOST = 100_000
 PER_CALL = 200
-"""So many situations, and so many for each call, are explored before the search is given up."""
+"""The search gives up after `MOST` places plus this many per call."""
 
 
 class _Node(NamedTuple):
-    """Who is placed: completed calls, crashed pushes by a bit each, crashed pops by their number."""
+    """The placed calls: completed calls, crashed pushes (a bit each), crashed pops (a count)."""
 
     completed: Placed
     pushed: int
@@ -49,14 +49,14 @@ class _Node(NamedTuple):
 
 
 class _Element(NamedTuple):
-    """What is on top: its value, and the node behind its push."""
+    """The top of the stack: its value, and the node after its push."""
 
     value: int
     begin: _Node
 
 
 _Place: TypeAlias = "tuple[_Element, _Node]"
-"""An element that is on top, and a node that is reached so."""
+"""The element on top, and a node that is reached with it on top."""
 
 
 class _Way(NamedTuple):
@@ -69,11 +69,7 @@ class _Way(NamedTuple):
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one stack, or say why the algorithm doesn't.
-
-    Raises:
-        BudgetExceeded: the time, the memory or the work is spent.
-    """
+    """Decide one stack, or report why the search can't."""
     search = _Search(calls)
     if not search.gather(kinds):
         return Undecided("a call has a result that the algorithm doesn't know")
@@ -96,7 +92,7 @@ class _Search:
         self._waiting: list[_Place] = []
 
     def gather(self, kinds: Kinds) -> bool:
-        """Sort the calls into rows; tell whether all are known."""
+        """Sort the calls into rows; return whether all are supported."""
         calls = self._all
         for call, kind in enumerate(calls.kinds):
             f, value, result, known, applied, *_ = kinds.calls[kind]
@@ -116,7 +112,7 @@ class _Search:
         return self._numbers.setdefault(freeze(value), len(self._numbers))
 
     def run(self, initial: Any, watch: Watch) -> Outcome:
-        """Explore until some place has every completed call behind it."""
+        """Explore until a place is reached at which every completed call is placed."""
         node = _Node(Placed(0, 0), 0, 0)
         place = (_Element(EMPTY, node), node)
         self._reach(place, _Way(None, ()))
@@ -168,7 +164,7 @@ class _Search:
         return None
 
     def _looking(self, element: _Element, node: _Node, before: int) -> int:
-        """Return a call that may look now, and sees what is on top."""
+        """Return an observer that may come next and matches the top."""
         for place in self._completed.next(node.completed, before):
             if self._what[place] == LOOK and self._completed.values[place] == element.value:
                 return place

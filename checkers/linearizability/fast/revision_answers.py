@@ -1,12 +1,12 @@
-"""What the answers of a store with revisions say of each key: when it was changed, and by whom.
+"""Infers from the responses of a store with revisions when each key was changed, and by which call.
 
-`fast/revisions.py` asks which calls of unknown outcome may have taken a revision, and which fits best.
+`fast/revisions.py` uses this to find and rank the calls of unknown outcome that may have taken a revision.
 
-- *A sight*: at some revision a key was there, and had last been modified at another one; or it was not there.
-  A comparison that held, and what a change read before it changed something, are sights of the revision
+- A *sight* records that at some revision a key was present and last modified at another one, or was absent.
+  A comparison that held, and a read by a change before it changed anything, are sights of the revision
   before.
-- *Settled* calls: a value that was seen, and that one call alone can have written, was written by that call
-  at the revision which the sight names. What such a call compared is a sight in turn.
+- A call is *settled* if it is the only possible writer of an observed value: it wrote the value at the
+  revision that the sight names. Its comparisons are then sights as well.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ if TYPE_CHECKING:
     from ...models.etcd import Cell
 
 _SHARED = -1
-"""In place of a writer: there are several, or the value was there at first."""
+"""Placeholder for a writer: there are several, or the value is initial."""
 
 
 Rank: TypeAlias = "tuple[int, int]"
 
 
 class _Sight(NamedTuple):
-    """What is said of a key at a revision; `modified` is 0 if it was not there. The rest may be untold."""
+    """An observation of a key at a revision; `modified` is 0 if it was absent. The rest is optional."""
 
     at: int
     modified: int
@@ -41,7 +41,7 @@ class _Sight(NamedTuple):
 
 
 class _Action(NamedTuple):
-    """One thing that a call did or may have done, and what came of it, if that is told."""
+    """One action that a call performed or may have performed, and its response if known."""
 
     f: str
     asked: Mapping[str, Any]
@@ -51,8 +51,8 @@ class _Action(NamedTuple):
 class Record(NamedTuple):
     """The calls, and what is known of their order.
 
-    `takers` are those that took a revision, by revision; the rising `gaps` were taken by `loose` calls, whose
-    outcome is unknown. `held` is what the store began with.
+    `takers` are the calls that took a revision, by revision. The ascending `gaps` were taken by `loose`
+    calls, whose outcome is unknown. `held` is the initial content of the store.
     """
 
     described: Sequence[Call]
@@ -63,13 +63,13 @@ class Record(NamedTuple):
 
 
 class Answers:
-    """What all answers together say of the keys that loose calls may have changed."""
+    """The combined observations of the keys that loose calls may have changed."""
 
     def __init__(self, record: Record, watch: Watch) -> None:
         described, loose = record.described, record.loose
         self._sights: dict[str, list[_Sight]] = {}
         self._there: dict[str, list[_Sight]] = {}
-        """Revisions at which a key was there, where no more is told: it was deleted, or not created again."""
+        """Revisions at which a key is only known to be present: it was deleted, or a create failed."""
         self._puts: dict[str, list[int]] = {}
         self._deletes: dict[str, list[int]] = {}
         self._writers = {(key, freeze(value)): _SHARED for key, value, *_ in record.held}
@@ -79,7 +79,7 @@ class Answers:
         self._gaps = record.gaps
         self._names_creations = False
         self._exact: set[str] = set()
-        """Keys of which more was said than sights tell."""
+        """Keys with observations that sights don't capture."""
         self.settled: dict[int, int] = {}
         """Loose calls whose revision is known."""
         self.made: dict[int, set[str]] = {}
@@ -104,7 +104,7 @@ class Answers:
             revisions_of_key.sort()
 
     def _compare(self, each: Call) -> None:
-        """Note what a call looks at before it does something."""
+        """Record the comparisons of a call."""
         for comparison in _comparisons(each):
             if "mod_revision" in comparison and comparison.get("result", "=") == "=":
                 self._compared.add((comparison["key"], comparison["mod_revision"]))
@@ -114,7 +114,7 @@ class Answers:
                 self._told.add((comparison["key"], freeze(comparison["value"])))
 
     def _read(self, each: Call, taken: int | None) -> None:
-        """Note what a completed call says of keys; a change may have read what it had changed itself."""
+        """Record the observations of a completed call; a change may have read its own writes."""
         revision = each.result["revision"] if taken is None else taken - 1
         if each.result.get("succeeded") is not False:
             self._held(each, revision)
@@ -135,7 +135,7 @@ class Answers:
     def _look(
         self, asked: Mapping[str, Any], answer: Mapping[str, Any], revision: int, *, whole: bool
     ) -> None:
-        """Note what a range found; `whole`: what it didn't find was not there."""
+        """Record the result of a range; `whole` means that keys it didn't find were absent."""
         found = answer["kvs"] or ()
         for cell in found:
             self._see(cell, revision)
@@ -171,7 +171,7 @@ class Answers:
                 self._sights.setdefault(key, []).append(_Sight(revision, modified))
 
     def _settle(self, described: Sequence[Call], loose: set[int]) -> None:
-        """Find the loose calls that alone can have written what was seen; they are as good as completed."""
+        """Settle the loose calls that are the only possible writer of an observed value."""
         for name, modified in self._modified.items():
             writer = self._writers.get(name, _SHARED)
             if writer not in loose or len(modified) > 1:
@@ -189,10 +189,10 @@ class Answers:
                     self._puts.setdefault(asked["key"], []).append(revision)
 
     def rank(self, key: str, before: Cell | None, after: Cell | None, revision: int) -> Rank | None:
-        """Tell how well a change of a key fits what is said of it next: the least is best, None can't be.
+        """Rank a change of a key by its next observation: lowest is best, None is impossible.
 
-        First come changes that somebody must have made by some revision, the earliest first; then those that
-        nobody will notice; then those that need another change before somebody looks, the latest first.
+        First come changes that must have happened by some revision, the earliest first; then those that are
+        never observed; then those that need another change before the next observation, the latest first.
         """
         if after is not None:
             name = key, freeze(after.value)
@@ -216,7 +216,7 @@ class Answers:
         return self._rank_by(sight, key, before, after, revision)
 
     def _may_go(self, key: str, revision: int, gone: int) -> bool:
-        """Tell whether somebody may delete a key between two revisions."""
+        """Return whether a call may delete a key between two revisions."""
         if self._deletes_ranges or key in self._deletable:
             return True
         return _between(self._deletes.get(key, ()), revision, gone) > 0
@@ -244,7 +244,7 @@ class Answers:
         return (0, sight.at) if needed else (2, -sight.at)
 
     def visible(self, key: str, cell: Cell, revision: int) -> Hashable:
-        """Return what anybody can still learn of a key; `revision` is the next that is taken."""
+        """Return the part of a key's cell that is still observable; `revision` is the next to be taken."""
         value = freeze(cell.value)
         if key in self._exact:
             return key, value, *cell[1:]
@@ -257,13 +257,13 @@ class Answers:
         return key, value, *cell[1:]
 
     def is_known(self, revision: int) -> bool:
-        """Tell whether the store was the same at a revision in every order, as far as anybody can tell."""
+        """Return whether the observable store at a revision is the same in every order."""
         place = bisect_right(self._gaps, revision)
         since = self._gaps[place - 1] if place else 0
         return all(self._knows(key, since, revision) for key in self.keys)
 
     def _knows(self, key: str, since: int, revision: int) -> bool:
-        """Tell so of one key: it was seen after the last gap, or what is seen later was there already."""
+        """Like `is_known`, for one key: it was seen after the last gap, or is later seen unchanged."""
         some = self._sights.get(key, ())
         place = bisect_left(some, since, key=lambda sight: sight.at)
         for sight in some[place:]:
@@ -275,7 +275,7 @@ class Answers:
         return False
 
     def is_told(self, key: str, value: Any) -> bool:
-        """Tell whether anybody looked for that value there, or saw it."""
+        """Return whether a call compared the key with that value, or observed it."""
         return (key, freeze(value)) in self._told
 
 
@@ -286,12 +286,12 @@ def _next(some: Sequence[_Sight], revision: int) -> _Sight | None:
 
 
 def written(each: Call) -> Iterable[tuple[str, Any]]:
-    """Return what a call put into which key, or may have."""
+    """Return the (key, value) pairs that a call put, or may have put."""
     return [(asked["key"], asked["value"]) for f, asked, _ in _actions(each) if f == "put"]
 
 
 def _actions(each: Call) -> Iterator[_Action]:
-    """Yield what a call did; of a transaction whose outcome isn't told, whatever it may have done."""
+    """Yield the actions of a call; for a transaction of unknown outcome, those of both branches."""
     told = each.result or {} if each.known else {}
     if each.f != "txn":
         yield _Action(each.f, each.value, told)
@@ -309,7 +309,7 @@ def _comparisons(each: Call) -> Sequence[Mapping[str, Any]]:
 
 
 def _creates(each: Call) -> bool:
-    """Tell whether a transaction only asks whether one key is missing."""
+    """Return whether a transaction only checks that one key is missing."""
     compared = _comparisons(each)
     return len(compared) == 1 and {**compared[0], "key": 0} in (
         {"key": 0, name: 0} for name in ("mod_revision", "create_revision", "version")
@@ -317,7 +317,7 @@ def _creates(each: Call) -> bool:
 
 
 def _between(revisions: Sequence[int], start: int, end: int) -> int:
-    """Count the revisions behind `start`, up to `end`."""
+    """Count the revisions after `start`, up to and including `end`."""
     return bisect_right(revisions, end) - bisect_right(revisions, start)
 
 

@@ -1,29 +1,28 @@
-"""Decides a store whose answers name its revision, such as etcd, however many operations crashed.
+"""Decides a store whose responses carry its revision, such as etcd, with any number of crashed calls.
 
-*The answers say the order.* A change takes the next revision, and any other call was served between two. So
-the completed calls have one order, up to calls that look at the same revision and may stand by invocation. It
-must respect real time, and each answer must be right where it stands.
+*Responses determine the order.* A change takes the next revision, and any other call is served between two
+revisions. So the completed calls have one order, except that reads of the same revision may be ordered by
+invocation. That order must respect real time, and each response must be correct at its place.
 
-*Gaps.* A revision that no completed change has was made by a call of unknown outcome. Such a call can stand
-at revision r exactly if it was invoked before the earliest return of all that stand behind it (its own
-return, if any, is no limit). That limit only rises with r, so if up to some gap fewer calls of unknown
-outcome can have begun than there are gaps, the history is refuted.
+*Gaps.* A revision that no completed change took was taken by a call of unknown outcome. Such a call can be
+placed at revision r exactly if it was invoked before the earliest return of all later calls (its own return,
+if any, is no limit). That limit only rises with r. So the history is refuted if, up to some gap, fewer calls
+of unknown outcome can have begun than there are gaps.
 
-*Which call fills a gap* is found by search, revision by revision, back to the last choice where an answer is
-wrong. Four things make that nearly always a straight way, none of which loses a solution:
+*The call that fills each gap* is found by a search over the revisions, which backtracks when a response is
+wrong. Four rules make backtracking rare, and none of them loses a solution:
 
-- An answer that names the revision at which a key was last modified says which revisions left the key alone,
-  and what the one named put there.
-- A value that was seen, and that one call alone can have written, was written where it was seen.
-- Calls that put values which nobody saw into the same key are interchangeable: the one invoked first is
-  tried.
+- A response that gives a key's last modification shows which revisions didn't change the key, and what that
+  revision wrote.
+- An observed value with only one possible writer was written at the revision where it was observed.
+- Calls that put unobserved values into the same key are interchangeable, so only the first invoked is tried.
 - Keys whose next known version is higher than completed puts explain come first. (This only orders the
   choices.)
 
-What failed once, at one revision with the same store and the same calls left, isn't tried again.
+Failures are memoised by revision, store and remaining calls.
 
-Conditions: each answer names its revision, and tells whether it changed anything. A call that returned after
-all others had begun needs neither: it stands where there is room, or at the end.
+Conditions: each response gives its revision, and shows whether it changed anything. A call that returned
+after all others had begun needs neither: it is placed in a gap, or at the end.
 """
 
 from __future__ import annotations
@@ -48,17 +47,13 @@ if TYPE_CHECKING:
     from .revision_answers import Rank
 
 MOST = 20_000
-"""So many choices may be taken back, and a few more for each call."""
+"""The search gives up after this many choices, plus a few per call."""
 STATES = 20
-"""So many of the states at the furthest revision are kept for an explanation."""
+"""The number of states at the furthest revision that are kept for an explanation."""
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one store, or say why the algorithm doesn't apply to it.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Decide one store, or report why the algorithm doesn't apply."""
     timeline = _Timeline(calls, kinds)
     why = timeline.gather(watch)
     if why is not None:
@@ -67,7 +62,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 
 
 class _Timeline:
-    """The calls by revision: who took it, who looked at it; and `loose` ones, which may have taken any."""
+    """The change and the reads at each revision, and the `loose` calls, which may have taken any."""
 
     def __init__(self, calls: Calls, kinds: Kinds) -> None:
         self.calls = calls
@@ -79,10 +74,10 @@ class _Timeline:
         self.looks: dict[int, list[int]] = {}
         self.loose: list[int] = []
         self.limits: dict[int, int] = {}
-        """Of each gap the position before which a call was invoked that fills it, by rising revision."""
+        """For each gap, by ascending revision: the position before which its call must be invoked."""
 
     def gather(self, watch: Watch) -> Outcome | None:
-        """Sort the calls, or say why they can't be sorted."""
+        """Sort the calls by revision, or report why that is impossible."""
         returns, last_invocation = self.calls.returns, max(self.calls.invokes, default=0)
         for call, each in enumerate(watch.over(self.described, "sorted the calls by revision")):
             revision = (each.result or {}).get("revision") if each.known else None
@@ -133,18 +128,18 @@ class _Timeline:
         return None
 
     def _at(self, revision: int) -> list[int]:
-        """Return the calls that tell of a revision: who took it, and behind it who looked."""
+        """Return the calls that report a revision: the change, followed by the reads."""
         taker = self.takers.get(revision)
         return [*([] if taker is None else [taker]), *self.looks.get(revision, ())]
 
     def teller(self, revision: int) -> int:
-        """Return the call that was the first to tell of this revision or a later one."""
+        """Return the first call to return with this revision or a later one."""
         told = [call for each, call in self.takers.items() if each >= revision]
         told += [call for each, some in self.looks.items() if each >= revision for call in some]
         return min(told, key=self.calls.returns.__getitem__)
 
     def _missing(self, revision: int) -> Outcome:
-        """Say that nobody can have taken a revision; before all that were told, nobody need have."""
+        """Refute a revision that no call can have taken, unless an assumed start may explain it."""
         if ASSUMED in self.start and revision < min([*self.takers, *self.looks]):
             return Undecided(
                 f"no operation can have taken revision {revision}, so the store seems to have begun later:"
@@ -155,7 +150,7 @@ class _Timeline:
 
 
 class _Step(NamedTuple):
-    """A revision, how much was done before it, and the calls that may still take it, the best last.
+    """A revision, the number of calls placed before it, and the untried calls for it, the best last.
 
     `lacking` are calls that could have taken this revision or a later one, had they not been used before.
     """
@@ -167,7 +162,7 @@ class _Step(NamedTuple):
 
 
 class _Search:
-    """Goes from revision to revision, and back where an answer is wrong."""
+    """Searches revision by revision, and backtracks when a response is wrong."""
 
     def __init__(self, timeline: _Timeline, watch: Watch) -> None:
         self._timeline = timeline
@@ -181,13 +176,13 @@ class _Search:
         """Each call in order, with what it replaced."""
         self._used: set[int] = set()
         self._failed: dict[tuple[int, Hashable], list[frozenset[int]]] = {}
-        """By revision and store: calls of which one at least must be left."""
+        """By revision and store: sets of calls of which at least one must still be unused."""
         self._kinds = [self._kind(call) for call in loose]
         self._stuck = (timeline.first - 1, -1)
         self._states: list[Any] = []
 
     def run(self) -> Outcome:
-        """Return a linearization, or the furthest that any choice led."""
+        """Return a linearization, or a refutation at the furthest revision reached."""
         timeline, store, watch = self._timeline, self._store, self._watch
         steps: list[_Step] = []
         most = MOST + 4 * len(timeline.described)
@@ -214,7 +209,7 @@ class _Search:
             right = self._take(call) and store.revision == step.revision and self._look(step.revision)
 
     def _begin(self, revision: int) -> _Step:
-        """Return who may take a revision in the present store."""
+        """Return the step with the calls that may take a revision in the current store."""
         step = _Step(revision, len(self._done), [], set())
         for lacking in self._failed.get((revision, self._visible()), ()) if self._failed else ():
             if lacking <= self._used:
@@ -230,7 +225,7 @@ class _Search:
         return step
 
     def _fail(self, step: _Step, lacking: set[int]) -> bool:
-        """Remember that nothing leads on from a step; tell whether every other way leads there, too."""
+        """Record that a step is a dead end; return whether every other path leads to it, too."""
         self._go_back(step.done)
         reason = frozenset(step.lacking & self._used)
         lacking |= reason
@@ -240,7 +235,7 @@ class _Search:
         return False
 
     def _take(self, call: int) -> bool:
-        """Let a call be served; tell whether its answer is right."""
+        """Apply a call to the store; return whether its response is correct."""
         each, store = self._timeline.described[call], self._store
         answer = store.serve(each.f, each.value)
         if answer is not None and (not each.known or agrees(each.result, answer)):
@@ -251,7 +246,7 @@ class _Search:
         return False
 
     def _note(self, call: int) -> None:
-        """Remember the store if nobody came further: nothing explains this call there."""
+        """Record the store in which a call failed, if this is the furthest revision reached."""
         stuck = self._store.revision, call
         if stuck[0] > self._stuck[0]:
             self._stuck, self._states = stuck, []
@@ -268,7 +263,7 @@ class _Search:
             self._used.discard(call)
 
     def _kind(self, call: int) -> Hashable:
-        """Return what a loose call does, the same for calls that nobody can tell apart."""
+        """Return a key that is equal for loose calls with indistinguishable effects."""
         each, answers = self._timeline.described[call], self._answers
         put = tuple((key, answers.is_told(key, value) and freeze(value)) for key, value in written(each))
         if each.f == "txn":
@@ -276,7 +271,7 @@ class _Search:
         return put or freeze(each.value)
 
     def _visible(self) -> Hashable:
-        """Return what anybody can still learn of the keys that loose calls may have changed."""
+        """Return the still observable state of the keys that loose calls may have changed."""
         cells, answers = self._store.cells, self._answers
         revision = self._store.revision + 1
         return frozenset(answers.visible(key, cells[key], revision) for key in answers.keys if key in cells)
@@ -304,7 +299,7 @@ class _Search:
         return [call for _, call in ranked]
 
     def _rank(self, call: int, revision: int) -> Rank | None:
-        """Tell how well a loose call fits; None: it can't have taken this revision."""
+        """Rank a loose call for a revision; None if it can't have taken it."""
         each, store, answers = self._timeline.described[call], self._store, self._answers
         self._watch.turn()
         store.serve(each.f, each.value)
@@ -316,7 +311,7 @@ class _Search:
         return None if None in ranks else max(rank for rank in ranks if rank is not None)
 
     def _finish(self) -> Outcome:
-        """Append the calls that did happen, and may have at any time."""
+        """Append the unused loose calls that did return, and may have happened at any time."""
         timeline = self._timeline
         for call in timeline.loose:
             if timeline.calls.returns[call] != FOREVER and call not in self._used and not self._take(call):
@@ -324,7 +319,7 @@ class _Search:
         return Linearization([call for call, _ in self._done])
 
     def _refutation(self) -> Refutation:
-        """Name the call that no choice of others explains, and the stores that it may have asked."""
+        """Return the call that no choice explains, with the possible stores before it."""
         invokes, returns = self._timeline.calls.invokes, self._timeline.calls.returns
         _, stuck = self._stuck
         begun = bisect_left(invokes, returns[stuck])

@@ -1,30 +1,28 @@
-"""The near-linear algorithm for sets, one element at a time: n log c for c calls at once, and no conditions.
+"""The algorithm for one element of a set: n log c for c concurrent calls. It applies to every history.
 
-Elements have nothing to do with each other (the model names them as its parts), so an element is a bit. An
-add that changed something turns it on, a remove that did turns it off; all other completed calls observe
-that it is on (a failed add, a contains that found it) or off. A crashed add or remove turned it, or changed
-nothing, or never happened: it may be used for turning, and needn't be.
+Elements are independent (the model makes each a part), so an element is a bit. An add that changed something
+turns it on, and such a remove turns it off. All other completed calls observe that it is on (a failed add, a
+contains that found it) or off. A crashed add or remove flipped the bit, changed nothing, or never happened,
+so it is an optional flip.
 
-*Turn late.* Walk through the events. A call that observes what is so now is linearized at once. When a call
-must return and isn't linearized, turn the bit as often as that takes (at most twice) and no more: an
-observer needs one turn, one that turns needs the bit to be the other way before. Whenever there is a choice
-of running calls that turn the bit this way, take the one that returns first, crashed ones last. After each
-turn linearize everyone who runs and observes the new state. If the running calls don't suffice, there is no
-linearization.
+*Flip late.* Walk through the events. A call that observes the current state is linearized at once. When a
+call must return and isn't linearized, flip the bit as few times as necessary (at most twice): an observer
+needs one flip, and a call that flips needs the opposite state first. Among the running calls that flip the
+bit in the right direction, take the one that returns first, crashed ones last. After each flip, linearize all
+running calls that observe the new state. If the running calls don't suffice, there is no linearization.
 
-*Why this is exact.* Claim: if there is a linearization, there is one that begins with what is linearized so
-far. Let P be what is so far and P S a linearization, and let x return next, not in P. (1) Nothing that
-stands in S up to x was invoked after x returned. So S begins with some g that turns the bit, unless x
-itself is all that is needed: the running observers of what is so now are in P. (2) Let f be the call that
-we choose, of the same direction as g. If f is in S behind g, let them change places. Nothing between has
-returned when f was invoked, for all of that is in P; and whoever was invoked after g returned was invoked
-after f returned, so it stands behind f's old place. If f isn't in S, it crashed, and so did g (completed
-ones would have come first): replace g by f. (3) Now S begins with f. Move the running observers of the new
-state directly behind it: nothing before them in S had returned when they were invoked. So there is a
-linearization that begins with P, f and these. Where x turns the bit and needs it to be the other way first,
-(2) holds for both turns, and for the second one f is x.
+*Proof.* Claim: if there is a linearization, there is one that begins with the calls linearized so far. Let P
+be those calls and P S a linearization, and let x, not in P, return next. (1) No call in S up to x was invoked
+after x returned. So S begins with some g that flips the bit, unless x itself is all that is needed, since the
+running observers of the current state are in P. (2) Let f be the call that the algorithm chooses, of the same
+direction as g. If f follows g in S, swap them. No call between them had returned when f was invoked, as all
+such calls are in P. A call invoked after g returned was also invoked after f returned, so it follows f's old
+place. If f isn't in S, it crashed, and so did g (a completed one would have been chosen first): replace g by
+f. (3) Now S begins with f. Move the running observers of the new state directly after it: no call before them
+in S had returned when they were invoked. So there is a linearization that begins with P, f and these. If x
+flips the bit and needs the opposite state first, (2) holds for both flips, and for the second one f is x.
 
-Values may repeat and anything may crash. Abdulla et al. (arXiv 2509.17795) decide sets in linear time by
+Values may repeat and any call may crash. Abdulla et al. (arXiv 2509.17795) decide sets in linear time by
 counting.
 """
 
@@ -48,9 +46,9 @@ if TYPE_CHECKING:
     from ..outcome import Outcome
 
 _ON, _TURNS = 1, 2
-"""In the role of a call: the bit is on afterwards; the call turns the bit (or may, if it crashed)."""
+"""Flags of a call's role: the bit is on afterwards; the call flips the bit (or may, if it crashed)."""
 _PRESENT, _ORDERED, _OBSERVING = range(3)
-"""In `_Walk.state`: the bit, and how long `order` and `observers` are."""
+"""Indices into `_Walk.state`: the bit, and the lengths of `order` and `observers`."""
 _NOBODY = -1
 
 
@@ -60,20 +58,16 @@ class _Walk(NamedTuple):
     by_return: Column
     turn_off: Column
     turn_on: Column
-    """Heaps of the running calls that turn the bit, by their places in `by_return`."""
+    """Heaps of the running calls that flip the bit, by their places in `by_return`."""
     observers: Column
-    """The running calls that wait for the next turn."""
+    """The running calls that wait for the next flip."""
     done: Column
     order: Column
     state: Column
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one element of a set, or say why the algorithm doesn't apply to it.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Decide one element of a set, or report why the algorithm doesn't apply."""
     described = list(map(kinds.calls.__getitem__, watch.over(calls.kinds, "looked the calls up")))
     elements = {freeze(call.value) for call in watch.over(described, "looked for the element")}
     if len(elements) > 1:
@@ -130,7 +124,7 @@ def _begin(walk: _Walk, call: int, role: int, rank: int) -> None:
 
 @part
 def _finish(walk: _Walk, role: int) -> bool:
-    """Turn the bit until a call that must return now is linearized; tell whether that is possible."""
+    """Flip the bit until the returning call is linearized; return whether that is possible."""
     if role == _TURNS | walk.state[_PRESENT] and not _turn(walk):
         return False
     return _turn(walk)
@@ -138,7 +132,7 @@ def _finish(walk: _Walk, role: int) -> bool:
 
 @part
 def _turn(walk: _Walk) -> bool:
-    """Turn the bit by the running call that returns first, if there is one, and let others observe it."""
+    """Flip the bit with the running call that returns first, if any, and linearize the observers."""
     turners = walk.turn_on
     if walk.state[_PRESENT]:
         turners = walk.turn_off

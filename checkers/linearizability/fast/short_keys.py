@@ -1,11 +1,11 @@
-"""Orders many short keys of registers at once, because the zones take longer to set up than to run.
+"""Linearizes many short register keys in one batch, because zones take longer to set up than to run.
 
-A batch of keys is laid out as the history of one register. Each key has values of its own and a period of its
-own, which begins with a write of its initial value. Take a linearization of that history, and of it the calls
-of one key. They respect real time and follow that write. The latest write before each read wrote a value of
-the key, so it is one of them. So they are a linearization of the key.
+The batch is laid out as the history of one register. Each key gets its own values and its own period of time,
+which begins with a write of its initial value. Take a linearization of that history and keep the calls of one
+key. They respect real time and follow that write. The latest write before each read wrote a value of the key,
+so it is one of them. Hence they are a linearization of the key.
 
-Nothing is refuted here: where a batch has no linearization, its keys are decided one by one.
+This module never refutes: if a batch has no linearization, its keys are decided one by one.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ SHORT = 100
 
 
 class _Rows(NamedTuple):
-    """By row of the one history: its key, its call there (`NOBODY`: the first write), and its access."""
+    """By row of the combined history: its key, its call there (`NOBODY`: initial write), and its access."""
 
     keys: Column
     calls: Column
@@ -104,7 +104,7 @@ def _lay_out(given: Accesses, sizes: Column, initials: Column, rows: _Rows) -> i
 
 @part
 def _suits_zones(given: Accesses, begin: int, end: int, initial: int) -> bool:
-    """Tell whether each call reads or writes a value, and no value is there twice."""
+    """Return whether each call reads or writes a value, and each written value is new."""
     for call in range(begin, end):
         value = given.writes[call]
         if value == initial or (value == NONE and given.reads[call] == NONE):

@@ -1,4 +1,4 @@
-"""The stretches of a stack without a free gap, and what lies at their bottoms. The theory is in `stacks`."""
+"""Kernels of the stack algorithm that find stretches and their bottoms. See `stacks.py` for the theory."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 
 class Stuck(NamedTuple):
-    """The values of a stretch without a bottom, if there is one, and from when to when some is in."""
+    """The values of a stretch without a bottom, if any, and the interval in which some value is present."""
 
     values: Column
     peeks: Column
@@ -47,10 +47,10 @@ class _Ranking(NamedTuple):
 
 
 class _Row(NamedTuple):
-    """The values that must be in for some time, by f. A *place* is one in this row.
+    """The values that are certainly present for some time, sorted by f. A *place* is an index into this row.
 
-    A stretch is the values from its `start` up to, and without, its `end` that weren't taken out. They are in
-    for certain from the f of the one at its start to its `last`.
+    A stretch is the remaining values from its `start` up to but excluding its `end`. One of them is certainly
+    present from the f of the value at `start` to the stretch's `last`.
     """
 
     values: Column
@@ -67,13 +67,13 @@ class _Row(NamedTuple):
     bottoms: Column
     """A tree of the ranks by pop of the others."""
     peeks: Column
-    """Those of the contents. Of each value the one that found no gap is the first to be looked at."""
+    """A copy of the contents' peeks. For each value, the peek that found no gap is tried first."""
     gaps: Column
     """By peek (its call)."""
     prevented: Column
-    """Room for the values that a peek keeps from being the bottom."""
+    """Working space for the values that a peek prevents from being the bottom."""
     pending: Column
-    """A stack of start, end and last of the stretches to look at; place 0 has where it ends."""
+    """A stack of the start, end and last of the stretches to process; index 0 holds its size."""
 
 
 @part
@@ -187,7 +187,7 @@ def _bottom(contents: Contents, row: _Row, start: int, end: int, last: int) -> i
 
 @part
 def _peeks_fit(contents: Contents, row: _Row, place: int, come: int, go: int) -> bool:
-    """Find for each peek a gap from `come` to `go` in which none of the others is in for certain."""
+    """Find for each peek a gap from `come` to `go` in which no other value is certainly present."""
     begin, end = contents.begin[row.values[place]], contents.begin[row.values[place] + 1]
     if begin < end:
         change(row.reaches, place, NOTHING)
@@ -209,7 +209,7 @@ def _peeks_fit(contents: Contents, row: _Row, place: int, come: int, go: int) ->
 
 @part
 def _begun(row: _Row, gap: int) -> int:
-    """Return how many values are in for certain from a gap on, or from an earlier one."""
+    """Return how many values become certainly present at or before a gap."""
     return first_from(row.first, 0, len(row.first), gap + 1)
 
 
@@ -270,7 +270,7 @@ def _stuck(contents: Contents, row: _Row, start: int, end: int, last: int) -> St
 
 
 def contradiction(contents: Contents, stuck: Stuck) -> list[int]:
-    """Name few values of a stretch of which none can be the bottom."""
+    """Return a few values of a stretch of which none can be the bottom."""
     values, chosen = column(stuck.values), dict[int, None]()
     pending = plain(covering(contents, values, stuck.first, stuck.last))
     while pending:

@@ -1,44 +1,43 @@
-"""The near-linear algorithm for stacks whose values are pushed once: n log n.
+"""The n log n algorithm for stacks whose values are pushed once.
 
-Each value v has f(v), the earliest return of its operations, and s(v), their latest invocation; its push
-was invoked at a(v) and its pop returned at d(v) (after everything, if it stays). If f < s, then v is in for
-certain in the gaps from f up to s (`containers.py`).
+Each value v has f(v), the earliest return of its operations, and s(v), their latest invocation. Its push was
+invoked at a(v) and its pop returned at d(v) (after everything, if it is never popped). If f < s, then v is
+certainly present in the gaps from f up to s (`containers.py`).
 
-*Values that needn't be in for any time* (s < f): all their operations may happen at one instant, in gap s,
-whatever else is in. They are set aside, which is exact, since leaving out values is (`containers.py`).
+*Values that are never certainly present* (s < f): all their operations may happen at one instant, in gap s,
+whatever else is on the stack. They are set aside, which is exact by the restriction lemma (`containers.py`).
 
-*Free gaps split.* If in gap p no value is in for certain, the history is linearizable if the values with s
-before p are and the others, with f behind p, are: one linearization behind the other keeps real time, as
-nothing of the others returned before p. In it the stack is empty in p. So the values fall into *stretches*
-without a free gap.
+*Free gaps split the history.* If no value is certainly present in gap p, the history is linearizable if the
+values with s before p are, and so are the others, with f after p. Concatenating the two linearizations
+respects real time, as no operation of the others returned before p, and leaves the stack empty in p. So the
+values fall into *stretches* without a free gap.
 
-*Bottoms.* Let F be the least f and S the greatest s in a stretch, so that some value is in for certain all
-the time in between. Some value v lies at the bottom all this time: it is pushed first, and popped last, for
-if another followed behind its pop, the stack would have been empty in between. So a(v) < F, d(v) > S, and
-at each of its peeks nothing else is in: each peek has a gap inside it in which none of the others is in for
-certain. Conversely, let v be any value that meets these three conditions, and suppose that the others have
-a linearization. Then they have one in which the stack is empty in all those gaps; put v around it, and its
-peeks into the gaps. So *any* such v may be taken out, and if there is none, the history isn't linearizable.
-What remains falls into new stretches, and so on.
+*Bottoms.* Let F be the least f and S the greatest s in a stretch, so that some value is certainly present at
+all times in between. Some value v is at the bottom throughout: it is pushed first, and popped last, because
+if another value followed its pop, the stack would have been empty in between. So a(v) < F, d(v) > S, and each
+of its peeks has a gap in which no other value is certainly present. Conversely, let v be any value that meets
+these three conditions, and suppose that the others have a linearization. Then they have one in which the
+stack is empty in all those gaps; put v around it, and its peeks into the gaps. So *any* such v may be taken
+out, and if there is none, the history isn't linearizable. The remaining values fall into new stretches, and
+so on.
 
-*Found empty*: needs a free gap at the very beginning, with all values there.
+*Found empty*: such a call needs a free gap before any value is taken out.
 
-*Contradictions.* A chain of values that cover a stretch is a stretch by itself, and whoever couldn't be the
-bottom of the whole for its push or its pop can't be its bottom. If a peek prevented a value in the chain,
-others that cover the gaps of that peek are added, and for those among them which only a peek prevents,
-others again.
+*Contradictions.* A chain of values that covers a stretch is itself a stretch, and a value whose push or pop
+prevents it from being the bottom of the whole can't be the bottom of the chain. If a peek prevents a value in
+the chain, other values that cover the gaps of that peek are added, recursively.
 
-*Cost.* After v was taken out, new free gaps can only be where v was in. They are found by hopping: from the
-end of what is covered to the furthest end among the values that begin before it. The hops become the new
-chain there, a hop that was made is made again only at the edges of such a search (a value reaches over at
-most two hops), and so there are O(n) in all, each O(log n) in a tree of maxima. Two more such trees find the
-bottom of a stretch.
+*Cost.* After v is taken out, new free gaps can only be where v was present. They are found by hopping from
+the end of the covered interval to the furthest end among the values that begin before it. The hops become the
+new chain there, and a hop is repeated only at the edges of such a search (a value spans at most two hops). So
+there are O(n) hops in all, each O(log n) in a tree of maxima. Two more such trees find the bottom of a
+stretch.
 
 *Crashed pops*: see `crashed_removals.py`.
 
-Conditions: no value is pushed twice. Otherwise, or where crashed pops remain a riddle, `repeated_stacks.py`
-decides. Sources: Lee & Mathur (arXiv 2410.04581) take values out one by one as
-well; Abdulla et al. (arXiv 2509.17795), in n^2, show where older algorithms were wrong.
+Conditions: no value is pushed twice. Otherwise, or if crashed pops leave the key undecided,
+`repeated_stacks.py` decides. Sources: Lee & Mathur (arXiv 2410.04581) also take values out one by one;
+Abdulla et al. (arXiv 2509.17795), in n^2, show where older algorithms were wrong.
 """
 
 from __future__ import annotations
@@ -72,11 +71,7 @@ class _Solution(NamedTuple):
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one stack, or say why the algorithm doesn't apply to it.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Decide one stack, or report why the algorithm doesn't apply."""
     contents = gather(calls, kinds, Words("push", "pop"), watch)
     outcome = settled(contents, _solve, watch) if isinstance(contents, Contents) else contents
     if not isinstance(outcome, Undecided):
@@ -131,7 +126,7 @@ def _at_once(contents: Contents, value: int, gap: int, room: Placements) -> None
 
 @part
 def _put_in(contents: Contents, placed: Placed, values: Column, room: Placements) -> Placed:
-    """Put in values whose pop is made up, each where it stays longest out of the way of those below."""
+    """Insert values with a made-up pop, each where it is longest until a call sees a value below it."""
     disturbed, count = _disturbed(placed, len(contents.first)), len(placed.gaps)
     places, gaps, order = zeros(len(values)), zeros(len(values)), counting(len(values))
     for at in order:
@@ -180,7 +175,7 @@ def _ranks(placed: Placed, values: int) -> Column:
 
 @part
 def _disturbed(placed: Placed, values: int) -> Column:
-    """Return for each place before, between and behind the calls which one next sees a value below it."""
+    """Return, for each place around the calls, the next call that sees a value below that place."""
     count, rank_of = len(placed.does), _ranks(placed, values)
     disturbed, places, ranks = filled(count + 1, count), zeros(count), zeros(count)
     seeing, above = 0, largest(rank_of, 0) + 1
@@ -201,7 +196,7 @@ def _disturbed(placed: Placed, values: int) -> Column:
 
 @part
 def _steps(placed: Placed, count: int) -> Steps:
-    """Return the steps of so many values: the rank of a value is when it was pushed."""
+    """Return the steps of `count` values. The rank of a value is its place among the pushes."""
     rank_of, room, done = _ranks(placed, count), len(placed.calls), 0
     calls, ranks, values, sees = zeros(room), zeros(room), zeros(room), zeros(room)
     for place in range(room):

@@ -1,17 +1,16 @@
-"""Refutes transactions by what they do with one key, where the whole is too large to search.
+"""Refutes multi-key transactions by projecting them onto one key, if the whole is too large to search.
 
-Take a linearization of transactions on many keys, and of each keep only what it does with one of them. What
-is left is a linearization: what a transaction finds under a key depends on that key alone. So a history is
-refuted if it is refuted seen by one key, where there are few transactions at a time and few states. The
-converse fails, of course: two keys may each be in order, and not together.
+Projecting a linearization onto one key gives a linearization, since what a transaction finds under a key
+depends on that key alone. So a history is refuted if its projection (a *view*) is, which has few concurrent
+transactions and few states. The converse fails: two keys may each be linearizable, but not together.
 
-A list can be seen by a few of its elements as well. Leave out the appends of all others, and out of every
-read their names; since appends only add behind, each read finds what it found of the few. Most contradictions
-about a list are about one element (a read lacks what was appended before) or two (which came first), and the
-states are next to none.
+A list can also be projected onto a few of its elements, by removing all others from the appends and the
+reads. Appends only add at the end, so each read still finds the same chosen elements. Most contradictions
+about a list involve one element (a read misses an earlier append) or two (their order), and these views have
+very few states.
 
-The keys with the fewest transactions come first. Each view may take so many configurations and no more, and
-all views on elements may show so many calls: a key of a thousand elements has a thousand of them.
+Keys with the fewest transactions are tried first. Each view has a limit on configurations. All views on
+elements share a limit on calls, since a key with a thousand elements has a thousand of them.
 """
 
 from __future__ import annotations
@@ -34,17 +33,17 @@ if TYPE_CHECKING:
 
 ALGORITHM = "single-key"
 SPLIT_MIN_CALLS = 100
-"""Fewer calls are walked over as they are."""
+"""Histories with fewer calls are searched without projection."""
 EACH, PER_CALL = 5_000, 50
-"""Configurations that a view may take, and more for each of its calls."""
+"""The configurations that a view may visit: a base amount, and an amount per call."""
 SHOWN = 2_000_000
-"""Calls that all views on few elements may show."""
+"""The limit on the total number of calls in all views on elements."""
 PAIRED = 40
-"""Of a key with more elements, two at a time aren't looked at."""
+"""Pairs of elements are not tried for a key with more elements than this."""
 
 
 class View(NamedTuple):
-    """The calls as they are seen by one key, and by some of its elements (None: all); in their own kinds."""
+    """The calls projected onto one key and some of its elements (None: all), with their own kinds."""
 
     key: Any
     elements: list[Any] | None
@@ -53,17 +52,17 @@ class View(NamedTuple):
 
 
 class RefutedView(NamedTuple):
-    """What is refuted, and how it is seen."""
+    """A view and its refutation."""
 
     view: View
     outcome: Refutation
 
 
 def refuted(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> RefutedView | None:
-    """Return the narrowest view by which the calls are refuted, or None.
+    """Return the narrowest view that refutes the calls, or None.
 
     Raises:
-        BudgetExceeded: the time or the memory is spent, or all configurations.
+        BudgetExceeded: the limit on time, memory or configurations was reached.
         ModelError: the model contradicts itself.
     """
     if len(calls.kinds) < SPLIT_MIN_CALLS or type(model).places is Model.places:
@@ -102,7 +101,7 @@ class _Keys:
         return sorted(self.members, key=lambda name: len(self.members[name]))
 
     def refuted(self, name: Hashable) -> RefutedView | None:
-        """Look at the whole of a key; if that is refuted, or too much, at few of its elements."""
+        """Check the view of a whole key; if it is refuted or too large, try views of a few elements."""
         key, members = self._names[name], self.members[name]
         parts = {call: self._model.seen_by(self._call(call), key) for call in members}
         whole = self._view(key, parts, None)
@@ -142,7 +141,7 @@ class _Keys:
         return self._kinds.calls[self._calls.kinds[call]]
 
     def _view(self, key: Any, parts: Mapping[int, Call], elements: list[Any] | None) -> View:
-        """Bring what calls do into columns, without those that do nothing, and crashed observers."""
+        """Build a view from projected calls, without empty ones and crashed observers."""
         calls, table = self._calls, KindTable(self._model, self._initial)
         numbers: dict[Hashable, int] = {}
         seen = Calls(calls.key, [], [], [], [])

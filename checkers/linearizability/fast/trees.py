@@ -1,4 +1,7 @@
-"""Trees in columns, for kernels. A tree of maxima has its row of numbers in the column's second half."""
+"""Segment trees of maxima and union-find forests, stored in columns for kernels.
+
+A tree keeps its row of numbers in the second half of its column.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.columns import Column
 
 NOTHING = -1
-"""In place of a number: there is none. No number is less."""
+"""Placeholder for a missing number; no number is smaller."""
 
 
 @part
@@ -40,7 +43,7 @@ def change(tree: Column, place: int, number: int) -> None:
 
 @part
 def greatest(tree: Column, begin: int, end: int) -> int:
-    """Return the greatest number from `begin` up to, and without, `end`."""
+    """Return the greatest number from `begin` up to but excluding `end`."""
     begin, end, most = begin + (len(tree) >> 1), end + (len(tree) >> 1), NOTHING
     while begin < end:
         most = max(most, tree[begin] if begin & 1 else NOTHING, tree[end - 1] if end & 1 else NOTHING)

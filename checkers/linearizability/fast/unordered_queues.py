@@ -1,22 +1,21 @@
-"""The near-linear algorithm for queues without order whose values are put in once: n log n.
+"""The n log n algorithm for unordered queues whose values are enqueued once.
 
-Here values have nothing to do with each other: whoever is in may be taken, whatever else is in. Only a call
-that found nothing is about all of them. So a value is wrong by itself (taken twice, looked at when it was
-gone: `containers.py`), or else it is in for certain from f, the earliest return of its operations, up to s,
-their latest invocation (`containers.py`), and a call that found nothing needs a gap inside it in which no
-value is.
+Values are independent: any present value may be taken. Only a call that found nothing involves all of them.
+So a value is either wrong by itself (taken twice, or peeked after its removal), or certainly present from f,
+the earliest return of its operations, up to s, their latest invocation (`containers.py`). A call that found
+nothing needs a gap in which no value is certainly present.
 
-*That is enough.* Choose such a gap for each call that found nothing, and let it look there. If f < s, put the
-value in in the gap before f, and take it out in gap s: in between no call that found nothing looks. None of
-its operations had returned before the one gap, or is invoked after the other, so each peek has a gap of its
-own from the one to the other: the first in which it runs. If s < f, all operations of the value run at one
-time, and in one gap they all take effect, one directly after the other: the last, before f, so that a value
-that may stay bothers as few as possible. (In a gap values go, then whoever looks looks, then values come. A
-peek invoked just before gap s looks there before its value goes.)
+*Sufficient.* Place each call that found nothing in such a gap. If f < s, enqueue the value in the gap before
+f, and dequeue it in gap s; no call that found nothing lies in between. None of the value's operations
+returned before the first gap or is invoked after the second, so each peek can go in the first gap of that
+range in which it runs. If s < f, all operations of the value overlap, and take effect consecutively in one
+gap. That is the last gap before f, so that a value which may stay affects as few calls as possible. (Within a
+gap, removals come first, then observations, then insertions. A peek invoked just before gap s takes effect
+there before its value is removed.)
 
-*Crashed dequeues*: see `crashed_removals.py`. Only calls that found nothing need others to be gone.
+*Crashed dequeues*: see `crashed_removals.py`. Only calls that found nothing need other values to be gone.
 
-Conditions: no value is put in twice.
+Conditions: no value is enqueued twice.
 """
 
 from __future__ import annotations
@@ -41,15 +40,11 @@ if TYPE_CHECKING:
     from .placements import Placements
 
 _MADE_UP, _EMPTY = 0, -1
-"""Ranks: whoever found nothing needs that all values are gone."""
+"""Ranks. A call that found nothing needs all values to be gone."""
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    """Decide one queue without order, or say why the algorithm doesn't apply to it.
-
-    Raises:
-        BudgetExceeded: the time or the memory is spent.
-    """
+    """Decide one unordered queue, or report why the algorithm doesn't apply."""
     contents = gather(calls, kinds, Words("enqueue", "dequeue"), watch)
     if not isinstance(contents, Contents):
         return contents
@@ -82,7 +77,7 @@ def _place_all(contents: Contents, gaps: Column) -> Steps:
 
 @part
 def _place(contents: Contents, value: int, room: Placements) -> None:
-    """Give each operation of a value its place; the made-up removal of one that stays is one, too."""
+    """Place each operation of a value, including a made-up removal."""
     comes, goes = contents.first[value] - 1, contents.last[value]
     at_once = goes <= comes
     if contents.insertions[value] != NOBODY:

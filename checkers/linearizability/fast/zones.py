@@ -1,7 +1,7 @@
-"""The kernels of `registers.py`, which explains the algorithm and its words.
+"""Kernels of the register algorithms. See `registers.py` for the theory and terms.
 
-Values are numbered within one key. A cluster is named by its writer; that of the initial value by the number
-of calls, which no call has.
+Values are numbered within one key. A cluster is identified by its writer. The cluster of the initial value is
+identified by the number of calls, which is not a valid call index.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ INITIAL = 0
 NOBODY = -1
 BEFORE_EVERYTHING = -1
 FINE, SEVERAL_WRITERS, NEVER_WRITTEN, FROM_THE_FUTURE, TWO_CAS, CAS_CYCLE, CAS_CHAIN, ZONES = range(8)
-"""What a kernel found. It returns this with two calls or clusters that show it."""
+"""Result codes of the kernels, returned together with two offending calls or clusters."""
 
 
 class Accesses(NamedTuple):
@@ -183,7 +183,7 @@ def link(calls: Accesses, clusters: Clusters, reached: Column) -> tuple[int, int
 
 @kernel
 def write_blocks(calls: Accesses, clusters: Clusters, blocks: Blocks) -> tuple[int, int, int]:
-    """Write out each block and check the order inside it. With `FINE` comes the number of blocks."""
+    """Write out each block and check its inner order. On `FINE`, also return the number of blocks."""
     block = 0
     for first in clusters.listed:
         if first == NOBODY or _source(calls, clusters, first) != NOBODY:
