@@ -1,4 +1,4 @@
-"""What the verifier answers, and how it refuses a certificate."""
+"""The verifier's result type, and the exception that rejects a certificate."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Refute a small history by trying everything: one pruning, and nothing shared with the searches.
+"""Exhaustive linearizability check for small histories, with one pruning and no code of the searches.
 
 A history is linearizable if its operations can be put in an order, each completed one exactly once and
 each optional one at most once, that respects real time and is legal (Herlihy & Wing 1990). Two ways to
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from .models.steps import Transition
 
 SMALL = 12
-"""Up to so many operations, brute force."""
+"""Maximum number of operations for brute force."""
 
 
 class Outcome(NamedTuple):
@@ -89,7 +89,7 @@ def brute_force(tasks: Sequence[Task], start: State, numbers: dict[Hashable, int
 
 
 def _twins(tasks: Sequence[Task]) -> list[int | None]:
-    """Return for each optional task the last one before it that is optional and has the same steps."""
+    """Return for each optional task the previous optional task with the same steps."""
     latest: dict[tuple[Transition, ...], int] = {}
     twins: list[int | None] = []
     for number, one in enumerate(tasks):
@@ -107,7 +107,7 @@ def _may_come_next(tasks: Sequence[Task], placed: frozenset[int]) -> Iterable[in
 
 
 def plain_walk(tasks: Sequence[Task], start: State, numbers: dict[Hashable, int], budget: Budget) -> Outcome:
-    """Carry all configurations through all events."""
+    """Track all reachable configurations through the events (just-in-time linearization)."""
     events = sorted(
         [(one.invoke, number, False) for number, one in enumerate(tasks)]
         + [(one.complete, number, True) for number, one in enumerate(tasks) if one.complete is not None]

@@ -1,7 +1,7 @@
-"""How a certificate reads its history: the assumptions it makes, and the operations of each key.
+"""The assumptions of a certificate (`Claim`), and the translation of operations under them.
 
 The assumptions (model, initial value, how nil reads and failed cas count, whether keys are separate objects)
-are taken from the certificate. A verification holds under them alone, so its reason names them.
+are taken from the certificate. A verification holds only under them, so its reason lists them.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 class Recorded(Protocol):
-    """What a claim needs to know of an operation: an `Operation`, or a row with these fields of one."""
+    """The fields of an `Operation` that a claim needs."""
 
     @property
     def invoke(self) -> int: ...
@@ -52,11 +52,11 @@ class Claim:
     failed_cas_observed: bool
     keyed: bool
     registers: frozenset[Hashable] | None = None
-    """The keys of transactions that are looked at (`models/transactions`); None: all."""
+    """The keys that transactions are restricted to (`models/transactions`); None: all."""
     elements: frozenset[Hashable] | None = None
-    """The elements of grow-only sets and lists that are looked at (`relaxations/operations`); None: all."""
+    """The elements that grow-only sets and lists are restricted to (`relaxations/operations`); None: all."""
     initials: Mapping[Hashable, Any] = field(default_factory=dict)
-    """The initial values of the keys that began with another one than `initial`."""
+    """The initial values of keys that don't start with `initial`."""
 
     def __str__(self) -> str:
         objects = "one object for each key" if self.keyed else "a single object"
@@ -70,13 +70,13 @@ class Claim:
 
     @property
     def restriction(self) -> str:
-        """Say how many keys or elements alone are looked at, as the end of a sentence."""
+        """Describe the restriction to some keys or elements, as the end of a sentence."""
         keys = "" if self.registers is None else f", restricted to {len(self.registers)} of its keys"
         elements = "" if self.elements is None else f", restricted to {len(self.elements)} of its elements"
         return keys + elements
 
     def of_key(self, key: Hashable) -> Claim:
-        """Return what is claimed of one key, by its identity."""
+        """Return the claim with the initial value of one key, given by its identity."""
         return replace(self, initial=self.initials[key]) if key in self.initials else self
 
     def completed(self, operation: Recorded) -> bool:
@@ -84,7 +84,7 @@ class Claim:
         return operation.status == "ok" or self._observation(operation)
 
     def void(self, operation: Recorded) -> bool:
-        """Whether the operation is known to have done nothing, which is no evidence of anything."""
+        """Whether the operation is known to have had no effect and observed nothing."""
         return operation.status == "fail" and not self._observation(operation)
 
     def steps(self, operation: Recorded, *, crashed: bool = False) -> tuple[Transition, ...]:
@@ -143,11 +143,7 @@ class Task(NamedTuple):
 
 
 def task(claim: Claim, operation: Operation, *, crashed: bool = False) -> Task:
-    """Return the operation as something to be placed.
-
-    Raises:
-        RejectedError: see `Claim.steps`.
-    """
+    """Convert an operation to a `Task`. May raise `RejectedError`, as `Claim.steps` does."""
     definite = claim.completed(operation) and not crashed
     return Task(
         operation.invoke,
@@ -201,7 +197,7 @@ def group(claim: Claim, operations: Iterable[Operation]) -> dict[Hashable, list[
 
 
 def describe(operation: Recorded) -> str:
-    """Name an operation in a sentence: position, what it asked and what it learned."""
+    """Describe an operation for a message: position, function, argument and result."""
     text = f"operation {operation.invoke} ({show_name(operation.f)}"
     if operation.value is not None:
         text += f" {show(operation.value)}"
@@ -222,10 +218,10 @@ def _word(certificate: Mapping[str, Any], name: str, known: tuple[str, ...]) -> 
 
 
 def restrict(claim: Claim, certificate: Mapping[str, Any]) -> Claim:
-    """Return the claim for the keys and elements alone that a refutation looks at, if it names any.
+    """Restrict the claim to the keys and elements that a refutation names, if any.
 
     Raises:
-        RejectedError: they are no list, or the model does not allow it.
+        RejectedError: they are not a list, or the model does not allow the restriction.
     """
     data_type = MODELS[claim.model]
     return replace(

@@ -35,11 +35,11 @@ if TYPE_CHECKING:
 
 
 REGISTERS_SHOWN = 5
-"""How many registers of a transaction a sentence shows."""
+"""Maximum registers of a transaction shown in a message."""
 
 
 class _Row(NamedTuple):
-    """One operation as its history's columns have it: a tenth of what an `Operation` costs, for a million."""
+    """One operation from the history's columns, at a tenth of the cost of an `Operation`."""
 
     invoke: int
     complete: int
@@ -183,7 +183,7 @@ def _respect_real_time(claim: Claim, ordered: Sequence[_Row], name: str) -> None
 
 
 def _respect_versions(history: History, ordered: Sequence[_Row], budget: Budget) -> None:
-    """Of two actions on a register, the one with the lower version must not meet a newer value."""
+    """Check that no action has a lower version than a value already overwritten in its register."""
     versions = {history.invoke[index]: told for index, told in history.versions.items()}
     current: dict[Hashable, tuple[float, int]] = {}  # the highest version so far, and its position
     overwritten: dict[Hashable, tuple[float, int]] = {}  # the same, as it was before the latest write

@@ -1,7 +1,7 @@
-"""Replays an order of list-append transactions on the columns in which a large file was read.
+"""Fast path that replays an order of list-append transactions on a large history's columns.
 
-The conditions are those of `linearizations.py`. This is a short cut that can only confirm: whatever it does
-not confirm is replayed there, which also says what is wrong.
+The conditions are those of `linearizations.py`. This path can only confirm. Anything that it does not
+confirm is replayed there, which also produces the error message.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ class _Actions(NamedTuple):
 
 
 def confirms(claim: Claim, history: History, order: Sequence[int], budget: Budget) -> bool:
-    """Tell whether these positions are surely a linearization of transactions on lists that began empty.
+    """Return whether the order is certainly a linearization of transactions on initially empty lists.
 
     Raises:
         BudgetExceeded: the time, memory or work is spent.
@@ -70,7 +70,7 @@ def confirms(claim: Claim, history: History, order: Sequence[int], budget: Budge
 
 @kernel
 def _is_complete(order: Column, status: Column, placed: Column) -> bool:
-    """Tell whether the order holds every completed transaction, none that failed, and none twice."""
+    """Return whether the order holds every completed transaction, none that failed, and none twice."""
     for transaction in order:
         if transaction == _NOBODY or placed[transaction] or status[transaction] == FAIL:
             return False
@@ -83,7 +83,7 @@ def _is_complete(order: Column, status: Column, placed: Column) -> bool:
 
 @kernel
 def _respects_real_time(order: Column, status: Column, invoke: Column, complete: Column) -> bool:
-    """Tell whether no transaction had returned when one that stands before it was invoked."""
+    """Return whether no transaction had returned when one that stands before it was invoked."""
     latest = -1
     for transaction in order:
         if status[transaction] == OK and complete[transaction] < latest:
@@ -108,7 +108,7 @@ def _is_legal(order: Column, status: Column, actions: _Actions, last: Column, pr
 
 @part
 def _finds(actions: _Actions, read: int, append: int, previous: Column) -> bool:
-    """Tell whether a read found exactly the list that ends with this append."""
+    """Return whether a read found exactly the list that ends with this append."""
     for place in range(actions.length[read] - 1, -1, -1):
         if append == _NOBODY:
             return False

@@ -1,17 +1,17 @@
-"""Re-check `stall` and `progress`: was nobody served while the system was healthy, or did that never happen?
+"""Verifies `stall` and `progress` certificates: whether service stopped while the system was healthy.
 
-Written without the checker's code, from the rule alone. That the named nodes were healthy in the named spans
-is what a certificate takes for granted: no history shows it. In a span from s on, with a bound L:
+Written from the rule alone, without the checker's code. A certificate assumes that the named nodes were
+healthy in the named spans, since a history can't show that. In a span from s on, with a bound L:
 
 - an ok operation *counts* if it completed by the span's end, and was invoked at s or later, or completed
   L/2 or more after s;
 - a *stall* from a to b lies inside the span, b is at least L after a, no operation that counts completed
-  between a and b, and at each instant of the last L/2 an operation was open that was not ok before b, but
-  for gaps of at most L/20.
+  between a and b, and at each instant of the last L/2 an operation was open that was not ok before b,
+  except for gaps of at most L/20.
 
 A progress certificate holds if no stall begins at a span's start or at the completion of an operation
-that counts, wherever it ends. Then none exists, since a stall may be begun earlier as long as nothing that
-counts is passed.
+that counts, wherever it ends. Then none exists, since a stall can be extended backwards until it meets an
+operation that counts.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 
 
 LATEST = 2**62
-"""Nanoseconds: no clock shows more."""
+"""The largest valid time, in nanoseconds."""
 NODES_SHOWN = 9
-"""More names than these are counted."""
+"""Maximum node names in a message. More are shown as a count."""
 
 
 class _Span(NamedTuple):
@@ -42,10 +42,10 @@ class _Span(NamedTuple):
 
 
 def verify_stall(certificate: Mapping[str, Any], history: History, budget: Budget) -> Verification:
-    """Confirm that the named operations waited throughout the named stretch and that nobody was served.
+    """Confirm that the named operations waited throughout the interval and that none was served.
 
     Raises:
-        RejectedError: the certificate is malformed, or one of the two is not so.
+        RejectedError: the certificate is malformed, or one of the two claims is false.
     """
     bound, span = _bound(certificate), _span(certificate.get("span"))
     start, end = _time(certificate, "from"), _time(certificate, "to")
@@ -80,10 +80,10 @@ def verify_stall(certificate: Mapping[str, Any], history: History, budget: Budge
 
 
 def verify_progress(certificate: Mapping[str, Any], history: History, budget: Budget) -> Verification:
-    """Confirm that as many operations were served in each span as is said, and that none stalled.
+    """Confirm the claimed number of served operations in each span, and that no span has a stall.
 
     Raises:
-        RejectedError: the certificate is malformed, counts otherwise, or there is a stall.
+        RejectedError: the certificate is malformed, a count is wrong, or there is a stall.
     """
     bound, spans = _bound(certificate), certificate.get("spans")
     if not isinstance(spans, list) or not spans:
@@ -120,7 +120,7 @@ def verify_progress(certificate: Mapping[str, Any], history: History, budget: Bu
 
 
 def _stalled(operations: Iterable[Operation], start: int, end: int, bound: int, budget: Budget) -> int | None:
-    """Return when a stall that begins at `start` was complete, or None."""
+    """Return the end of a stall that begins at `start`, or None."""
     if end - start < bound:
         return None
     budget.charge(1)
@@ -132,7 +132,7 @@ def _stalled(operations: Iterable[Operation], start: int, end: int, bound: int, 
 
 
 def _besieged(waiting: Sequence[Operation], start: int, end: int, gap: int, budget: Budget) -> bool:
-    """Tell whether somebody waited at `start` and from then to `end`, but for gaps."""
+    """Return whether some operation was waiting from `start` to `end`, except for gaps up to `gap`."""
     reached = _reach(waiting, start)
     while reached is not None and reached < end:
         budget.charge(1)
@@ -144,7 +144,7 @@ def _besieged(waiting: Sequence[Operation], start: int, end: int, gap: int, budg
 
 
 def _reach(waiting: Iterable[Operation], time: float) -> float | None:
-    """Return until when somebody waits of those who began to by `time`, or None if nobody did."""
+    """Return the latest completion of the operations invoked by `time`, or None if there are none."""
     begun = (each for each in waiting if each.time is not None and each.time <= time)
     return max((_completion(each) if _completed(each) else inf for each in begun), default=None)
 

@@ -1,23 +1,23 @@
-"""Refute a history by prices: to explain it, optional operations would have to take effect too often.
+"""Refutes a history by prices: optional operations would have to take effect more than once.
 
-Each optional operation gets a price, a whole number that is not negative. Now let it take effect as often
-as anyone likes, but at its price each time. A legal order of the history takes each optional operation
-at most once, so it costs at most the sum of all prices. So if every legal order *with repetitions* costs
-more, or there is none, the history has no legal order. Whoever made up the prices: this holds for all.
+Each optional operation gets a non-negative integer price. Now let it take effect any number of times, at
+its price each time. A legal order of the history takes each optional operation at most once, so it costs at
+most the sum of all prices. So if every legal order *with repetitions* costs more, or there is none, the
+history has no legal order. This holds for any prices, so they need not be trusted.
 
 The cheapest order with repetitions is found by a walk through the events, with the lowest cost of every
 configuration: the state, and which open operations have already taken effect. How often the optional ones
-did doesn't matter for what can follow; therefore the walk stays small. It leaves out only what can't be
-cheaper. Take a cheapest order with repetitions (if there is one):
+did doesn't matter for what can follow, so the walk stays small. It omits only orders that can't be cheaper.
+Take a cheapest order with repetitions (if there is one):
 
-1. *Late.* Effects are put off until just before the return that demands them, as in the plain walk
-   (`brute_force`). Behind the last return, repetitions are left out: they cost and explain nothing.
+1. *Late effects.* Effects are put off until just before the return that demands them, as in the plain walk
+   (`brute_force`). Repetitions after the last return are left out: they add cost and explain nothing.
 2. *Reads first.* A completed operation that changes no state in which it is legal takes effect as soon as
-   it is open and legal. Moving it there changes no state for anyone, and costs nothing.
-3. *Runs.* Optional operations stand in runs, each before some completed operation. If that one is legal
-   without the run, and leads to the same state, then without the run the order is legal and no dearer.
-   Otherwise, of all runs between the same two states the cheapest will do.
-4. *The cheapest way* to a configuration will do, since what may follow it is the same and costs the same.
+   it is open and legal. Moving it there changes no state, and costs nothing.
+3. *Runs.* Optional operations form runs, each before some completed operation. If that one is legal without
+   the run, and leads to the same state, then without the run the order is legal and costs no more.
+   Otherwise, the cheapest of all runs between the same two states suffices.
+4. *The cheapest path* to a configuration suffices, since its continuations and their costs are the same.
 
 An optional operation may be part of a run from its invocation on. By (1) an order may only become cheaper
 when an effect is put off, as more operations have been invoked by then.
@@ -76,7 +76,7 @@ class _Walk:
         self._runs: dict[State, dict[State, int]] = {}
 
     def cost(self) -> int | None:
-        """Carry the cheapest way to each configuration through all events."""
+        """Track the cheapest path to each configuration through all events."""
         alive: dict[Configuration, int] = {(self._start, frozenset()): 0}
         for _, number, returns in self._events():
             if returns:
@@ -121,7 +121,7 @@ class _Walk:
         return returned
 
     def _extensions(self, state: State, effective: frozenset[int]) -> list[tuple[Configuration, int]]:
-        """Return what comes of a configuration by one more operation, and what the run before it costs."""
+        """Return the successors by one more operation, each with the cost of the run before it."""
         pending = [number for number in self._open if number not in effective]
         reads = [number for number in pending if self._only_reads(number) and self._takes(number, state)]
         if reads:

@@ -1,9 +1,9 @@
-"""Re-check `invariant` and `invariants-held`: do these notes of Raft nodes contradict each other?
+"""Verifies `invariant` and `invariants-held` certificates: Raft's safety properties over the nodes' notes.
 
 Written without the checker's code, from the rules alone (Ongaro & Ousterhout 2014, figure 3), over the
-notes' fields as docs and `checkers.invariants` state them:
+notes' fields as the docs and `checkers.protocols.raft` state them:
 
-    ES   two nodes, or two lives of one node, lead the same term; or one voted for two candidates in it
+    ES   two nodes, or two incarnations of one node, lead the same term; or one voted for two candidates in it
     LM   an entry of the same index and term has two digests
     LC   an entry is committed in a term, and a leader elected in a later one ends below it, or
          has another digest there; or a node whose log held it, and ended in that term or a later one,
@@ -11,11 +11,12 @@ notes' fields as docs and `checkers.invariants` state them:
     SMS  an index was applied with two digests, or a snapshot up to it has another one
 
 A snapshot (taken, installed, or that a recovered log begins in) states the digest of its last entry.
-The rules hold within a cluster; which one a node is in stands in the `cluster` of a `recovered` note.
+
+The rules hold within a cluster. The `cluster` field of a `recovered` note gives a node's cluster.
 
 Each rule is a function from any set of notes to the first contradiction in it, or None. A violation is
-confirmed by its cited notes; that none exists is confirmed by all notes of the run. Notes that say
-nothing usable say nothing here.
+confirmed by its cited notes, and the absence of violations by all notes of the run. Malformed notes are
+ignored.
 """
 
 from __future__ import annotations
@@ -243,7 +244,7 @@ def _lost_entry(notes: Sequence[NodeNote], budget: Budget) -> str | None:
 
 
 def _stated(note: NodeNote, following: NodeNote | None) -> tuple[int, Sequence[tuple[int, Any]]] | None:
-    """Return what a node's log holds from an index on, with nothing behind; None if the note doesn't say."""
+    """Return the first index and the entries of the log suffix that a note states, or None."""
     if note.kind in ("appended", "recovered"):
         first, entries = note.fields.get("first"), [(term, digest) for _, term, digest, _ in _log(note)]
         listed = note.fields.get("entries")
@@ -284,7 +285,7 @@ def _reach_down(last: int, digest: Any, notes: Sequence[NodeNote]) -> dict[int, 
 
 
 def _leaders(notes: Sequence[NodeNote]) -> Iterator[tuple[int, str, int]]:
-    """Yield (term, node, life) of each claim to lead; a life is counted by the `started` notes before it."""
+    """Yield (term, node, incarnation) of each claim to lead. `started` notes count the incarnations."""
     incarnations: dict[str, int] = {}
     for note in notes:
         if note.kind == "started":

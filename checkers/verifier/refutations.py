@@ -1,4 +1,4 @@
-"""Re-check `refutation` and `prices`: a relaxed sub-history without an order; so the whole has none.
+"""Verifies `refutation` and `prices` certificates: a relaxed sub-history that has no legal order.
 
 A relaxation is sound if it turns a linearizable history into a linearizable one: then a refuted
 sub-history refutes the whole. Let L be a legal order of all operations of the key, and R the operations
@@ -90,14 +90,14 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
 
 
 class _Subject(NamedTuple):
-    """What a sentence about the refutation names: the key, by what semantics, of how many operations."""
+    """The context for messages about a refutation: the key, the claim, and the number of operations."""
 
     where: str
     claim: Claim
     operations: int
 
     def refuted(self, tasks: Sequence[Task], why: str) -> Verification:
-        """Say that these operations have no legal order, and so the history has none."""
+        """Return the verification that these operations, and so the history, have no legal order."""
         return Verification(
             holds=True,
             reason=f"The history is not linearizable: {len(tasks)} of its {self.operations}"

@@ -1,9 +1,9 @@
-"""Entry to the verifier: what kind of certificate is this, and does it hold?
+"""Entry points of the verifier, which dispatch on the kind of certificate.
 
-A certificate is a file that anyone may have written: whatever is in it, the answer is a `Verification`
-with a sentence, never a traceback, and it takes no more time and memory than the budget allows. Every loop
-that a certificate can make long draws on that budget. Its code is the searches' own: it can end a
-verification, but can't make one hold.
+A certificate is untrusted input. For any content the result is a `Verification` with a reason, never a
+traceback, within the time and memory of the budget. Every loop that a certificate can make long is charged
+to that budget. The budget's code is shared with the searches: it can end a verification, but can't make one
+hold.
 """
 
 from __future__ import annotations
@@ -60,9 +60,9 @@ OF_RUNS = {
 KINDS = (*OF_HISTORIES, *OF_NOTES, *OF_RUNS)
 
 SECONDS = 100.0
-"""How long a verification may take unless the caller says otherwise."""
+"""The default time limit of a verification."""
 MEGABYTES = 1000.0
-"""How much memory it may take, beside what the process held before, unless the caller says otherwise."""
+"""The default memory limit, in addition to the memory that the process already holds."""
 DEEPEST = 110
 """Levels of nesting in a certificate: a few more than the values of a history may have."""
 
@@ -107,10 +107,10 @@ def verify_notes(
     epoch: int | None = None,
     margins: Mapping[str, int] | None = None,
 ) -> Verification:
-    """Check a certificate of one of the kinds `OF_NOTES` or `OF_RUNS` against what a run left behind.
+    """Check a certificate of one of the kinds `OF_NOTES` or `OF_RUNS` against the records of a run.
 
-    `epoch` is true time when the run began, in nanoseconds, if that is known. `margins` says how far off the
-    times of a node's notes may be, where it was on another host.
+    `epoch` is the true time at the start of the run, in nanoseconds, if known. `margins` bounds the clock
+    error of the notes of each node on another host.
     """
 
     def check(budget: Budget) -> Verification:

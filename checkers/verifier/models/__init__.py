@@ -1,11 +1,11 @@
-"""The verifier's own sequential models: what each data type promises when nothing is concurrent.
+"""The verifier's own sequential models of the data types.
 
-All data types are banks of registers, and each of their operations is a short list of steps on registers. A
-data type translates an operation into steps, and a rule for each kind of step says when it is legal and what
-the register holds afterwards.
+Every data type is an array of registers, and each operation is a short list of steps on registers. A data
+type translates an operation into steps. A rule for each kind of step defines when it is legal and what the
+register holds afterwards.
 
-Each module of this folder lists its data types in `MODELS` and their kinds of steps in `RULES`. It is found
-here by being there; no other table names it.
+Each module of this folder lists its data types in `MODELS` and their kinds of steps in `RULES`. Modules are
+discovered automatically.
 
 The state is a tuple of value identities, one for each register: a single one where keys are separate.
 """
@@ -47,10 +47,10 @@ for _module in sorted(module.name for module in iter_modules(__path__)):
 def advance(
     steps: Sequence[Transition], registers: list[Hashable], numbers: Mapping[Hashable, int], budget: Budget
 ) -> bool:
-    """Take the steps on these registers, in place; return whether all of them were legal.
+    """Apply the steps to the registers in place; return whether all of them were legal.
 
-    `numbers` says at which place each register stands. Every step is paid for, since a value that grows may
-    make it as expensive as the whole history.
+    `numbers` maps each register to its index. Every step is charged to the budget, since a growing value
+    may make it as expensive as the whole history.
 
     Raises:
         BudgetExceeded: the time, memory or work is spent.

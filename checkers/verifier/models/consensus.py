@@ -1,8 +1,8 @@
-"""The verifier's decisions: one register that holds what was decided, or null.
+"""The verifier's consensus model: one register that holds the decided value, or null.
 
 step             legal                                       afterwards
 propose v d      the decision, which is v if there was       the decision
-                 none, is d; d is null where nobody knows
+                 none, is d; d is null if unknown
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
 """The verifier's sets, queues and stacks.
 
-A *set* is a bank of registers, one for each element, which hold true or null. To add v and learn that it
-was new is to find null and leave true; that it was there already, to read true; and so on. So all that is
-known of registers holds for sets, and their elements go their own ways.
+A *set* has one register for each element, which holds true or null. An add that reports v as new finds null
+and leaves true; one that reports v as present reads true; and so on. So all results about registers apply
+to sets, and their elements are independent.
 
-The others are one register that holds a list of what is in, the oldest first:
+The others are one register that holds the list of elements, the oldest first:
 
     step              legal                                         afterwards
     put v             always                                        v is in
@@ -14,11 +14,11 @@ The others are one register that holds a list of what is in, the oldest first:
     look-W v          as take-W                                     the same
     empty             nothing is in                                 the same
 
-`lose-any` takes out the oldest, though it may have been another. That refuses nothing that a free choice
-explains, and accepts nothing that it does not: other steps of such a queue want elements to be in, except
-`empty`. Take an order with free choices. A `lose-any` behind which there is no `empty` may be left out;
-any other may be moved directly in front of the next `empty`. It was of unknown outcome, so real time lets it.
-Then all of them stand where everything goes, whatever the choice.
+`lose-any` removes the oldest element, though it may really have removed another. This accepts exactly the
+same histories as a free choice, because all other steps except `empty` only need elements to be present.
+Take an order with free choices. A `lose-any` with no later `empty` may be left out. Any other may be moved
+directly before the next `empty`; its outcome was unknown, so real time allows that. Then all of them are at
+points where the queue is emptied, whatever the choice.
 
 1.0 counts as larger than 1, and 0.0 as larger than -0.0.
 """
@@ -51,7 +51,7 @@ WORDS: Mapping[str, tuple[str, str, str]] = {
     "stack": ("push", "pop", "youngest"),
     "priority-queue": ("insert", "poll", "largest"),
 }
-"""How each model calls putting in and taking out, and which one is taken."""
+"""For each model: its insert function, its remove function, and which element is removed."""
 
 
 def _set(request: Request) -> tuple[Transition, ...]:
@@ -122,7 +122,7 @@ def _any(items: tuple[Hashable, ...], value: Hashable | None) -> int | None:
 
 
 def _rank(number: Any) -> tuple[float, int]:
-    """Order the identities of numbers; that of a fraction is its tag and its digits."""
+    """Return a sort key for the identity of a number. That of a float is its tag and its digits."""
     if not isinstance(number, tuple):
         return number, 0
     return float(number[1]), 1 if number[1] == "-0.0" else 2

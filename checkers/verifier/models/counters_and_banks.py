@@ -10,14 +10,14 @@
     total n            the total is n, or not known yet            it is n
 
 Amounts are exact fractions of the decimals as written. A read with a null balance is never legal, and a null
-counts as nothing in a total.
+counts as 0 in a total.
 
-A bank of which only the total counts holds that alone; a read of it may be left out of any legal order.
+The model `bank-total` holds only the total. A read of it may be left out of any legal order.
 
-A bank's register holds its balances, without those that are 0. Its opening balances may be unknown: then
-any of which no balance is negative will do, and none is shared by all histories. Until the first read the
-register holds how far each account moved and the least that this ever was; the read says what the opening
-was, and is legal if that plus the least is negative nowhere (with `overdraw`, always).
+A bank's register holds its non-zero balances. The opening balances may be unknown: then any non-negative
+ones are accepted, and they may differ between histories. Until the first read the register holds each
+account's net change and the minimum of that change so far. The read determines the opening balances, and is
+legal if no opening balance plus its minimum is negative (with `overdraw`, always).
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
-"""The verifier's sets that only grow and are read as a whole: one register that holds what is in.
+"""The verifier's grow-only sets, which are read as a whole: one register that holds the elements.
 
     step               legal                                      afterwards
     gather v           always                                     v is in: an add
-    gathered S, T      what is in is S, and T is empty            the same: a read of S that names T twice
+    gathered S, T      the elements are S, and T is empty         the same: a read of S that lists T twice
 
-A certificate may look at some elements only: then steps and states speak of these alone.
+A certificate may restrict steps and states to some of the elements.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 
 def _looked_at(step: Transition, elements: frozenset[Hashable]) -> Transition | None:
-    """Return what a step says of some elements, or None if that is nothing."""
+    """Restrict a step to some elements; None if nothing remains."""
     if step.kind == "gather":
         return step if step.left in elements else None
     found: Any = step.found
@@ -43,7 +43,7 @@ def _looked_at(step: Transition, elements: frozenset[Hashable]) -> Transition | 
 
 
 def _held_of(held: Hashable, elements: frozenset[Hashable]) -> Hashable:
-    """Return what a register holds of some elements."""
+    """Restrict a register's contents to some elements."""
     return Members(each for each in _members(held) if each in elements)
 
 

@@ -1,21 +1,21 @@
 """The verifier's locks, each one register.
 
-A *mutex* is a register that holds "free" or "held": to acquire it is to find the one and leave the other. An
+A *mutex* is a register that holds "free" or "held": an acquire finds the first and leaves the second. An
 *owned mutex* holds the number of its holder instead. An operation of unknown outcome is an attempt.
 
-A *reentrant lock* holds "free", or how often it was acquired and by whom; a *fenced lock* who holds it, or
-null, and the last token:
+A *reentrant lock* holds "free", or its hold count and holder. A *fenced lock* holds its holder, or null,
+and the last token:
 
     step              legal                                          afterwards
     enter p           free, or held by p                             held by p once more
     leave p           held by p                                      held once less, or free
-    grant p t         nobody holds it, t is greater than the last    p holds it, the last token is t
-    grant p           nobody holds it                                p holds it, the last token is one greater
-    return p          p holds it                                     nobody holds it
+    grant p t         free, and t is greater than the last token     p holds it, the last token is t
+    grant p           free                                           p holds it, the last token is one greater
+    return p          p holds it                                     free
 
-and the same with a question mark, of unknown outcome: where it is not legal, it does nothing. A token that
-nobody learned was at least one greater than the last, as tokens are whole numbers. That it was exactly
-so is the weakest assumption: whatever is legal after a greater one is legal after this one too.
+The same steps with a question mark have an unknown outcome, and do nothing where they are not legal. Tokens
+are integers, so an unreported token was at least one greater than the last. Exactly one greater is the
+weakest assumption: every step that is legal after a greater token is legal after this one too.
 """
 
 from __future__ import annotations

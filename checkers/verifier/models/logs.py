@@ -2,11 +2,11 @@
 
     step             legal                                       afterwards
     sent o v         o is higher than all offsets before         v is at o
-    polled P         P is a stretch of the log                   the same
+    polled P         P is a contiguous part of the log           the same
 
-An offset that nobody told is None. Then it lies between those around it, and a poll may tell it later; where
-several entries may be the one that a poll tells of, there are several logs. So the register holds the set of
-all logs that are possible. A poll changes none of the entries, so it can be left out of any legal order.
+An unreported offset is None. It lies between its neighbours, and a later poll may reveal it. If a poll
+matches several entries, several logs are possible, so the register holds the set of all possible logs. A
+poll changes no entry, so it can be left out of any legal order.
 """
 
 from __future__ import annotations

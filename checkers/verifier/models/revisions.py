@@ -1,12 +1,13 @@
-"""The verifier's store with a revision counter, as etcd has it: one register.
+"""The verifier's model of etcd, a store with a revision counter: one register.
 
     step         legal                                       afterwards
-    serve R      the answer is what R's recorded answer      the changes are made, and if there are any
-                 says, as far as that says something         the revision is one greater
+    serve R      the response matches all recorded           the changes are made, and if there are any
+                 fields of R's response                      the revision is one greater
 
 The register holds the revision and a value, creation, last modification and version for each key. Every
-request is a transaction: comparisons, and what to do if they hold or don't. `left` is the request, `found`
-the answer: its revision, whether the comparisons held, and what each action found; None is not told.
+request is a transaction: comparisons, and the actions on success and on failure. `left` is the request and
+`found` the response: its revision, whether the comparisons held, and what each action found. None means
+not recorded.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ ACTIONS = ("put", "delete", "range")
 
 
 class _Asked(NamedTuple):
-    """A transaction, in values that can be hashed."""
+    """A transaction in hashable form."""
 
     comparisons: tuple[tuple[str, str, str, Hashable], ...]
     success: tuple[tuple[Any, ...], ...]
@@ -101,7 +102,7 @@ def _told(request: Request) -> _Told:
 
 
 def _answer(each: Mapping[str, Any]) -> tuple[Any, ...]:
-    """Return what an action is said to have found: deleted, count, and keys with the fields that are told."""
+    """Return an action's recorded result: deleted, count, and the keys with their recorded fields."""
     found = each.get("kvs")
     return (
         each.get("deleted"),
@@ -115,7 +116,7 @@ def _answer(each: Mapping[str, Any]) -> tuple[Any, ...]:
 
 
 _UNTOLD = ["untold"]
-"""No value of a key is a list."""
+"""Marks a field that was not recorded. No value of a key is a list."""
 
 
 def _serve(step: Transition, held: Any) -> Hashable:
@@ -181,7 +182,7 @@ def _fits(told: _Told, revision: int, succeeded: bool, answers: list[tuple[Any, 
 
 
 def _says(told: tuple[Any, ...] | None, true: tuple[Any, ...]) -> bool:
-    """Whether what is told is true, as far as it and the store's answer both say something."""
+    """Whether a recorded result matches the true one in all fields that both have."""
     if told is None:
         return True
     for one, other in zip(told[:2], true[:2], strict=True):

@@ -1,11 +1,10 @@
-"""What the verifier's sequential models are made of: values, requests, and the steps that they become.
+"""Building blocks of the verifier's sequential models: values, requests and steps.
 
 Values are compared as they were recorded: two are the same exactly if they have the same JSON type and
 the same content. So `1`, `true` and `"1"` are three values, although Python holds the first two equal.
-An integer and a float differ too, `1` from `1.0`: a store that answers `1.0` to a read of a
-written `1` has changed what it was given, Clojure's histories keep the two apart as well, and a
-verifier that tells them apart can only turn a "valid" down, never wave a wrong one through.
-(A refutation that rests on the difference names both values, so a person sees it at once.)
+`1` and `1.0` differ too. A store that returns `1.0` for a written `1` has changed the value, Clojure's
+histories distinguish them as well, and the distinction can only reject a "valid", never accept a wrong
+one. A refutation that rests on the difference names both values, so it is easy to see.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Iterator
 
 LONGEST = 40
-"""Characters of a value that a sentence shows."""
+"""Maximum characters of a value in a message."""
 
 
 class Transition(NamedTuple):
@@ -35,9 +34,8 @@ class Transition(NamedTuple):
 class Request(NamedTuple):
     """An operation as a model sees it.
 
-    `known` says whether `result` and `applied` mean anything; `nil_reads_any` that a read of null is
-    legal in every state. `process` is who asked. `key` names the operation's key, where keys are not
-    objects of their own.
+    `known` is whether `result` and `applied` are meaningful. With `nil_reads_any` a read of null is legal
+    in every state. `process` is the client. `key` is the operation's key if keys are not separate objects.
     """
 
     position: int
@@ -53,21 +51,21 @@ class Request(NamedTuple):
 
 Translation: TypeAlias = "Callable[[Request], tuple[Transition, ...]]"
 After: TypeAlias = "Callable[[Transition, Any], Hashable]"
-"""What a register holds after a step (or `ILLEGAL`), from what it held."""
+"""Maps a step and a register's value to its next value, or to `ILLEGAL`."""
 Start: TypeAlias = "Callable[[Any], Callable[[Hashable], Hashable]]"
-"""From the claimed initial state: what each register, by its name, holds at first."""
+"""Maps the claimed initial state to a function from register name to initial value."""
 
 ILLEGAL: Final = object()
-"""What a register cannot come to hold."""
+"""The result of an illegal step."""
 
 
 def never(_: Transition) -> bool:
-    """Say of a kind of step that it may change the state."""
+    """`Rule.observes` for steps that may change the state."""
     return False
 
 
 def always(_: Transition) -> bool:
-    """Say of a kind of step that it changes no state in which it is legal."""
+    """`Rule.observes` for steps that change no state in which they are legal."""
     return True
 
 
@@ -82,7 +80,7 @@ class Rule(NamedTuple):
 
 
 class Restriction(NamedTuple):
-    """What a step says, and a register holds, of some elements alone; None: the step says nothing."""
+    """Restricts a step, and a register's value, to some elements. A step becomes None if nothing remains."""
 
     step: Callable[[Transition, frozenset[Hashable]], Transition | None]
     held: Callable[[Hashable, frozenset[Hashable]], Hashable]
@@ -91,7 +89,8 @@ class Restriction(NamedTuple):
 class DataType(NamedTuple):
     """A sequential model.
 
-    A certificate may look at `some_elements` only where that is given, and at some keys only `by_key`.
+    A certificate may be restricted to some elements only if `some_elements` is set, and to some keys only
+    if `by_key` is true.
     """
 
     translate: Translation
@@ -101,7 +100,7 @@ class DataType(NamedTuple):
 
 
 def read_steps(request: Request, *, register: Hashable = None) -> tuple[Transition, ...]:
-    """Return what a read of a whole register says."""
+    """Return the steps of a read of a whole register."""
     if says_nothing(request):
         return ()
     return (Transition("read", found=identity(request.result), register=register),)
@@ -113,14 +112,14 @@ def says_nothing(request: Request) -> bool:
 
 
 def no_such(request: Request, model: str) -> RejectedError:
-    """Return the complaint that the model lacks the operation."""
+    """Return the error for an operation that the model lacks."""
     return RejectedError(
         f"The model {model} has no operation {show_name(request.f)}, as at position {request.position}."
     )
 
 
 def malformed(request: Request, rule: str) -> RejectedError:
-    """Return the complaint that the operation breaks a rule, which begins with "must"."""
+    """Return the error for an operation that breaks `rule`, a phrase that begins with "must"."""
     result = f" -> {show(request.result)}" if request.known else ""
     return RejectedError(
         f"Operation {request.position} ({show_name(request.f)} {show(request.value)}{result}) {rule}."
@@ -128,15 +127,15 @@ def malformed(request: Request, rule: str) -> RejectedError:
 
 
 def cannot_begin(model: str, initial: Any) -> RejectedError:
-    """Return the complaint that the claimed initial state is none of the model's."""
+    """Return the error for an initial state that the model does not allow."""
     return RejectedError(f"A {model} can't begin with {show(initial)}.")
 
 
 class Members:
-    """A set that shares what it holds with the sets that grew from it.
+    """A persistent grow-only set that shares its storage with the sets derived from it.
 
-    All share one table of places, in which this set is what stands at the first so many. The newest of them
-    grows in no time, so that a long order is replayed in linear time; an older one is copied first.
+    All share one insertion-ordered table, of which this set is the first `_count` entries. The newest set
+    grows in constant time, so that a long order is replayed in linear time. An older one is copied first.
     """
 
     __slots__ = ("_count", "_frozen", "_places")
@@ -175,7 +174,7 @@ class Members:
         return hash(self.frozen())
 
     def frozen(self) -> frozenset[Hashable]:
-        """Return what is in."""
+        """Return the elements as a cached frozenset."""
         if self._frozen is None:
             self._frozen = frozenset(self)
         return self._frozen

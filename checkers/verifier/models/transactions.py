@@ -1,16 +1,15 @@
-"""The verifier's transactions: several steps at once, on registers or on lists.
+"""The verifier's transactions: several atomic steps on registers or on lists.
 
-A list is a register to which a step adds: `push v` leaves what it held and v behind it. One to which nothing
-was pushed holds null.
+A list is a register to which `push v` appends v. An empty list holds null.
 
-*Look at some keys only* (`keys`: a list). Each transaction keeps its steps on these. Let L be a legal order
-of whole transactions. A step is legal or not by what its own register holds, which the steps on that register
-alone have made: so L without the steps on other registers is legal, and real time is as it was.
+*Restriction to some keys* (`keys`: a list). Each transaction keeps its steps on these. Let L be a legal order
+of whole transactions. The legality of a step depends only on its own register, and so only on the steps on
+that register. So L without the steps on other registers is legal, and real time is unchanged.
 
-*Look at some elements only* of lists (`elements`: a list). Pushes of all others go, and every read, and what
-was there at first, keeps only these, in their order. L without the rest is legal: where a read found the list
-as it was, it finds what is looked at as it is, since a push only adds behind. A register is not like that:
-who overwrites hides what was there.
+*Restriction to some elements* of lists (`elements`: a list). Pushes of all others are dropped, and every read
+and the initial state keep only these, in their order. L without the rest is legal: a push only appends, so
+a read that found the whole list now finds the restricted list. This does not hold for registers, where a
+write hides the previous value.
 """
 
 from __future__ import annotations
@@ -29,14 +28,14 @@ READS = ("read", "r")
 
 
 def _looked_at(step: Transition, elements: frozenset[Hashable]) -> Transition | None:
-    """Return what a step on a list says of some elements, or None if that is nothing."""
+    """Restrict a step on a list to some elements; None if nothing remains."""
     if step.kind == "push":
         return step if step.left in elements else None
     return step._replace(found=_held_of(step.found, elements))
 
 
 def _held_of(held: Hashable, elements: frozenset[Hashable]) -> Hashable:
-    """Return what a list holds of some elements, as null if that is nothing."""
+    """Restrict a list to some elements; null if none remain."""
     if not isinstance(held, tuple):
         return held
     few = tuple(each for each in held[1:] if each in elements)

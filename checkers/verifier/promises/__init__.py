@@ -1,1 +1,1 @@
-"""Rules by which promises are checked again: one module a promise, each written anew from its definition."""
+"""Independent re-checks of promises: one module per promise, each written from its definition."""

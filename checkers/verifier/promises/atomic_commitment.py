@@ -1,10 +1,10 @@
-"""Atomic commitment, from its rules alone (Bernstein, Hadzilacos & Goodman 1987, section 7.2).
+"""Verifier rule for atomic commitment (Bernstein, Hadzilacos & Goodman 1987, section 7.2).
 
-For each transaction, whatever the order of the notes and whoever made them:
+For each transaction, regardless of the order and origin of the notes:
 
     AC1, AC2   there is one outcome
-    AC3        if it is commit, nobody voted no without ever voting yes
-    AC4        if it is abort, nobody who decided it had every yes
+    AC3        if it is commit, no node voted no without ever voting yes
+    AC4        if it is abort, no node that decided it had received all yes votes
 """
 
 from __future__ import annotations

@@ -1,8 +1,9 @@
-"""Balance: Pearson's chi-squared test, with exact shares and the incomplete gamma function.
+"""Verifier rule for load balance: Pearson's chi-squared test, with exact shares.
 
-A server's share of one request is its weight over those of all candidates. Counted are the servers whose
-shares of all requests add up to at least 25. The balancer is refuted if an honest one would stray so far in
-one of 10^12 runs, by a chi-squared distribution with a degree of freedom for each server counted.
+A server's share of one request is its weight divided by the total weight of all candidates. A server counts
+if its shares of all requests add up to at least 25. The balancer is refuted if a correct one would deviate
+this far in less than one of 10^12 runs, by a chi-squared distribution with a degree of freedom for each
+server counted.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ ONCE_IN = 10**12
 
 
 def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
-    """Yield each node that spread its requests otherwise than by weight."""
+    """Yield each node that did not distribute its requests by weight."""
     for node, notes in evidence.notes.items():
         budget.charge(len(notes))
         shares: dict[str, Fraction] = defaultdict(Fraction)
@@ -51,11 +52,7 @@ def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
 
 
 def _choices(notes: Sequence[NodeNote], budget: Budget) -> Iterator[tuple[str, dict[str, Fraction]]]:
-    """Yield each choice with the shares of its candidates.
-
-    Raises:
-        RejectedError: a note doesn't say what it should.
-    """
+    """Yield each choice with the shares of its candidates. Raises `RejectedError` for a malformed note."""
     weights: dict[str, Fraction] = {}
     known: dict[str, dict[str, Fraction]] = {}
     for note in notes:
@@ -75,7 +72,7 @@ def _choices(notes: Sequence[NodeNote], budget: Budget) -> Iterator[tuple[str, d
 
 
 def _is_beyond_chance(statistic: float, degrees: int) -> bool:
-    """Tell whether Q(degrees / 2, statistic / 2) is below the limit, by its continued fraction (Lentz)."""
+    """Return whether Q(degrees / 2, statistic / 2) is below the limit, by its continued fraction (Lentz)."""
     a, x = degrees / 2, statistic / 2
     if not degrees or x <= a + 1:
         return False  # so small a value is nothing unusual, and the fraction would converge slowly

@@ -1,8 +1,8 @@
-"""Re-check `promise-kept` and `promise-broken`: what does a run say about a promise?
+"""Verifies `promise-kept` and `promise-broken` certificates against a run.
 
-Each of our own promises is decided here anew, by the rule that stands in a module of its name. Of a promise
-of anyone's own this program knows nothing but which notes and operations were cited. So the answer is unknown
-then, unless even those are not there.
+Each built-in promise is decided again by the rule in the module of its name. For a user-defined promise the
+verifier can only check that the cited notes and operations exist. The answer is then unknown, or a
+rejection if they don't.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from .rule import Evidence, Rule
 
 OTHERS = ("check", "rule")
-"""The modules here that are no rules."""
+"""The modules of this package that are not rules."""
 
 
 @cache
@@ -41,10 +41,10 @@ def rules() -> Mapping[str, Rule]:
 
 
 def verify_broken(certificate: Mapping[str, Any], evidence: Evidence, budget: Budget) -> Verification:
-    """Confirm that what is cited is there, and is about something that breaks the promise.
+    """Confirm that the cited notes and operations exist and concern a violation of the promise.
 
     Raises:
-        RejectedError: it is not, or it doesn't.
+        RejectedError: they are missing, or concern no violation.
     """
     cited: list[NodeNote | Operation] = [*_cited_notes(certificate, evidence)]
     cited += _cited_operations(certificate, evidence)
@@ -63,7 +63,7 @@ def verify_kept(certificate: Mapping[str, Any], evidence: Evidence, budget: Budg
     """Confirm that these are the notes that were checked, and that nothing in the run breaks the promise.
 
     Raises:
-        RejectedError: they are others, or something does.
+        RejectedError: the notes differ, or the promise is broken.
     """
     counts, notes = certificate.get("notes"), evidence.notes
     if not isinstance(counts, dict):

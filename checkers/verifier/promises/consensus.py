@@ -1,10 +1,10 @@
-"""Consensus, from its rules alone (Cachin, Guerraoui & Rodrigues 2011, section 5.1).
+"""Verifier rule for consensus (Cachin, Guerraoui & Rodrigues 2011, section 5.1).
 
-A decision is what has one key and one slot. For each of them, whatever the order of the notes:
+A decision is identified by its key and slot. For each decision, regardless of the order of the notes:
 
     agreement, integrity   all notes of it name one value
-    validity               that value stands in a note `proposed`, if the run has any such note
-    ballot                 all notes `issued` of it with one ballot name one value
+    validity               that value is in a `proposed` note, if the run has any such note
+    ballot                 all `issued` notes of it with one ballot name one value
 """
 
 from __future__ import annotations

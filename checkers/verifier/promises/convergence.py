@@ -1,7 +1,7 @@
-"""Convergence, from its definition: the last reads of a key return one value, and that is the newest.
+"""Verifier rule for convergence: the last reads of a key all return the newest value.
 
-Last are the reads that begin 3 s after the last write was over and the last fault had ended. A value is
-not the newest if, after every write that left it was over, another one began and was acknowledged.
+The last reads are those that begin at least 3 s after the last write and the last fault have ended. A value
+is not the newest if another write began and was acknowledged after all writes of that value had ended.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
 
 
 def quiet(operations: Sequence[Operation]) -> int | None:
-    """Return from when on replicas have to agree, or None if a fault or a write never ended."""
+    """Return the time from which replicas must agree, or None if a fault or a write never ended."""
     ends = [each.end_time for each in operations if each.f not in READS]
     faults: dict[str, int | None] = {}
     nemesis: Sequence[Mapping[str, Any]] = getattr(operations, "nemesis", ())
@@ -64,7 +64,7 @@ def quiet(operations: Sequence[Operation]) -> int | None:
 
 
 def _old(value: Any, writes: Sequence[Operation]) -> bool:
-    """Tell whether something was written after all that can have left a value."""
+    """Return whether an acknowledged write began after all writes of this value had ended."""
     sources = [each for each in writes if identity(None if each.f == "delete" else each.value) == value]
     if (value is not None and not sources) or any(each.status == "info" for each in sources):
         return False

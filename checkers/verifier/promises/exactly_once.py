@@ -1,7 +1,7 @@
-"""Exactly-once requests, by counting: how often is each key executed, and how often was it to be?
+"""Verifier rule for exactly-once requests, which counts the executions of each key.
 
-An answered request needs one execution, and no request bears two. What a node notes again after a restart is
-one of the executions that it had, unless it had noted none.
+An answered request needs one execution, and no request may have two. A note that a node repeats after a
+restart is not a new execution, unless the node had not noted one before.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
-    """Yield each request that was executed too often, or not at all, or given to a server that was gone."""
+    """Yield each request that was executed too often, or not at all, or routed to an ejected server."""
     times: Counter[str] = Counter()
     seen: set[tuple[str, str]] = set()
     for note in evidence.every_note(budget):
@@ -43,7 +43,7 @@ def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
 
 
 def _to_the_gone(notes: Sequence[NodeNote]) -> Iterator[NodeNote]:
-    """Yield the notes by which one node sends a request to a server that is out at that time."""
+    """Yield the notes in which a node routes a request to a server that is currently ejected."""
     out: frozenset[str] = frozenset()
     for note in notes:
         server = {str(note.fields.get("server"))}

@@ -1,6 +1,6 @@
-"""Jobs, from what each program says: nothing but its input decides what a job returns.
+"""Verifier rule for batch jobs: the output of a job depends only on its input.
 
-word-count   the words of the input, each with the number of its places
+word-count   the words of the input, each with its count
 sort         the input in order
 join         for each key the pairs of a left and a right value
 """
@@ -25,7 +25,7 @@ PROGRAMS = ("word-count", "sort", "join")
 
 
 def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[int, str]]:
-    """Yield each job that returned something else than its program alone would have."""
+    """Yield each job whose output differs from that of a sequential execution."""
     for operation in evidence.operations:
         lines = operation.value
         if operation.f not in PROGRAMS or operation.status != "ok" or not isinstance(lines, list):

@@ -1,8 +1,8 @@
-"""Mutual exclusion, from its definition: tokens of a lock rise, and each is one holder's.
+"""Verifier rule for mutual exclusion: a lock's tokens increase, and each belongs to one holder.
 
-In the order of time, the tokens under which nodes acted as holders (`holds`) never fall, and two nodes never
-act under one. The same is true of each node that keeps what is guarded (`guarded`), in its own order. Notes
-of different nodes have an order only if their times are further apart than the clocks may be wrong.
+In time order, the tokens under which nodes acted as holders (`holds`) never decrease, and two nodes never
+use the same one. Nor do tokens decrease at any node that stores the guarded resource (`guarded`), in its
+own order. Notes of different nodes are ordered only if their times differ by more than the clock error.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
 
 
 def _two_holders(lock: str, notes: Sequence[NodeNote], margins: Mapping[str, int]) -> Iterator[str]:
-    """Yield how it shows that a lock had several holders at a time."""
+    """Yield the evidence that a lock had several holders at a time."""
     holders = defaultdict(set)
     for note in notes:
         holders[note.fields["token"]].add(note.node)
@@ -56,7 +56,7 @@ def _two_holders(lock: str, notes: Sequence[NodeNote], margins: Mapping[str, int
 
 
 def _falls(notes: Sequence[NodeNote], margins: Mapping[str, int]) -> bool:
-    """Tell whether a token was used after a greater one."""
+    """Return whether a token was used after a greater one."""
     ends = []
     for note in notes:
         margin = margins.get(note.node, 0)

@@ -1,4 +1,4 @@
-"""One holder, by replaying the history line by line.
+"""Verifier rule that a lock has one holder at a time, checked by replaying the history.
 
 A holder is exposed from the return of its first read. Another holder's write that begins and is acknowledged
 in that time spoils its critical section, and then its own write must not be acknowledged.

@@ -1,8 +1,7 @@
-"""Placement, from its definition alone: as even as can be, and as close to the placement before.
+"""Verifier rule for shard placement: as even as possible, with as few moves as possible.
 
-With n shards and g groups the sizes of an even placement are given: n mod g groups have one shard more than
-the others. The fewest shards move if the groups that had most get the larger sizes, and each keeps all it
-can.
+With n shards and g groups, an even placement gives n mod g groups one shard more than the others. The
+fewest shards move if the groups that had most get the larger sizes, and each keeps all it can.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
-    """Yield each placement that is uneven or moved too much, by the note that tells of it."""
+    """Yield the note of each placement that is uneven or moved too many shards."""
     for note in evidence.every_note(budget):
         groups, owners, before = (_names(note, name) for name in ("groups", "owners", "before"))
         if note.kind != "placed" or note.fields.keys().isdisjoint(("groups", "owners", "before")):

@@ -1,4 +1,4 @@
-"""What a rule is: how a promise is checked again, without any code of the promise itself."""
+"""`Rule`: an independent check of a promise that uses none of the promise's own code."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 
 
 class Evidence(NamedTuple):
-    """What a run left behind: the notes of its nodes, and the operations of its clients.
+    """The records of a run: the notes of its nodes, and the operations of its clients.
 
-    `epoch` is true time when it began, in nanoseconds, if that is known. `margins` says how far off the times
-    of a node's notes may be, where it was on another host.
+    `epoch` is the true time at its start, in nanoseconds, if known. `margins` bounds the clock error of
+    the notes of each node on another host.
     """
 
     notes: Mapping[str, Sequence[NodeNote]]
@@ -34,10 +34,10 @@ class Evidence(NamedTuple):
 
 
 class Rule(NamedTuple):
-    """A promise by name, and what breaks it.
+    """The name of a promise, and a function that finds its violations.
 
-    `broken` yields subjects (a transaction, say) and how each breaks the promise, in half a sentence;
-    `subject` returns what a note or an operation is about. `kept` ends the sentence "The notes show no ...".
+    `broken` yields subjects (a transaction, say) and a clause that describes each violation. `subject`
+    returns the subject of a note or an operation. `kept` ends the sentence "The notes show no ...".
     """
 
     promise: str
@@ -45,6 +45,9 @@ class Rule(NamedTuple):
     subject: Callable[[NodeNote | Operation], Any]
     kept: str
     notes: Reads = MappingProxyType({})
-    """The notes that it reads. Nothing was tested without one of the first kind; if it reads none, without an
-    ok operation that it `judges`."""
+    """The kinds of notes that the rule reads.
+
+    A run tests the promise only if it has a note of the first kind, or, if the rule reads no notes, an ok
+    operation that the rule `judges`.
+    """
     judges: Callable[[Operation], bool] = lambda _operation: True

@@ -1,11 +1,11 @@
-"""Session guarantees, from what they say of a history (Terry et al. 1994).
+"""Verifier rule for session guarantees (Terry et al. 1994).
 
-The writes are numbered, and what a session knows is a set of them: those that it made or read, and what their
-sessions knew then. A session is a process up to its first operation of unknown outcome.
+The writes are numbered. A session knows a set of them: those that it made or read, and those that their
+sessions knew at the time. A session is a process up to its first operation of unknown outcome.
 
-For each key there must be an order of all writes in which none comes before one that was known to whoever
-made it, or to a session that read it. A value that several writes left, or null, says less: one of them must
-not be known to be replaced.
+For each key there must be an order of all writes in which each follows the writes known to the session
+that made it, and to any session that read it. For null, or a value with several writes, the condition is
+weaker: at least one of its sources must not be known to be overwritten.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ CHANGES = ("write", "put", DELETE)
 
 
 class Known:
-    """The writes so far, each a bit, and what was known when each was made or read."""
+    """The writes so far as bits of a set, and the writes known when each was made or read."""
 
     def __init__(self, budget: Budget) -> None:
         self.budget = budget
@@ -40,7 +40,7 @@ class Known:
         self.by_value: dict[Any, list[int]] = defaultdict(list)
 
     def write(self, key: Any, value: Any, known: int) -> int:
-        """Take a write by a session that knows so much; return what it knows then."""
+        """Record a write by a session that knows the set `known`; return its new set."""
         number = len(self.causes)
         self.causes.append(known)
         self.before.append(known & self.of_key[key])
@@ -49,7 +49,7 @@ class Known:
         return known | 1 << number
 
     def read(self, key: Any, value: Any, known: int) -> int | None:
-        """Take a read; return what its session knows then, or None if it can't have read that."""
+        """Record a read; return the session's new set of known writes, or None if the read is illegal."""
         sources = self.by_value[key, identity(value)]
         if value is not None and len(sources) == 1:
             (source,) = sources
@@ -64,7 +64,7 @@ class Known:
         return known
 
     def ordered(self, key: Any) -> bool:
-        """Tell whether the writes of a key can be put in order: take away what has nothing before it."""
+        """Return whether the writes of a key have a topological order."""
         left = self.of_key[key]
         while left:
             rest = left
@@ -79,7 +79,7 @@ class Known:
 
 
 def bits(numbers: int) -> Iterator[int]:
-    """Yield the members of a set, from the least."""
+    """Yield the members of a bit set in increasing order."""
     text = bin(numbers)[:1:-1]
     at = text.find("1")
     while at >= 0:
@@ -88,7 +88,7 @@ def bits(numbers: int) -> Iterator[int]:
 
 
 def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
-    """Yield each key on which a session went back."""
+    """Yield each key on which a session guarantee is violated."""
     writes, known, wrong = Known(budget), defaultdict[Any, int](int), set()
     for _, operation, session in events(evidence.operations, budget):
         key, name = identity(operation.key), show(operation.key)
@@ -108,7 +108,7 @@ def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
 
 
 def events(operations: Sequence[Operation], budget: Budget) -> list[tuple[int, Operation, Any]]:
-    """Return writes as they begin and reads as they end, with their sessions, but for keys used otherwise."""
+    """Return write invocations and read completions with their sessions. Skips keys with other functions."""
     found, incarnations = [], defaultdict[int, int](int)
     odd = {identity(each.key) for each in operations if each.f not in (*READS, *CHANGES)}
     for operation in operations:

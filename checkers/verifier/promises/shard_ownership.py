@@ -1,4 +1,4 @@
-"""Ownership of shards, from its definition alone: a turn of a shard, and an operation, has one group."""
+"""Verifier rule for shard ownership: each turn of a shard, and each operation, belongs to one group."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
-    """Yield the notes of each group that claims what another one claims too."""
+    """Yield the notes in which a group claims a shard or operation that another group claims too."""
     owners: dict[str, set[str]] = {}
     claims = [(note, turn) for note in evidence.every_note(budget) for turn in _claims(note)]
     budget.charge(len(claims))
@@ -29,7 +29,7 @@ def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
 
 
 def _claims(note: NodeNote) -> list[str]:
-    """Return what a note says to belong to its group."""
+    """Return the shards or the operation that a note claims for its group."""
     shards = note.fields.get("shards")
     if note.kind == "owns" and isinstance(shards, (list, tuple)):
         if not all(isinstance(each, (list, tuple)) and len(each) == 2 for each in shards):

@@ -1,4 +1,4 @@
-"""State-machine safety, from its definition (Schneider 1990, section 2): one sequence of commands for all.
+"""Verifier rule for state-machine safety (Schneider 1990, section 2): all replicas apply one sequence.
 
 Each slot has one command, and a node goes from a slot to the next one, or back to an earlier one in a crash.
 """
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
-    """Yield each slot that had two commands, or was reached past another, and what happened."""
+    """Yield each slot that had two commands or was reached by skipping another, with a description."""
     every = [
         note for note in evidence.every_note(budget) if note.kind == "applied" and type(_slot(note)) is int
     ]

@@ -1,11 +1,11 @@
-"""Timestamps, from what they are to mean alone.
+"""Verifier rule for timestamps and ids.
 
 An operation that returned `{"node", "time": [t, c], "error"}` got the timestamp (t, c) of a node's clock.
 
-    MONO    of two operations, one over before the other began, the later has the greater one of the same node
-    CAUSAL  it is greater than the operation's own value, which the client had before
-    BOUND   t - error to t + error holds an instant at which the operation was under way
-    DUP     no other operation `id` returned the same
+    MONO    of two non-overlapping operations on the same node, the later has the greater timestamp
+    CAUSAL  the timestamp is greater than the operation's argument, which the client had before
+    BOUND   the interval from t - error to t + error overlaps the operation
+    DUP     no other `id` operation returned the same id
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[int, str]]:
 
 
 def _back(of_one_node: list[Operation]) -> Iterator[tuple[int, str]]:
-    """MONO: the greatest timestamp among the first operations to end, for each number of them."""
+    """Check MONO against the running maximum of timestamps in order of completion."""
     ended = sorted(of_one_node, key=lambda each: each.end_time or 0)
     ends = [each.end_time or 0 for each in ended]
     greatest: list[Any] = [()]
@@ -73,7 +73,7 @@ def _is_pair(value: Any) -> bool:
 
 
 def _stamp(each: Operation) -> tuple[int, ...]:
-    """Return the timestamp that an operation got; none is empty."""
+    """Return the timestamp that an operation got, or an empty tuple."""
     result = each.result
     if (
         not isinstance(result, dict)

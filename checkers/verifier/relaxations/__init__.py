@@ -1,1 +1,1 @@
-"""What may be left out of a refutation, and why that is sound."""
+"""Relaxations: the operations that a refutation may drop, with proofs of soundness."""

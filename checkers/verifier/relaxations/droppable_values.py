@@ -1,10 +1,10 @@
-"""May a value of a queue or stack, or a hold of a lock, be dropped with all its operations?
+"""Relaxations that drop a value of a queue or stack, or a hold of a lock, with all its operations.
 
 **Values.** Let L be a legal order of all operations of a queue, stack or priority queue, without those of
 unknown outcome that did nothing. Choose some values, and leave out of L every operation that put one of
-them in, took it out or looked at it. What remains is legal: of what is in, the remaining values stand as
-they stood, so whoever was first, youngest or largest among all is so among fewer; and where nothing was in,
-still nothing is. (In a queue without order nothing needs to be first.)
+them in, took it out or looked at it. What remains is legal: the remaining values keep their order, so a
+value that was first, youngest or largest among all is so among fewer, and an empty container stays
+empty. (In a queue without order nothing needs to be first.)
 
 So the chosen values may go if *every* operation that is known to be about one of them goes: no remaining
 operation puts it in, takes it or looks at it. A take that was crashed may remain: it is optional, and left
@@ -15,7 +15,7 @@ it.
 it. So it may go only if it can't have taken one: if of each value that isn't chosen at least as many takes
 completed as there are ways in for it (puts of any outcome, and being in from the start). In L each of these
 takes has a put in front of it, and no put is left over. A value of which every put is behind `future`
-doesn't matter: whoever took it is no part of the beginning that remains.
+doesn't matter: its take is not in the prefix that remains.
 
 Each condition is needed:
 

@@ -1,4 +1,4 @@
-"""May an operation be dropped from a history that is to be refuted?
+"""Relaxations that drop single operations from a history that is to be refuted.
 
 Dropping is sound if it turns a linearizable history into a linearizable one. Let L be a legal order of all
 operations before, and R' the same without the dropped ones, and without operations of unknown outcome
@@ -31,12 +31,12 @@ this holds for each. Where a condition is missing, it fails:
 
 - *v is observed*: `write 1, read 1` without its write is illegal. A crashed write is no different: that
   it never returned does not mean that it never happened.
-- *an unequal cas remains*: in `write 1, write 2, cas [1, 5] not applied` nobody reads 2, but without
+- *an unequal cas remains*: in `write 1, write 2, cas [1, 5] not applied` no operation reads 2, but without
   `write 2` the cas finds 1 and had to apply.
-- *an append remains*: in `put "a", append "b", get "ab"` nobody observes "a", but the append carries it
+- *an append remains*: in `put "a", append "b", get "ab"` no read returns "a", but the append carries it
   on: "ab" begins with it. In `append "a", append "b", get "ab"` the first append's string is in it.
-- *something else than strings remains*: `put 1, put "a", append "b"` needs its second put, though nobody
-  reads, for nothing can be appended to 1.
+- *a non-string remains*: `put 1, put "a", append "b"` needs its second put, though there
+  is no read, since nothing can be appended to 1.
 - *a base is forgotten*: after `put "a"` only an append of "b" leads to "ab"; after a delete, dropped or
   not, one of "a" as well.
 
@@ -61,7 +61,7 @@ reads say of them is taken from the history.
    stand there. Now a changes nothing, nor do the others that go.
 
 Each element is treated by itself, so all that may go, may go together. Beside `future` all this is said of
-the beginning that remains. What goes wrong without the conditions:
+the prefix that remains. What goes wrong without the conditions:
 
 - *a read has e*: `add 1, read [1]` without its add is illegal;
 - *the add that stays was invoked later*: `add 1 (no answer), read [1], add 1`: without the first one the read
@@ -101,7 +101,7 @@ class Remaining(NamedTuple):
 
 
 class Register(NamedTuple):
-    """What matters of one register: who remains there, whether it grows by appends, and from what.
+    """The remaining steps on one register, and whether any of them appends.
 
     `bases` are the strings that it may hold before something is appended, the shortest first.
     """
@@ -155,10 +155,10 @@ def _register(
     dropped: Iterable[tuple[Operation, Transition]],
     held: Hashable,
 ) -> Register:
-    """Gather what matters of a register, from the steps on it and what it holds at first.
+    """Build a `Register` from the steps on it and its initial value.
 
     Raises:
-        RejectedError: appends remain that may meet something to which nothing can be appended.
+        RejectedError: appends remain that may meet a value that is neither a string nor null.
     """
     written = [step.left for _, step in kept if step.kind in OVERWRITES]
     grower = next((operation for operation, step in kept if step.kind == "append"), None)

@@ -1,11 +1,11 @@
-"""Re-check the two relaxations that leave out a whole end of a history: its future, and its past.
+"""Relaxations that drop a suffix (the future) or a prefix (the past) of a history.
 
 Both are sound: they turn a linearizable history into a linearizable one. Let L be a legal order of all
 operations of the key, without the indeterminate ones that had no effect.
 
 *Forget the future* (`future`: a position c). Operations invoked behind c go. Those that had not returned by
 c lose their result and their return: they become optional. Let L' be L up to the last operation that had
-returned by c. L' is legal, as every beginning of a legal order is. It holds every operation that had
+returned by c. L' is legal, as every prefix of a legal order is. It holds every operation that had
 returned by c, and none invoked behind c: such a one would stand before an operation that had returned
 when it was invoked, against real time. The others in it are optional.
 
@@ -54,9 +54,9 @@ class Span(NamedTuple):
 
 
 class Window(NamedTuple):
-    """What is looked at: from the operation `past` on, up to the position `future` (None: everything).
+    """The part of a history from the operation `past` up to the position `future` (None: unbounded).
 
-    `held` says what registers held just after `past`.
+    `held` has the values of the registers just after `past`.
     """
 
     past: Span | None
@@ -64,7 +64,7 @@ class Window(NamedTuple):
     held: Mapping[Hashable, Hashable] | None
 
     def forgets(self, one: Task) -> bool:
-        """Whether an operation goes: it is `past` itself, or over before it, or begins behind `future`."""
+        """Whether an operation is dropped: it is `past`, ended before it, or begins after `future`."""
         if self.future is not None and one.invoke > self.future:
             return True
         if self.past is None or one.complete is None:

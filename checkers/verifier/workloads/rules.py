@@ -38,7 +38,7 @@ class Facts(NamedTuple):
         return [each for each in self.operations if each.f in functions]
 
     def ok(self, *functions: str) -> list[Operation]:
-        """Return those that succeeded."""
+        """Return the ok operations of these functions."""
         return [each for each in self.of(*functions) if each.status == "ok"]
 
     def final_reads(self) -> list[Operation]:
@@ -54,11 +54,7 @@ def end(operation: Operation) -> float:
 
 
 def shaped(operation: Operation, value: Any, kind: type) -> Any:
-    """Return a part of an operation if it has the type that the rule needs.
-
-    Raises:
-        RejectedError: it has another.
-    """
+    """Return a part of an operation, or raise `RejectedError` if it is not of type `kind`."""
     if not isinstance(value, kind) or isinstance(value, bool):
         raise RejectedError(f"Operation {operation.invoke} has {show(value)}, which doesn't fit the model.")
     return value

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from .rules import Facts, Found
 
 _Claim: TypeAlias = "tuple[int, Hashable, Operation]"
-"""A revision, its key and value, and the write or poll that says so."""
+"""A revision, its key and value, and the write or poll that reported it."""
 CERTAIN_NANOSECONDS_PER_SECOND = 900_000_000
 
 
@@ -47,7 +47,7 @@ def watches(facts: Facts) -> Iterator[Found]:
 
 
 def _revisions(facts: Facts, claims: Sequence[_Claim], written: set[int]) -> Iterator[Found]:
-    """The first claim to a revision stands. Add it to `written` if a write of its own can have made it."""
+    """Check the claims to revisions; the first one counts. Add those with a possible write to `written`."""
     in_doubt = defaultdict(list)
     for write in facts.of("put", "delete"):
         if write.status == "info":
