@@ -3,7 +3,7 @@
     hours = 8                            # or runs = 100_000; whichever comes first ends it
 
     [[tests]]
-    system = ["raft", "./mine.py:Store"] # a text, or several: each is combined with all others
+    system = ["raft", "./mine.py:Store"] # a string, or several: each is combined with all others
     weight = 3                           # three times as much of the time as a test of weight 1
 
     [[tests]]
@@ -21,8 +21,8 @@
     until = 2027-01-31
     why = "ticket 12"
 
-The words are those of `splitbrain run` and `explore`. Files that it names are looked for beside it. Each
-combination becomes a `Test`. All are tried out before anything runs, and what can't be had is told with its
+The keys are the options of `splitbrain run` and `explore`. File paths are relative to the plan. Each
+combination becomes a `Test`. All are validated before anything runs, and errors are reported with their
 line and column.
 """
 
