@@ -1,4 +1,4 @@
-"""The job for the plan of a campaign."""
+"""The CI requirements of a campaign's plan."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def is_plan(name: str) -> bool:
-    """Tell whether a name on the command line is the plan of a campaign; a server is a TOML file too."""
+    """Return whether a command line argument is a campaign plan. A server may be a TOML file too."""
     path = Path(name)
     return path.suffix.lower() == ".toml" and "tests" in parse_toml(load_text(path, "The file"), path)
 

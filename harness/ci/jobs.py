@@ -1,7 +1,7 @@
-"""The text of a job for GitHub Actions or GitLab CI, or of a container file.
+"""Generates a job for GitHub Actions or GitLab CI, or a container file.
 
-A job does the same everywhere: a run on real processes and a search in simulation if the system can be
-simulated, or else a campaign; and then, whatever came of those, reports. It fails by their exit codes.
+Every job does the same: a run on real processes and, if possible, a search in simulation; or else a campaign.
+It then writes reports whatever the outcome, and fails by the exit codes of the tests.
 """
 
 from __future__ import annotations
@@ -83,7 +83,7 @@ class Job:
         return tests
 
     def reports(self, service: str) -> list[str]:
-        """Return the commands that write the JUnit report and the pages, and tell GitHub of failures."""
+        """Return the commands that write the JUnit report, the pages and GitHub's annotations."""
         listed = f"splitbrain runs --store {STORE} --format"
         return [*[f"{listed} github"] * (service == "github"), f"{listed} junit > {JUNIT}", EXPORT]
 
@@ -116,7 +116,7 @@ class CampaignJob(Job):
         return 45 + math.ceil(self.seconds / 60) if self.seconds else GITHUB_MINUTES
 
     def command(self) -> tuple[str, ...]:
-        """Return the arguments that run the campaign. A fresh machine trusts no code until it is told to."""
+        """Return the arguments that run the campaign. A fresh machine trusts no code without `--allow`."""
         return ("campaign", self.system, "--allow", ".", *self.options)
 
     def tests(self) -> dict[str, str]:

@@ -40,7 +40,7 @@ SOURCES = "such as git+https://HOST/NAME/splitbrain, or the path of a wheel in y
 
 
 class Needs(NamedTuple):
-    """`others` are things that only the user can say how to get, each as a phrase."""
+    """The requirements of a job. `others` describes things that the user has to install."""
 
     simulated: bool
     privileged: bool
