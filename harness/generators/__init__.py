@@ -7,7 +7,7 @@
         gen.each_thread(gen.until_ok({"f": "read", "key": "x"})),
     )
 
-`base` says what a generator is; the other modules hold the combinators by what they care about.
+`base` defines the protocol, and the other modules hold the combinators.
 docs/workloads.md shows each of them.
 """
 

@@ -1,24 +1,22 @@
-"""What a generator is: an immutable value that says which operation to do next.
+"""The generator protocol: an immutable value that decides which operation to invoke next.
 
-Two questions are asked of it. `op(context)` returns an answer and the generator to ask from then on:
+A generator has two methods. `op(context)` returns an answer and the generator to use from then on:
 
 - an `Invocation`: do this now, in that process;
 - a `Pending`: nothing now; ask again after the next event, or at `until` if that comes first;
 - `None`: exhausted for good.
 
-`update(context, event)` tells it that an operation was invoked or completed, and returns the
-generator that knows this. Neither changes anything: the same value asked again in the same context
-gives the same answer. Time, threads and the choice among them come with the context; any
-further randomness is a stream inside the value (`splitbrain.support.random_streams`).
+`update(context, event)` reports that an operation was invoked or completed, and returns the updated
+generator. Both are pure: the same value in the same context gives the same answer. Time, threads and the
+choice among them come with the context. Any further randomness is a stream inside the value
+(`splitbrain.support.random_streams`).
 
-Plain values are generators too (`lift`): a dict is one operation, a list is its members one after
-the other, a function of the context is asked for a generator again and again until it returns None,
-and None is the generator that is exhausted.
+Plain values are generators too (`lift`): a dict is one operation, a list is its members in order, a function
+of the context is called for a new generator until it returns None, and None is the exhausted generator.
 
-The vocabulary is Jepsen's (`jepsen.generator`). Two things differ. An operation never lies in the
-future: what waits for the clock is pending *until* an instant, so a driver can sleep exactly as
-long as needed and never polls. And sets of threads are bit masks, so that narrowing a context to
-some threads costs one `and`.
+The vocabulary is Jepsen's (`jepsen.generator`), with two differences. An operation never lies in the future:
+a generator that waits for the clock is pending *until* an instant, so a driver can sleep exactly as long as
+needed and never polls. And sets of threads are bit masks, so narrowing a context costs one `and`.
 """
 
 from __future__ import annotations
@@ -32,7 +30,7 @@ from ..errors import UsageError
 
 
 class GeneratorError(UsageError):
-    """A generator is ill-formed or can never go on; the sentence says what to do."""
+    """A generator is ill-formed or can never make progress."""
 
 
 class Invocation(NamedTuple):
@@ -83,12 +81,12 @@ def sooner(one: Pending, other: Pending) -> Pending:
 
 
 class Context(NamedTuple):
-    """What a generator may know when it is asked.
+    """The state that a generator may inspect.
 
-    Bit i of `free` and `threads` stands for thread i; `threads` are those that this generator may
-    ever use, `free` those of them with no operation open. `processes[i]` is the process that
-    thread i is now. `draw` is a 64-bit number, fresh in every question, which picks among free
-    threads; a function that needs randomness may seed `random.Random` with it.
+    Bit i of `free` and `threads` represents thread i. `threads` are those that this generator may ever use,
+    and `free` those of them with no open operation. `processes[i]` is the current process of thread i. `draw`
+    is a 64-bit number, fresh in every call, which picks among free threads. A function that needs randomness
+    may seed `random.Random` with it.
     """
 
     time: int
@@ -115,7 +113,7 @@ class Context(NamedTuple):
         return free.bit_length() - 1
 
     def free_threads(self) -> list[int]:
-        """Return all free threads, the one picked by `draw` first, then round the circle."""
+        """Return all free threads in cyclic order, starting with the one picked by `draw`."""
         count = len(self.processes)
         turn = self.draw % count
         return [thread for step in range(count) if self.free >> (thread := (turn + step) % count) & 1]
@@ -139,10 +137,10 @@ class Generator(ABC):
 
     @abstractmethod
     def op(self, context: Context) -> Answer:
-        """Return what to do now, and the generator to ask from then on."""
+        """Return the next answer, and the generator to use from then on."""
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Return this generator after `event`; by default it does not care."""
+        """Return this generator after `event`. The default ignores it."""
         del context, event
         return self
 
@@ -156,7 +154,6 @@ class Nothing(Generator):
     """Exhausted from the beginning."""
 
     def op(self, context: Context) -> Answer:
-        """Return that there is nothing."""
         del context
         return EXHAUSTED
 
@@ -175,7 +172,6 @@ class OneOperation(Generator):
     process: int | None
 
     def op(self, context: Context) -> Answer:
-        """Return the operation, then nothing."""
         if not context.free:
             return PENDING, self
         if self.process is None:
@@ -198,7 +194,6 @@ class InOrder(Generator):
     current: Generator
 
     def op(self, context: Context) -> Answer:
-        """Return the first operation that the current member or one after it has."""
         position, current = self.position, self.current
         while True:
             answer, following = current.op(context)
@@ -212,7 +207,6 @@ class InOrder(Generator):
             current = lift(self.items[position])
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the current member."""
         current = self.current.update(context, event)
         return self if current is self.current else InOrder(self.items, self.position, current)
 
@@ -228,7 +222,6 @@ class FromFunction(Generator):
     current: Generator
 
     def op(self, context: Context) -> Answer:
-        """Return the next operation of what the function gave last, or of what it gives now."""
         current = self.current
         for _ in range(_BARREN_CALLS):
             answer, following = current.op(context)
@@ -245,7 +238,6 @@ class FromFunction(Generator):
         )
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell what the function gave last."""
         current = self.current.update(context, event)
         return self if current is self.current else FromFunction(self.function, current)
 

@@ -1,4 +1,4 @@
-"""Generators that say how often: limit, once, repeat, cycle, until_ok, process_limit."""
+"""Generators that limit or repeat others: limit, once, repeat, cycle, until_ok, process_limit."""
 
 from __future__ import annotations
 
@@ -15,7 +15,6 @@ class Limit(Generator):
     inner: Generator
 
     def op(self, context: Context) -> Answer:
-        """Return the next operation and count it."""
         if self.remaining <= 0:
             return EXHAUSTED
         answer, inner = self.inner.op(context)
@@ -26,7 +25,6 @@ class Limit(Generator):
         return answer, self if inner is self.inner else Limit(self.remaining, inner)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the inner generator."""
         inner = self.inner.update(context, event)
         return self if inner is self.inner else Limit(self.remaining, inner)
 
@@ -42,7 +40,6 @@ class Repeat(Generator):
     inner: Generator
 
     def op(self, context: Context) -> Answer:
-        """Return what the inner generator says, and stay where it was."""
         if self.remaining is not None and self.remaining <= 0:
             return EXHAUSTED
         answer, inner = self.inner.op(context)
@@ -53,7 +50,6 @@ class Repeat(Generator):
         return answer, self if inner is self.inner else Repeat(self.remaining, inner)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the inner generator."""
         inner = self.inner.update(context, event)
         return self if inner is self.inner else Repeat(self.remaining, inner)
 
@@ -67,7 +63,6 @@ class Cycle(Generator):
     current: Generator
 
     def op(self, context: Context) -> Answer:
-        """Return the next operation, beginning anew where need be."""
         answer, current = self.current.op(context)
         remaining = self.remaining
         if answer is None:
@@ -81,7 +76,6 @@ class Cycle(Generator):
         return answer, Cycle(remaining, self.original, current)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the round that runs."""
         current = self.current.update(context, event)
         return self if current is self.current else Cycle(self.remaining, self.original, current)
 
@@ -95,7 +89,6 @@ class UntilOk(Generator):
     succeeded: bool
 
     def op(self, context: Context) -> Answer:
-        """Return the next operation unless one was ok."""
         if self.succeeded:
             return EXHAUSTED
         answer, inner = self.inner.op(context)
@@ -106,7 +99,6 @@ class UntilOk(Generator):
         return answer, self if inner is self.inner else UntilOk(inner, self.open, succeeded=False)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Look for an ok of an operation that came from here, and tell the inner generator."""
         inner = self.inner.update(context, event)
         if isinstance(event, Completion) and event.process in self.open:
             succeeded = self.succeeded or event.type == "ok"
@@ -123,7 +115,6 @@ class ProcessLimit(Generator):
     seen: frozenset[int]
 
     def op(self, context: Context) -> Answer:
-        """Return the next operation unless it would be of one process too many."""
         answer, inner = self.inner.op(context)
         if answer is None:
             return EXHAUSTED
@@ -134,7 +125,6 @@ class ProcessLimit(Generator):
         return answer, self if inner is self.inner else ProcessLimit(self.limit, inner, self.seen)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the inner generator."""
         inner = self.inner.update(context, event)
         return self if inner is self.inner else ProcessLimit(self.limit, inner, self.seen)
 

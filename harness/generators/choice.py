@@ -29,9 +29,9 @@ if TYPE_CHECKING:
 def _first_ready(
     generators: tuple[Generator, ...], start: int, context: Context
 ) -> tuple[Invocation | Pending | None, int, tuple[Generator, ...]]:
-    """Ask the generators in a circle from `start` on until one has an operation.
+    """Ask the generators in cyclic order from `start` until one has an operation.
 
-    Return the answer, the position of the one that gave it, and all generators as they are now.
+    Return the answer, the position of the generator that gave it, and all updated generators.
     """
     waiting: Pending | None = None
     count = len(generators)
@@ -71,7 +71,6 @@ class Mix(Generator):
     stream: int
 
     def op(self, context: Context) -> Answer:
-        """Return an operation of the generator whose turn it is."""
         mark = draw_below(self.stream, self.bounds[-1])
         start = 0
         while self.bounds[start] <= mark:
@@ -91,7 +90,6 @@ class Mix(Generator):
         return answer, self if generators is self.generators else Mix(generators, self.bounds, self.stream)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell all of them."""
         generators = _update_all(self.generators, context, event)
         return self if generators is self.generators else Mix(generators, self.bounds, self.stream)
 
@@ -112,7 +110,6 @@ class AnyOf(Generator):
     start: int
 
     def op(self, context: Context) -> Answer:
-        """Return an operation of the first that has one."""
         answer, position, generators = _first_ready(self.generators, self.start, context)
         if answer is None:
             return EXHAUSTED
@@ -122,7 +119,6 @@ class AnyOf(Generator):
         return answer, AnyOf(generators, start)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell all of them."""
         generators = _update_all(self.generators, context, event)
         return self if generators is self.generators else AnyOf(generators, self.start)
 
@@ -135,7 +131,6 @@ class FlipFlop(Generator):
     turn: int
 
     def op(self, context: Context) -> Answer:
-        """Return the operation of the one whose turn it is."""
         asked = self.generators[self.turn]
         answer, following = asked.op(context)
         if answer is None:
@@ -145,7 +140,6 @@ class FlipFlop(Generator):
         return answer, FlipFlop(generators, turn)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell all of them."""
         generators = _update_all(self.generators, context, event)
         return self if generators is self.generators else FlipFlop(generators, self.turn)
 

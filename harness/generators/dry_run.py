@@ -1,8 +1,7 @@
-"""A pure driver: what a generator would do against clients that are a function.
+"""A dry run of a generator against a function that plays the clients.
 
-No client, no cluster and no clock: time jumps from event to event. It keeps the same rules as the
-interpreter (`splitbrain.runner.interpreter`) for threads and processes, so that a workload can be
-tested in a millisecond.
+There is no cluster and no clock: time jumps from event to event. Threads and processes follow the same rules
+as in the interpreter (`splitbrain.runner.interpreter`), so a workload can be tested in a millisecond.
 """
 
 from __future__ import annotations

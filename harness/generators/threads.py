@@ -1,4 +1,4 @@
-"""Generators that care which thread does what, and when threads wait for each other."""
+"""Generators that assign operations to threads, and synchronise threads."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ Threads: TypeAlias = "Iterable[int] | Callable[[int], bool]"
 class OnThreads(Generator):
     """`inner`, seeing and using only some threads.
 
-    `mask` is None until the first question, if a predicate has to be asked about every thread.
+    With a predicate, `mask` is None until the first call, when the number of threads is known.
     """
 
     belongs: Callable[[int], bool]
@@ -38,7 +38,6 @@ class OnThreads(Generator):
     mask: int | None
 
     def op(self, context: Context) -> Answer:
-        """Return an operation for one of those threads."""
         mask = self.mask if self.mask is not None else _mask(self.belongs, context)
         narrowed = context.only(mask)
         if not narrowed.threads:
@@ -51,7 +50,7 @@ class OnThreads(Generator):
         return answer, OnThreads(self.belongs, inner, mask)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the inner generator what happened on its own threads."""
+        """Forward only the events of its own threads."""
         mask = self.mask if self.mask is not None else _mask(self.belongs, context)
         if not mask >> context.thread_of(event.process) & 1:
             return self
@@ -65,9 +64,9 @@ def _mask(belongs: Callable[[int], bool], context: Context) -> int:
 
 @dataclass(frozen=True, slots=True)
 class Reserve(Generator):
-    """Ranges of threads with a generator each; the last takes all threads that are left.
+    """Ranges of threads with a generator each. The last takes all remaining threads.
 
-    `counts` are the sizes of the ranges; `masks` follow from them at the first question.
+    `counts` are the sizes of the ranges. `masks` are computed from them at the first call.
     """
 
     counts: tuple[int, ...]
@@ -96,7 +95,6 @@ class Reserve(Generator):
         return waiting, Reserve(self.counts, generators, masks)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the generator of the thread that it happened on."""
         masks = self.masks if self.masks is not None else self._divide(context)
         thread = context.thread_of(event.process)
         for position, mask in enumerate(masks):
@@ -137,7 +135,6 @@ class EachThread(Generator):
     copies: tuple[Generator, ...]
 
     def op(self, context: Context) -> Answer:
-        """Return an operation of the copy of a free thread."""
         copies = self.copies or (self.original,) * len(context.processes)
         waiting: Pending | None = PENDING if context.free != context.threads else None
         for thread in context.free_threads():
@@ -154,7 +151,6 @@ class EachThread(Generator):
         return waiting, EachThread(self.original, copies)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the copy of the thread that it happened on."""
         copies = self.copies or (self.original,) * len(context.processes)
         thread = context.thread_of(event.process)
         following = copies[thread].update(context.only(1 << thread), event)
@@ -176,7 +172,6 @@ class Synchronize(Generator):
         return self.inner.op(context)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the inner generator."""
         inner = self.inner.update(context, event)
         return self if inner is self.inner else Synchronize(inner)
 

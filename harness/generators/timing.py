@@ -1,6 +1,6 @@
-"""Generators that look at the clock, and such that change or drop the operations of another one.
+"""Generators that pace, time-limit, map or filter the operations of another.
 
-Arguments are seconds; inside, all is nanoseconds.
+Arguments are in seconds, and internal times in nanoseconds.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ _BARREN_OPERATIONS = 10_000
 
 @dataclass(frozen=True, slots=True)
 class Paced(Generator):
-    """Operations of `inner` at a mean distance of `interval` nanoseconds.
+    """Operations of `inner`, `interval` nanoseconds apart on average.
 
-    `stream` draws each distance uniformly from [0, 2 * interval); without it every distance is
-    `interval`. The schedule is absolute, so that waking late doesn't lower the rate; but what lies
-    more than two intervals back is forgiven, so that a stall isn't followed by a burst.
+    `stream` draws each gap uniformly from [0, 2 * interval). Without it every gap is `interval`. The schedule
+    is absolute, so that waking late doesn't lower the rate. A backlog of more than two intervals is dropped,
+    so that a stall isn't followed by a burst.
     """
 
     interval: int
@@ -46,7 +46,6 @@ class Paced(Generator):
     due: int | None
 
     def op(self, context: Context) -> Answer:
-        """Return the next operation once it is due."""
         now, due = context.time, self.due
         if due is not None and now < due:
             return Pending(due), self
@@ -64,21 +63,19 @@ class Paced(Generator):
         return answer, self if inner is self.inner else Paced(self.interval, inner, self.stream, due)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the inner generator."""
         inner = self.inner.update(context, event)
         return self if inner is self.inner else Paced(self.interval, inner, self.stream, self.due)
 
 
 @dataclass(frozen=True, slots=True)
 class TimeLimit(Generator):
-    """`inner` for `duration` nanoseconds, counted from the first question."""
+    """`inner` for `duration` nanoseconds, counted from the first call."""
 
     duration: int
     inner: Generator
     deadline: int | None
 
     def op(self, context: Context) -> Answer:
-        """Return the operation of the inner generator while there is time."""
         deadline = self.deadline if self.deadline is not None else context.time + self.duration
         if context.time >= deadline:
             return EXHAUSTED
@@ -92,20 +89,18 @@ class TimeLimit(Generator):
         return answer, TimeLimit(self.duration, inner, deadline)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the inner generator."""
         inner = self.inner.update(context, event)
         return self if inner is self.inner else TimeLimit(self.duration, inner, self.deadline)
 
 
 @dataclass(frozen=True, slots=True)
 class Sleep(Generator):
-    """No operation for `duration` nanoseconds from the first question on, then exhausted."""
+    """No operation for `duration` nanoseconds from the first call, then exhausted."""
 
     duration: int
     end: int | None
 
     def op(self, context: Context) -> Answer:
-        """Wait."""
         end = self.end if self.end is not None else context.time + self.duration
         if context.time >= end:
             return EXHAUSTED
@@ -140,7 +135,6 @@ class MapOperations(Generator):
     inner: Generator
 
     def op(self, context: Context) -> Answer:
-        """Return the next operation, changed."""
         answer, inner = self.inner.op(context)
         if answer is None:
             return EXHAUSTED
@@ -149,7 +143,7 @@ class MapOperations(Generator):
         return answer, self if inner is self.inner else MapOperations(self.function, inner)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the inner generator; it hears of the operations as they were changed."""
+        """Forward the event, which carries the mapped operation."""
         inner = self.inner.update(context, event)
         return self if inner is self.inner else MapOperations(self.function, inner)
 
@@ -162,7 +156,6 @@ class FilterOperations(Generator):
     inner: Generator
 
     def op(self, context: Context) -> Answer:
-        """Return the next operation that is accepted."""
         inner = self.inner
         for _ in range(_BARREN_OPERATIONS):
             answer, inner = inner.op(context)
@@ -175,7 +168,6 @@ class FilterOperations(Generator):
         )
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the inner generator."""
         inner = self.inner.update(context, event)
         return self if inner is self.inner else FilterOperations(self.predicate, inner)
 
