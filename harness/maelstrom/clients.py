@@ -45,7 +45,7 @@ class MalformedReplyError(Exception):
 
 
 class MaelstromClient(Client):
-    """A client that carries out each operation as `perform` says."""
+    """A client whose operations are implemented by `perform`."""
 
     harmless: ClassVar[tuple[str, ...]] = ("read", FINAL_READ)
     """Operations that change nothing, so that they failed if they have no result."""
@@ -112,18 +112,14 @@ class MaelstromClient(Client):
 
 
 def field(reply: Body, name: str, what: str = "", fits: Callable[[Any], bool] = lambda _value: True) -> Any:
-    """Return a field of a reply; `what` says in words what `fits` asks of it.
-
-    Raises:
-        MalformedReplyError: it is missing or does not fit.
-    """
+    """Return a field of a reply, or raise `MalformedReplyError`. `what` describes what `fits` accepts."""
     if name not in reply or not fits(reply[name]):
         raise MalformedReplyError(f"{what} as `{name}`" if what else f"a field `{name}`")
     return reply[name]
 
 
 def is_integer(value: Json) -> bool:
-    """Tell whether a JSON value is an integer, which true and false are not."""
+    """Return whether a JSON value is an integer and not a boolean."""
     return type(value) is int
 
 
@@ -214,7 +210,7 @@ class TransactionClient(MaelstromClient):
 
     @staticmethod
     def is_read_value(value: Json) -> bool:
-        """Tell whether a read may return this."""
+        """Return whether a read may return this."""
         return value is None or type(value) is list
 
     def perform(self, f: str, key: Json, value: Json) -> Exchange:
@@ -242,7 +238,7 @@ class RegisterTransactionClient(TransactionClient):
 
     @staticmethod
     def is_read_value(value: Json) -> bool:
-        """Tell whether a read may return this. The checker reports a value that was never written."""
+        """Return whether a read may return this. The checker reports a value that was never written."""
         return type(value) not in (list, dict)
 
     def perform(self, f: str, key: Json, value: Json) -> Exchange:

@@ -28,7 +28,7 @@ LOG_LINES = 4
 
 
 def why_not_direct(on: str, classes: Collection[type[BaseNode]], faults: Collection[str]) -> str:
-    """Say what keeps the supervisor from running these nodes directly; "" if nothing does."""
+    """Return why the supervisor can't run these nodes directly, or "" if it can."""
     if on == "sim":
         return ""  # the simulator has all that the supervisor has
     if not all(_is_plain_program(each) for each in classes):

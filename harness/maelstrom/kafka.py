@@ -73,7 +73,7 @@ def _are_offsets(value: Json) -> bool:
 
 
 def _are_logs(value: Json) -> bool:
-    """Tell whether a value is what a poll returns. Null stands for an empty list or object, as in Go."""
+    """Return whether a value is a valid poll result. Null means an empty list or object, as in Go."""
     return value is None or (
         type(value) is dict
         and all(
@@ -117,7 +117,7 @@ class Ledger:
             self.consumers.add(event.process)
 
     def batches(self) -> list[list[str]]:
-        """Return all keys in batches. Those with messages that nobody has polled come first."""
+        """Return all keys in batches. Those with messages that no client has polled come first."""
         unseen = {key for key, _ in self.sent - self.polled}
         keys = sorted(self.last_sent, key=lambda key: key not in unseen)
         return [keys[start : start + BATCH] for start in range(0, len(keys), BATCH)]
@@ -132,7 +132,6 @@ class Traffic(gen.Generator):
     seed: int
 
     def op(self, context: gen.Context) -> gen.Answer:
-        """Return the next operation, in any free process."""
         if not context.free:
             return gen.PENDING, self
         random, keys = Random(self.seed), self.keys
@@ -150,7 +149,6 @@ class Traffic(gen.Generator):
         return gen.Invocation(f, None, value, process, context.time), following
 
     def update(self, context: gen.Context, event: gen.Event) -> gen.Generator:
-        """Keep the ledger."""
         del context
         self.ledger.record(event)
         return self
@@ -248,5 +246,4 @@ class _Later(gen.Generator):
     make: Callable[[gen.Context], gen.Liftable]
 
     def op(self, context: gen.Context) -> gen.Answer:
-        """Become that generator."""
         return gen.lift(self.make(context)).op(context)

@@ -1,4 +1,4 @@
-"""What a run of programs measures beyond any run, and its sanity checks of replies and final reads."""
+"""Maelstrom's measurements of a run, and sanity checks of replies and final reads."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ..workloads.base import Workload
 
 MESSAGES = "routed"
-"""The note in which the supervisor counts the messages of a program's life."""
+"""The note in which the supervisor counts the messages of one incarnation of a program."""
 
 QUANTILES = {"stable_p50": 0.5, "stable_p95": 0.95, "stable_p99": 0.99, "stable_max": 1.0}
 
@@ -90,7 +90,7 @@ def replies(history: History, workload: type[Workload]) -> list[Gate]:
 
 
 def final_reads(history: History, workload: type[Workload], nodes: Sequence[str], threads: int) -> list[Gate]:
-    """Return the gate that every node answered a final read: the state of one that did not is unchecked."""
+    """Return the sanity check that every node answered a final read, without which it is unchecked."""
     if not issubclass(workload, Converging):
         return []
     answered = {

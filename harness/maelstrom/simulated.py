@@ -130,7 +130,7 @@ class MaelstromNode(Service):
             self._feed(*self._held_requests)
             self.cancel("peers_admitted")
             self.cancel("init_overdue")
-        elif body.get("type") != "init_ok":  # some programs say that twice
+        elif body.get("type") != "init_ok":  # some programs send it twice
             hint = ". Is it written for this workload" if body.get("code") == NOT_SUPPORTED else ""
             stop(f"{self.name} answered `{kind}` with {encode(body)[:200]}; expected `{kind}_ok`{hint}")
 

@@ -1,4 +1,4 @@
-"""The system that a program is: an executable named by its path, or a `Program` class by itself."""
+"""Wraps a Maelstrom program as a system: an executable named by its path, or a bare `Program` class."""
 
 from __future__ import annotations
 
@@ -120,7 +120,7 @@ def find_executable(name: str) -> Plugin:
 
 
 def of_executable(path: Path) -> type[System]:
-    """Return the system that an executable is."""
+    """Return the system that wraps an executable."""
     name = re.sub(r"[^\w.-]+", "-", path.name).lstrip(".-") or "program"
     node = type("Executable", (Program,), {"__module__": __name__, "command": (str(path),)})
     bare = of_class(node)
@@ -131,7 +131,7 @@ def of_executable(path: Path) -> type[System]:
 
 
 def of_class(node: type[Program]) -> type[System]:
-    """Return the system that a `Program` class is by itself."""
+    """Return the system that wraps a bare `Program` class."""
     bare = system_of(node)
     own = {name: value for name, value in vars(bare).items() if name not in ("__dict__", "__weakref__")}
     settings = {**SETTINGS, "init_timeout": 30}
@@ -147,11 +147,7 @@ def _subclass(base: type[System], name: str, **attributes: Any) -> type[System]:
 
 
 def check_executable(path: Path) -> None:
-    """Check that a file can be run.
-
-    Raises:
-        UsageError: it can't; the sentence says what to do.
-    """
+    """Raise `UsageError`, with advice, unless a file can be executed."""
     if not path.is_file():
         what = "is a folder" if path.is_dir() else "does not exist"
         raise UsageError(f"{path} {what}; name an executable, or a Python class as ./file.py:Class.")

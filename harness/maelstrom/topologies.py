@@ -1,4 +1,4 @@
-"""The topologies that the broadcast workload offers to nodes: who is whose neighbour."""
+"""The neighbour topologies that the broadcast workload offers to nodes."""
 
 from __future__ import annotations
 

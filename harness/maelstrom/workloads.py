@@ -57,7 +57,6 @@ class Stream(gen.Generator):
     seed: int
 
     def op(self, context: gen.Context) -> gen.Answer:
-        """Return the next operation, in any free process."""
         if not context.free:
             return gen.PENDING, self
         random = Random(self.seed)
@@ -155,7 +154,7 @@ class Broadcast(Converging):
 
     @classmethod
     def setup(cls, names: Sequence[str], options: Mapping[str, Any]) -> Sequence[Body]:
-        """Return the request that tells each node its neighbours."""
+        """Return the request that gives each node its neighbours."""
         return [{"type": "topology", "topology": neighbours(options["topology"], names)}]
 
 
