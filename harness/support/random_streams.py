@@ -7,8 +7,8 @@ integer. A combinator that needs randomness takes a `random.Random` when it is b
 from it, and never touches it again.
 
 *Addresses.* A stream that is drawn from in turn makes every decision depend on all before it: one more
-message, and every later latency is another. In a simulated run each decision has an address (what it is
-about, and the ordinal among its like), and the number at an address is a pure function of the seed and
+message, and every later latency changes. In a simulated run each decision has an address (what it is
+about, and the ordinal of that kind), and the number at an address is a pure function of the seed and
 the address. So the seventh `append_entries` from n1 to n2 takes the same time whether or not n3 exists:
 taking something out of a run leaves the rest as it was, which is what shrinking needs, and schedule,
 network, disk, clock, workload and faults don't reshuffle each other.

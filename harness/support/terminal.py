@@ -35,7 +35,7 @@ _UNFINISHED = re.compile(r"(?:^\s*:|#(?:#[a-z]{0,8})?)\Z")
 
 
 def plain(text: str, *, colours: bool = False) -> str:
-    """Return a text that steers nothing. With `colours` a coloured verdict stays as it is."""
+    """Escape control characters and CI commands. With `colours`, a coloured verdict is kept."""
 
     def escape(found: re.Match[str]) -> str:
         if found["verdict"]:
@@ -64,7 +64,6 @@ class PlainStream:
         return len(text)
 
     def writelines(self, lines: Iterable[str]) -> None:
-        """Write several texts."""
         for line in lines:
             self.write(line)
 
@@ -82,7 +81,7 @@ def filter_output() -> None:
 
 @contextlib.contextmanager
 def filtered_output() -> Iterator[None]:
-    """Do as `filter_output` until the block ends."""
+    """Apply `filter_output` until the block ends."""
     before = sys.stdout, sys.stderr
     filter_output()
     try:

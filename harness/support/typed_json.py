@@ -1,6 +1,6 @@
-"""Documents with a schema: typed classes to JSON and back, with errors that people understand.
+"""Converts typed classes to and from JSON, with readable validation errors.
 
-The classes are msgspec's `Struct`; what a field may hold is its annotation. Unknown fields are refused, so
+The classes are msgspec's `Struct`, and a field's annotation is its schema. Unknown fields are refused, so
 that a misspelt one isn't silently ignored.
 """
 
@@ -56,10 +56,10 @@ _LONG_KEY = re.compile(rf"(?m)(?:^|[\[{{,])(?:{_KEY}\.){{{limits.NESTING.most}}}
 
 
 class MisfitError(UsageError):
-    """A document of another form than it must have. `path` leads to what is wrong, `sentence` says what."""
+    """A document does not match its schema. `path` locates the value, and `sentence` explains."""
 
     def __init__(self, what: str, message: str) -> None:
-        """Take what names the document, and what msgspec says of it."""
+        """`what` names the document, and `message` is msgspec's error."""
         self.sentence = f"{_explained(message)}."
         super().__init__(f"{what}: {self.sentence}")
         found = _PLACE.match(message)
@@ -87,7 +87,6 @@ def from_json(kind: type[T], document: Any, what: str) -> T:
 
 
 def to_json(value: Any) -> Any:
-    """Return the JSON form of a value."""
     return msgspec.to_builtins(value)
 
 
@@ -185,7 +184,7 @@ def check_values(document: Any, what: str) -> None:
 
 
 def _explained(message: str) -> str:
-    """Say in plain English what msgspec says: "`faults[0].for` must be a number of at least 0"."""
+    """Reword a msgspec error, for example as "`faults[0].for` must be a number of at least 0"."""
     found = _PLACE.match(message)
     assert found is not None
     what, place = found["what"], found["place"]

@@ -1,9 +1,8 @@
-"""The worker pool: one process for each core, and results as they come.
+"""The worker pool: one process for each core, with results streamed as they finish.
 
-A worker takes a handful of tasks at a time and sends each result when it has it. So the parent always knows
-which task a worker was at when it died, and for how long it has been at it. By default workers are started
-afresh, so that each has its own hash seed and a result depends on its task alone. Workers ignore interrupts;
-the parent ends them.
+A worker takes a batch of tasks at a time and sends each result at once. So the parent always knows which task
+a worker was running when it died, and for how long. By default workers are spawned, so that each has its own
+hash seed and a result depends on its task alone. Workers ignore interrupts, and the parent ends them.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ if TYPE_CHECKING:
     from typing import Self
 
 HANDFUL = 8
-"""Numbers that a worker gets at a time."""
+"""Number of tasks that a worker gets at a time."""
 
 QUEUED = 3
 """Tasks that `in_order` keeps at each worker, so that none waits for the parent to be scheduled."""
@@ -39,10 +38,10 @@ QUEUED = 3
 COLLECTION_INTERVAL_SECONDS = 0.5
 
 LONGEST_TASK = 300.0
-"""Seconds after which a task that has not ended is taken for one that never will."""
+"""Seconds after which an unfinished task counts as hung."""
 
 SILENCE = 5.0
-"""Seconds without a result after which the caller may want to say something."""
+"""Seconds without a result after which the `waiting` callback is called."""
 
 
 class Job(Protocol):
@@ -132,7 +131,7 @@ class Pool:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        """End the workers, whatever they are at."""
+        """Terminate the workers, even busy ones."""
         for worker in self._workers:
             worker.end()
 
@@ -195,7 +194,7 @@ class Pool:
             return number, self._lost(number, str(error))
 
     def _replace(self, worker: _Worker, error: HarnessError) -> tuple[int, Any]:
-        """Give up the task that a worker is at, and let another process do the rest of what it had."""
+        """Abandon a worker's current task, and give its remaining tasks to a new process."""
         if self._lost is None:
             raise error
         number = worker.open.popleft()
@@ -212,11 +211,11 @@ def cores() -> int:
 
 
 class WorkerDiedError(HarnessError):
-    """A process ended while it was at a task."""
+    """A worker process ended during a task."""
 
 
 class _Worker:
-    """A process, the pipe to it, and the numbers that it has yet to answer for."""
+    """A process, the pipe to it, and its unfinished tasks."""
 
     def __init__(self, start: str, job: Job, others: list[Connection]) -> None:
         context: Any = multiprocessing.get_context(start)
@@ -230,7 +229,6 @@ class _Worker:
         self.since = monotonic()
 
     def give(self, handful: list[Any]) -> None:
-        """Hand out these tasks."""
         if not self.open:
             self.since = monotonic()
         self.open.extend(handful)
@@ -259,14 +257,14 @@ class _Worker:
         return number, result
 
     def late(self, longest: float) -> HarnessError:
-        """Return the error that tells of a task which does not end."""
+        """Return the error for a task that does not end."""
         return HarnessError(
             f"Number {self.open[0]} has not ended after {longest:g} s of real time: "
             "a node that sets a timer of no delay for ever, perhaps."
         )
 
     def end(self) -> None:
-        """End the process, whatever it is at."""
+        """Terminate the process, even if it is busy."""
         self.pipe.close()
         self.process.terminate()
         self.process.join()
@@ -280,7 +278,7 @@ def _work(pipe: Connection, job: Job, inherited: list[Connection]) -> None:
     for each in inherited:
         each.close()  # the parent's ends: while they are open here, no worker notices that it is gone
     task: Callable[[Any], Any] | None = None
-    # A run makes objects by the hundred thousand and hardly a cycle: collecting meanwhile finds nothing.
+    # A run allocates many objects but hardly any cycles, so collecting during it is wasted.
     gc.disable()
     collected = monotonic()
     with contextlib.suppress(EOFError, BrokenPipeError, ConnectionResetError):
@@ -297,7 +295,7 @@ def _work(pipe: Connection, job: Job, inherited: list[Connection]) -> None:
                     result = task(number)
                 except HarnessError as error:
                     pipe.send((str(error), None))
-                except Exception as error:  # noqa: BLE001  whatever it is, the parent must hear of it
+                except Exception as error:  # noqa: BLE001  every error is reported to the parent
                     trace = "".join(traceback.format_exception(error)[-4:])
                     pipe.send((f"{type(error).__name__}: {error}.\n{trace}", None))
                 else:
