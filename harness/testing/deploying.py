@@ -1,9 +1,9 @@
-"""`deploy`: a real cluster in a test, beside the simulated one of `simulate`.
+"""`deploy`: runs a real cluster in a test, as `simulate` runs a simulated one.
 
-The nodes are processes on this machine, under faults, and the run is judged as `splitbrain run` does it. A
-node's process loads the file of its class alone, without what only tests need; so the class stands in a file
-of its own, which imports no part of splitbrain but `splitbrain.systems`, not in the test's module.
-A subclass of `splitbrain.servers.Servers` may stand there too, and import anything.
+The nodes are processes on this machine, under faults, and the run is judged as by `splitbrain run`. A node's
+process loads only the file of its class, without test dependencies. So the class must be in a file of its
+own, not the test's module, and import no part of splitbrain but `splitbrain.systems`. A subclass of
+`splitbrain.servers.Servers` may be in the test's module, and import anything.
 """
 
 from __future__ import annotations
@@ -61,18 +61,18 @@ def deploy(
         tested: a system as a class, by name ("raft"), or as "./file.py:Class".
         workload: what clients do; by default the system's first.
         nodes: how many; by default the system's usual number.
-        faults: which are injected; by default partitions, kills and pauses, as far as the system bears them.
+        faults: which are injected; by default partitions, kills and pauses, if the system tolerates them.
         bugs: seeded bugs, to see that the test finds them.
         seconds: how long it is under load and faults.
         rate: operations a second.
-        seed: of operations and faults. Messages interleave as they like all the same.
+        seed: of operations and faults. It does not fix how messages interleave.
         directory: the store in which the run is kept; by default a new temporary directory.
         settings: changes to the system's settings.
         on: "local" or "netns"; by default the first for nodes, and the second for servers.
 
     Raises:
         ViolationFound: a promise was broken; the text is that of `splitbrain run`.
-        Inconclusive: nothing broke, but too little happened to say that nothing can.
+        Inconclusive: nothing broke, but too little happened for a pass.
         UsageError: the arguments don't fit together.
     """
     __tracebackhide__ = True

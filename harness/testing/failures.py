@@ -1,4 +1,4 @@
-"""Why a simulated test fails. All of them are assertions that did not hold, whatever runs the test."""
+"""The exceptions of `splitbrain.testing`. All are `AssertionError`s, so any test runner reports them."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class SimulationFailure(AssertionError):  # noqa: N818  tests have failures, not errors
-    """What all failures of `simulate` and `replay` have in common."""
+    """The base class of the failures of `simulate` and `replay`."""
 
     def __str__(self) -> str:
         return plain(super().__str__())  # it quotes nodes, and pytest prints it as it is

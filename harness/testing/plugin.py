@@ -30,7 +30,7 @@ class Simulator:
     """`splitbrain.testing.simulate` with the seeds and the directory that pytest was given."""
 
     def __init__(self, seeds: int | None, usual: int | None, directory: Path) -> None:
-        """Run `seeds` whatever a call says, else `usual` where it says nothing; None says nothing."""
+        """`seeds` overrides a call's number of seeds, and `usual` is the default. None means unset."""
         self.seeds = seeds
         self.usual = usual
         self.directory = directory

@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Replayed:
-    """A replay that broke nothing. `same` tells whether it went step by step as when it was recorded.
+    """A replay that passed. `same` is whether its trace equals the recorded one.
 
-    It does not after the code was mended, which `remarks` say in sentences.
+    The trace differs after the code was fixed, and `remarks` explain how.
     """
 
     same: bool | None
@@ -46,13 +46,14 @@ def replay(
 ) -> Replayed:
     """Run a replay file again, and fail if a promise is still broken.
 
-    The file names its system; `tested` is run in its place, if it is given, and `bugs` in place of the
-    file's seeded bugs: `replay("forget-vote.json", bugs=())` asks whether the system without it passes.
-    If the code has changed and the recorded case passes, runs near it are searched, for `seconds` at most
-    (25).
+    The file names its system. `tested` is run in its place, if it is given, and `bugs` in place of the
+    file's seeded bugs: `replay("forget-vote.json", bugs=())` checks that the system passes without the bug.
+
+    If the code has changed and the recorded case passes, runs near it are searched, for at most `seconds`
+    (25 by default).
 
     Raises:
-        ViolationFound: a promise is broken; the text tells the run.
+        ViolationFound: a promise is broken; the text describes the run.
         Inconclusive: nothing broke, but too few runs reached the recorded scenario.
         UsageError: the file can't be read, or does not fit the code any more.
     """

@@ -1,11 +1,10 @@
-"""Running seeds of a system in a test, and failing with the shortest run that was found.
+"""`simulate`: runs seeds of a system in a test, and fails with the smallest run that was found.
 
-What is tested is a system, a node class or a name. Cases name their system, so that a replay file can
-find it again: "/path/test_mine.py:MyNode". Inside the test the class itself stands for that name. A class
-inside a function has a name that only the test can resolve; a replay file of it is replayed by
-`replay(path, MyNode)`.
+The subject is a system, a node class or a name. Cases name their system, so that a replay file can find it
+again: "/path/test_mine.py:MyNode". Inside the test that name resolves to the class itself. A class inside a
+function has a name that only the test can resolve, so its replay file needs `replay(path, MyNode)`.
 
-A failing test leaves a replay file, its narrative and diagram, and one text that says so.
+A failing test leaves a replay file, its narrative and its diagram, and names them in the failure message.
 """
 
 from __future__ import annotations
@@ -59,11 +58,11 @@ SHRINKING = 5.0
 
 @dataclass(frozen=True)
 class Simulation:
-    """What the runs of a test that passed did. `virtual` is seconds of simulated time.
+    """Statistics of the runs of a passing test. `virtual` is seconds of simulated time.
 
-    `outcomes` counts operations as ok, fail or info; `milestones` the runs that reached what the system
-    names as milestones or progress, so that a test can ask for more: `assert result.milestones["elected"]`.
-    `extent` is how far the runs looked, as in `explore --json`; printing the result says it in words.
+    `outcomes` counts operations as ok, fail or info. `milestones` counts the runs that reached each of the
+    system's milestones or signs of progress, for further assertions: `assert result.milestones["elected"]`.
+    `extent` is the search coverage, as in `explore --json`. Printing the result describes it in words.
     """
 
     runs: int = 0
@@ -95,26 +94,26 @@ def simulate(
 ) -> Simulation:
     """Simulate a system under faults, a run for each seed, and fail at the first broken promise.
 
-    Each seed draws operations, the network, disks, clocks, faults and crash points anew. Checked are
-    linearizability by the workload's model, the system's own invariants, that no node raises, and that
-    it serves while it is healthy.
+    Each seed draws new operations, network, disks, clocks, faults and crash points. Each run is checked for
+    linearizability by the workload's model, for the system's own invariants, that no node raises, and that
+    the system serves while it is healthy.
 
     Args:
         tested: a class that follows the node contract, a system, or the name of one ("raft").
         workload: a workload by name or class; by default each of the system's own takes its turn.
-        nodes: how many nodes; by default the draw takes any size up to the system's usual one.
+        nodes: how many nodes; by default any size up to the system's usual one.
         seeds: how many, from 0 on, or which.
-        faults: those that may happen, by name or class; by default all that the system bears.
+        faults: those that may happen, by name or class; by default all that the system tolerates.
         bugs: seeded bugs of the system, to see that the test finds them.
-        settings: of the nodes, in place of the system's own and of what the draw varies.
+        settings: node settings that override the system's own and the random variations.
         client: of a bare node class; by default sessions that read, write and cas by key.
-        seconds: real seconds after which no new run begins, at least one is made.
-        check_determinism: whether the first run is repeated in other processes, its traces compared.
+        seconds: real seconds after which no new run begins. At least one run is made.
+        check_determinism: whether the first run is repeated in other processes to compare the traces.
         shrink_seconds: real seconds that shrinking a violation may take.
         directory: where replay files go; by default a new temporary directory.
 
     Raises:
-        ViolationFound: a promise was broken; the text tells the shrunk run and names its replay file.
+        ViolationFound: a promise was broken; the text describes the shrunk run and names its replay file.
         NotDeterministic: the same case ran differently twice.
         Inconclusive: the runs prove nothing, by the rules of `explore`: most were undecided, say, or a seeded
             bug was not found. Fewer than 100 runs may pass, and need not reach the milestones.
@@ -169,7 +168,7 @@ def _check_determinism(task: Task, seed: int, *, findable: bool) -> None:
 
 
 def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str | None) -> Simulation:
-    """Return what a search that passed did, and raise for any other."""
+    """Return the statistics of a search that passed, and raise for any other."""
     __tracebackhide__ = True
     space = search.task.space()
     if search.interrupted:
@@ -195,11 +194,7 @@ def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str
 
 
 def found(case: RunSpec, *, seed: int, kind: str, directory: Path) -> ViolationFound:
-    """Write a case down in a directory, and return the failure that tells of it.
-
-    Raises:
-        UsageError: the directory can't be written.
-    """
+    """Write a case's replay file, narrative and diagram, and return the failure that names them."""
     replayed = record(case)
     name = re.sub(r"[^\w-]+", "-", f"{case.system.rpartition(':')[2]}-{kind}-{seed}")
     path = directory / f"{name}.json"
@@ -228,7 +223,7 @@ class Subject:
 
 
 def subject_of(tested: Any, client: type[Client] | None = None) -> Subject:
-    """Return what a test is about: a system or a node as a class, or the name of a system.
+    """Return the subject of a test, given a system class, a node class or the name of a system.
 
     Raises:
         UsageError: it is neither a system nor a node, or a client is given for a system, which has its own.
