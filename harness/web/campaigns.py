@@ -1,4 +1,4 @@
-"""The pages about campaigns: all that a store has, and what each came to."""
+"""The campaign pages: a list of a store's campaigns, and the summary of each."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
-"""The pages of a store as files: for an artifact of CI, or any web server.
+"""Exports the pages of a store as static files, for a CI artifact or any web server.
 
-Whoever follows the links of the first page comes to every page, so that is what this does, and each link is
-replaced by the file that it led to.
+Every page is reachable from the first. So this crawls the links, and rewrites each to the exported file.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ if TYPE_CHECKING:
     from .site import Site
 
 LINK = re.compile(r'href="(/[^"]*)"')
-"""A link of ours. Text that holds this has its quotes escaped."""
+"""An internal link. Ordinary text can't match, since its quotes are escaped."""
 LONGEST = 80
 
 
@@ -51,7 +50,7 @@ def export(site: Site, folder: Path, progress: Callable[[int], None]) -> int:
 
 
 def file_of(address: str) -> str:
-    """Return the name of the file for an address: readable, and another one for each."""
+    """Return a readable and unique file name for an address."""
     if address == "/":
         return "index.html"
     name = re.sub(r"[^\w.]+", "-", address).strip("-")

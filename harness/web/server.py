@@ -1,9 +1,8 @@
-"""A small web server for the pages of a store: it answers GET, and knows nothing but pages.
+"""A small read-only web server for the pages of a store.
 
-The standard library's server is enough for a team that looks at its runs; whoever wants more puts the
-exported files behind a server of theirs. A browser keeps idle connections open, so each has a thread; pages
-are made one at a time. A page of another site must not read this one through a name that it points at this
-machine, so a request on loopback has to name loopback.
+The standard library's server is enough for a team. For more, put the exported files behind a real server.
+Browsers keep idle connections open, so each has a thread, but pages are rendered one at a time. To prevent
+DNS rebinding, a request on loopback must have a loopback Host header.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ POLICY = (
     "sandbox allow-scripts allow-forms; default-src 'none'; style-src 'unsafe-inline'; "
     "script-src 'unsafe-inline'; img-src data:"
 )
-"""A run may come from anybody, and its report with it: whatever a page holds, it can't read another one."""
+"""Runs and their reports are untrusted, so no page may read another."""
 HEADERS = {
     "Content-Security-Policy": POLICY,
     "Content-Type": "text/html; charset=utf-8",
@@ -50,7 +49,7 @@ class Server(ThreadingHTTPServer):
     def __init__(self, site: Site, host: str, port: int) -> None:
         self.site = site
         self.turn = Lock()
-        # What the command line allowed to be loaded is known to this thread; the others have to know it too.
+        # The allowed code is in this thread's context, which the handler threads need too.
         self._context = contextvars.copy_context()
         try:
             super().__init__((host, port), _Handler)
@@ -95,7 +94,7 @@ class _Handler(BaseHTTPRequestHandler):
     do_HEAD = do_GET  # noqa: N815  the name is the library's
 
     def log_message(self, *_: object) -> None:
-        """Say nothing: the command's output is for people."""
+        """Suppress the request log."""
 
 
 def _host(header: str) -> str:

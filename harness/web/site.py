@@ -1,12 +1,11 @@
-"""The pages about the runs of a store: overview, runs, findings, campaigns, what differs, coverage, trends.
+"""The pages about the runs of a store: overview, runs, findings, campaigns, comparison, coverage, trends.
 
-A page is a function of its address alone: what is asked for stands in the URL, in the words of
-`splitbrain runs`, and every number is a link to the runs that it counts. So a page can be sent to a
-colleague, kept as a bookmark, and written as a file by whoever follows the links (`export.py`). None needs a
-script.
+A page is a function of its address alone. The query is in the URL, with the options of `splitbrain runs`, and
+every number links to the runs that it counts. So a page can be shared, bookmarked, and exported by following
+links (`export.py`). No page needs a script.
 
-Nothing outside the store can be read. An address names a run as the index has it, and the index has what lies
-in the store; a run that holds a symbolic link is refused, since it could lead anywhere.
+Nothing outside the store can be read. An address names a run by its path in the index, which has only runs in
+the store. A run that contains a symbolic link is refused, since the link could lead anywhere.
 """
 
 from __future__ import annotations
@@ -41,7 +40,7 @@ if TYPE_CHECKING:
 PAGE = 100
 """Runs on one page."""
 WHOLE = 1_000
-"""Runs on one page where there is no server to ask for the next."""
+"""Runs on one page of a static export, which has no paging."""
 NEWEST = 10
 STRIP = 24
 """Runs of each system that the first page shows as marks, the newest at the right."""
@@ -49,14 +48,14 @@ WORDS = tuple(field.name for field in fields(Query))
 
 
 class Page(NamedTuple):
-    """What an address leads to."""
+    """The HTTP status and HTML of an address."""
 
     status: HTTPStatus
     text: str
 
 
 class Site:
-    """The pages of one store. `static`: they are files, so there is nobody to ask further questions."""
+    """The pages of one store. `static` means that they are exported as files, without queries."""
 
     def __init__(self, store: Path, *, static: bool = False) -> None:
         self.store = store
@@ -193,7 +192,7 @@ class Site:
         )
 
     def _mark(self, run: Mapping[str, Any]) -> dict[str, Any]:
-        """Return what the smallest sign of a run shows."""
+        """Return the template data of a run's mark in the overview."""
         return {
             "link": self._report_link(run),
             "verdict": verdict_of(run),
@@ -202,7 +201,7 @@ class Site:
         }
 
     def _row(self, index: Index, run: Mapping[str, Any]) -> dict[str, Any]:
-        """Return what a line about a run shows."""
+        """Return the template data of a run's row."""
         bad = run["verdict"] in BAD
         passed = self._last_pass(index, run) if bad and run["verdict"] != "damaged" else None
         return {
@@ -224,7 +223,7 @@ class Site:
         return f"/run/{quote(run['path'])}" if written and run["verdict"] != "damaged" else ""
 
     def _last_pass(self, index: Index, run: Mapping[str, Any]) -> dict[str, Any] | None:
-        """Return the newest valid run of the same kind: what differs from it is where to look first."""
+        """Return the newest valid run of the same kind, to compare a failure with."""
         alike = Query(system=run["system"], workload=run["workload"], backend=run["backend"], verdict="valid")
         return next(iter(index.find(alike, limit=1)), None)
 
@@ -282,7 +281,7 @@ class Site:
 
 
 def finding_row(finding: Finding) -> dict[str, Any]:
-    """Return what a line about a finding shows."""
+    """Return the template data of a finding's row."""
     return {
         "id": finding.id,
         "link": f"/finding/{quote(finding.id)}",
