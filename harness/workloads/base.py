@@ -1,4 +1,4 @@
-"""What a workload is: which operations to run, and the model that decides whether they were right.
+"""The base class of workloads: the operations to run, and the model that checks their results.
 
 A workload of one's own is a subclass in one file, given as `--workload ./mine.py:Class`:
 
@@ -16,7 +16,7 @@ A workload of one's own is a subclass in one file, given as `--workload ./mine.p
 
 The generator should go on for ever; the run limits its time and its rate. Everything that it draws
 comes from `random` when it is built, so that a seed repeats it. Values that are written should be
-unique over the whole run: then a stale read tells which write it saw, crashed operations are
+unique over the whole run: then a stale read shows which write it saw, crashed operations are
 free to check, and checking is nearly linear.
 """
 
@@ -37,26 +37,26 @@ if TYPE_CHECKING:
 class Workload(ABC):
     """Operations to run, described by class attributes and made by `generator`.
 
-    `functions` are the kinds of operations that it attempts: a gate asks that each was attempted
-    while a fault was on. `options` are the names and defaults of what can be set.
+    `functions` are the kinds of operations that it attempts. A sanity check requires that each was attempted
+    during a fault. `options` are the names and defaults of what can be set.
     """
 
     name: ClassVar[str]
     summary: ClassVar[str]
     model: ClassVar[str] = ""
-    """The data type that decides its history; without one it can't be asked for linearizability."""
+    """The model that checks its history. Without one it can't be checked for linearizability."""
     initial: ClassVar[Any] = None
-    """What each key holds at first, if not what its model begins with."""
+    """The initial value of each key, if it differs from the model's."""
     assume: ClassVar[str | None] = None
     """What its transactions may assume of each register, as with `check --assume`."""
     functions: ClassVar[tuple[str, ...]]
     other_functions: ClassVar[tuple[str, ...]] = ()
-    """Operations that come only at the end, or only after certain answers. No gate asks for them."""
+    """Operations that come only at the end or after certain replies. No sanity check requires them."""
     promises: ClassVar[tuple[str, ...]] = ()
     """What every run of this workload is checked for. Without a `model` they replace linearizability."""
     options: ClassVar[Mapping[str, Any]] = {}
     most_operations: ClassVar[int] = 240
-    """About as many as an explored run asks for; a longer history mostly costs more than it tells."""
+    """Approximate operations in an explored run. A longer history costs more and rarely finds more."""
 
     @abstractmethod
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
@@ -88,11 +88,7 @@ class Workload(ABC):
 
 
 def at_least(options: Mapping[str, Any], **least: int) -> None:
-    """Check that options are not too small.
-
-    Raises:
-        UsageError: one of them is; the sentence names it.
-    """
+    """Raise `UsageError` if an option is below its minimum."""
     for name, bound in least.items():
         if options[name] < bound:
             raise UsageError(

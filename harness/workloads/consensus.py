@@ -1,4 +1,4 @@
-"""Proposals for one decision after the other, each by a few clients that want different values."""
+"""The consensus workload: a series of decisions, each with competing proposals from several clients."""
 
 from __future__ import annotations
 

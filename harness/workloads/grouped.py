@@ -1,7 +1,7 @@
-"""Operations on small groups of things, each group one key, so that it is checked by itself.
+"""A generator of operations on small groups of objects. Each group is one key, and is checked separately.
 
-After a while other groups take the place of those that there were. So histories of any length are decided,
-even where checking costs more with each operation of a key.
+Groups are replaced by new ones after a while. So histories of any length can be checked, even if the cost
+grows with each operation on a key.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Grouped(Generator):
-    """For ever the operations that `make` returns, each in one of `groups` groups.
+    """An endless stream of the operations that `make` returns, each in one of `groups` groups.
 
-    `make(random, number)` is (f, value); `number` counts them. A generation of groups has `lifetime`
-    operations a group.
+    `make(random, number)` returns (f, value), where `number` counts the operations. A generation of groups
+    lasts for `lifetime` operations per group.
     """
 
     make: Callable[[Random, int], tuple[str, Any]]
@@ -31,7 +31,6 @@ class Grouped(Generator):
     number: int = 0
 
     def op(self, context: Context) -> Answer:
-        """Return the next operation, in any free process."""
         if not context.free:
             return PENDING, self
         random = Random(f"{self.seed}/{self.number}")

@@ -1,4 +1,4 @@
-"""Jobs over lines of text, each small enough that hundreds of them run while faults come and go."""
+"""The batch job workload: jobs over lines of text, small enough that hundreds run between faults."""
 
 from __future__ import annotations
 

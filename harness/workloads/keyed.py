@@ -1,12 +1,12 @@
-"""Operations over a few live keys, each replaced by a fresh one before its history grows long.
+"""A generator of operations over a few live keys, each replaced before its history grows long.
 
-Checking costs little per operation but more per operation *of one key*, so a key retires after a
-fixed number of operations. A retired key is still read now and then: an acknowledged write that a
-system lost after the load had moved on would otherwise never be noticed.
+The cost of checking grows with the operations *of one key*, so a key retires after a fixed number of them. A
+retired key is still read occasionally. Otherwise an acknowledged write that was lost after the load had moved
+on would never be noticed.
 
-Every written value carries a number that rises over the whole run, so no two writes are alike and a
-read tells which write it saw. A cas compares with what the completions showed last. Under
-concurrency that is often overtaken, and so a natural share of cas operations compares unequal.
+Every written value carries a number that rises over the whole run, so no two writes are alike and a read
+identifies the write it saw. A cas compares with the last value seen in a completion. Under concurrency that
+value is often outdated, so a natural share of cas operations fails the comparison.
 """
 
 from __future__ import annotations
@@ -84,7 +84,6 @@ class KeyedOperations(Generator):
     stream: int
 
     def op(self, context: Context) -> Answer:
-        """Return the next operation, in any free process."""
         if not context.free:
             return PENDING, self
         stream = advance(self.stream)

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def _appended(known: Any, argument: str, _result: Any) -> str:
-    # A faulty system may have shown a value that is no string; then nobody knows what is there.
+    # A faulty system may have returned a value that is not a string, so the real value is unknown.
     return known + argument if isinstance(known, str) else argument
 
 

@@ -58,7 +58,6 @@ class Drain(Generator):
     drained: bool = False
 
     def op(self, context: Context) -> Answer:
-        """Return the next dequeue, in any free process."""
         if self.drained:
             return None, self
         if not context.free:

@@ -1,4 +1,4 @@
-"""Requests that are alike, each under a key of its own, which tells them apart wherever they take effect."""
+"""The exactly-once workload: identical requests, each identified by a unique key."""
 
 from __future__ import annotations
 

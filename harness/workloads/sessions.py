@@ -1,9 +1,9 @@
-"""Gets, puts and deletes on a few keys, for stores whose replicas agree only later.
+"""The workload for eventually consistent stores: gets, puts and deletes on a few keys.
 
-Some keys are used more often than others, the n-th one n times less than the first. So some are changed while
-replicas disagree about them, and others rest for as long as a fault lasts: only there is seen what became of
-the last change. In the end, when replicas had time to agree, every thread reads all keys, and each thread
-asks another replica first.
+Keys follow a Zipf distribution: the n-th is used n times less than the first. So some change while replicas
+disagree about them, and others stay untouched for a whole fault, which shows whether their last change
+survived. At the end, after replicas had time to converge, every thread reads all keys, each starting at a
+different replica.
 """
 
 from __future__ import annotations
@@ -26,14 +26,13 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Accesses(Generator):
-    """For ever gets, puts and deletes on so many keys; `number` counts them, and is what a put writes."""
+    """An endless stream of gets, puts and deletes. `number` counts them, and is the value of a put."""
 
     keys: int
     seed: int
     number: int = 0
 
     def op(self, context: Context) -> Answer:
-        """Return the next operation, in any free process."""
         if not context.free:
             return PENDING, self
         random = Random(f"{self.seed}/{self.number}")

@@ -1,4 +1,4 @@
-"""Clients that ask for timestamps and ids, and tell each other the timestamps that they got."""
+"""The timestamp workload: clients request timestamps and ids, and pass on the timestamps they got."""
 
 from __future__ import annotations
 
@@ -37,7 +37,6 @@ class _Requests(Generator):
     newest: Any = None
 
     def op(self, context: Context) -> Answer:
-        """Return the next request, in any free process."""
         if not context.free:
             return PENDING, self
         stream = advance(self.stream)
@@ -47,7 +46,6 @@ class _Requests(Generator):
         return Invocation(f, None, value, process, context.time), replace(self, stream=stream)
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Learn a timestamp."""
         del context
         if isinstance(event, Completion) and event.type == "ok" and event.invocation.f == "stamp":
             return replace(self, newest=event.value["time"])

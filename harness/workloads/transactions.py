@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class Bank(Workload):
-    """Money moves between the accounts of a group, and now and then somebody reads all of them."""
+    """Money moves between the accounts of a group, and clients also read all balances."""
 
     name: ClassVar[str] = "bank"
     summary: ClassVar[str] = "transfers between accounts, and reads of all balances"
@@ -33,7 +33,7 @@ class Bank(Workload):
             if random.random() < 0.4:
                 return "read", accounts
             source, target = random.sample(accounts, 2)
-            # No two transfers move the same amount, so a balance tells which ones it has seen.
+            # No two transfers move the same amount, so a balance shows which ones it includes.
             return "transfer", {"from": source, "to": target, "amount": 1 + number}
 
         return Grouped(operation, options["groups"], options["lifetime"], random.getrandbits(64))
