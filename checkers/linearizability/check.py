@@ -123,7 +123,7 @@ def check_linearizable(
     state = model.initial if isinstance(initial, _Unset) else initial
     model, state = model.starting(state)
     question = Question(history, model, state, by_key, nil_reads, failed_cas)
-    # Even an import allocates enough to trigger a garbage collection, which would scan every operation.
+    # A million operations are looked at in vain whenever as many small things were made as an import makes.
     with collection_paused() if len(history) >= large else nullcontext():
         try:
             examined = _examine(question, budget, method, initials)

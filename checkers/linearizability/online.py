@@ -124,7 +124,7 @@ class Stream:
             raise self._error(f"process {process} completes an operation that it never invoked")
         name, operation = self._running.pop(process)
         if operation.status != RUNNING:
-            return  # already treated as crashed, so the late result is ignored
+            return  # it was given up, and what it says now is ignored
         if line["type"] != "ok":
             operation.status = FAILED if line["type"] == "fail" else CRASHED
             return

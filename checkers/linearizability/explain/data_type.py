@@ -42,7 +42,7 @@ class DataType:
     overwrites: ClassVar[bool] = True
     """Whether explanations call a value that is no longer there "overwritten"."""
     state_noun: ClassVar[str] = ""
-    """What a sentence calls the object's state; empty: "the value" or "the state"."""
+    """The noun for the state in explanations; empty: "the value" or "the state"."""
     knows_every_state: ClassVar[bool] = False
     """Whether there are so few states that even one which no call observes can be named."""
     unexplained_first: ClassVar[frozenset[str]] = frozenset()

@@ -92,7 +92,7 @@ class Reduction:
         self._most = WORK
         """Configurations that one search may visit at most."""
         self._trials: dict[Hashable, tuple[Decided, int]] = {}
-        """What was decided, and the work that it took. Different chunks often leave the same calls."""
+        """Cached outcomes of trials, with their work. Different chunks often leave the same calls."""
         self._subsets = subsets_of(calls, kinds, model, initial, budget)
 
     @property

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from .containers import Contents
 
 ADDS, SEES, REMOVES = 0, 1, 2
-"""What a call does to its value."""
+"""The actions of a call on its value."""
 
 
 class Placed(NamedTuple):

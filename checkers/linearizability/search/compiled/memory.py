@@ -54,7 +54,7 @@ ROOM = 2 * SLOTS
 
 
 class Problem(NamedTuple):
-    """What the walk reads: the calls by invocation, the completed ones by return.
+    """The input of the walk: the calls by invocation, the completed ones by return.
 
     `kinds` is `NIL` for a crashed call that doesn't matter, and `returns` is at least `forever` for crashed
     calls.

@@ -48,7 +48,7 @@ class Tables(NamedTuple):
 
 
 class _Rule(NamedTuple):
-    """What a kind does: an access to a value, or a row of a table; and its class."""
+    """The effect of a kind (an access to a value, or a row of a table), and its class."""
 
     reads: int
     writes: int
