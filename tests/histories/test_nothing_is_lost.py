@@ -72,6 +72,15 @@ def test_a_clients_own_order_holds_at_a_level_without_real_time(check):
     assert check(HEADER + rows, consistency="sequential").valid is False
 
 
+def test_a_witness_shows_no_times_where_their_unit_is_unknown(check):
+    from splitbrain.report.output_files import with_context
+    from splitbrain.report.verdict import render_verdict
+
+    verdict = check(HEADER + "a,write,x,1,0,2 / a,write,x,2,3,4 / b,read,x,1,5,6")
+    assert "write 2" in (text := render_verdict(with_context(verdict)))
+    assert "0.000 s" not in text
+
+
 def test_a_named_client_is_not_the_one_with_its_number(check):
     rows = "admin,acquire,x,,1,2 / 0,release,x,,3,4 / 0,acquire,x,,5,6"
     assert check(HEADER + rows, "owned-mutex").valid is False

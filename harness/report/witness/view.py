@@ -120,6 +120,9 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
         for each in sorted(evidence.get("operations", ()), key=lambda each: each["position"])
     ]
     operations = [each._replace(blamed=each.position == blamed) for each in operations]
+    if "faults" not in context and all((each.end_time or each.time or 0.0) < 0.0005 for each in operations):
+        # The file's time stamps are no nanoseconds, and would all show as 0.000 s.
+        operations = [each._replace(time=None, end_time=None) for each in operations]
     cited = [
         *_notes(evidence, context),
         *(
