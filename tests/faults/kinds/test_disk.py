@@ -118,8 +118,8 @@ def test_each_disk_rots_and_each_power_fails_by_a_seed_of_its_own(stage):
     ("planned", "words"),
     [
         (fault("slow-disk", delay=0), "above 0"),
-        (fault("lost-sync", share=1), "it takes: file"),
-        (fault("bit-rot", records=2), "it takes none"),
+        (fault("lost-sync", share=1), "it takes none"),
+        (fault("bit-rot", records=2), "it takes: file"),
     ],
 )
 def test_a_disk_fault_that_says_nothing_or_too_much_is_refused(faults, planned, words):
