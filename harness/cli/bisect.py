@@ -1,4 +1,4 @@
-"""`splitbrain bisect FINDING|REPLAY --good REV`: which commit brought a failure."""
+"""`splitbrain bisect FINDING|REPLAY --good REV`: finds the commit that introduced a failure."""
 
 from __future__ import annotations
 

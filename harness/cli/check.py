@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ..analysis.batch import Batch
 
 FEW = 50
-"""With up to so many files, each shows its own progress."""
+"""With up to this many files, each shows its own progress."""
 
 
 @click.command(cls=OptionsByTopic)

@@ -1,4 +1,4 @@
-"""`splitbrain explain FILE|RUN`: what contradicts itself, what proves a pass, what stopped the search."""
+"""`splitbrain explain FILE|RUN`: shows the whole evidence for a verdict."""
 
 from __future__ import annotations
 

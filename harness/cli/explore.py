@@ -194,7 +194,7 @@ def _keep(case: RunSpec, broken: Mapping[str, str], store: Path) -> str:
 
 
 def _write_down(campaign: SearchResult, kept: Collection[int], store: Path) -> None:
-    """Count the runs that are not kept: without them nobody knows how rare a finding is."""
+    """Count the runs that are not kept, which are needed to know how rare a finding is."""
     from ..plugins.revisions import revision_of  # noqa: PLC0415  as above
     from ..store.run_journals import Runs, write_down  # noqa: PLC0415  as above
 
@@ -263,7 +263,7 @@ def _case(limits: Limits, options: dict[str, Any]) -> RunSpec:
     """Return the case to crash in: that of a file, of a seed, or a small one of the system.
 
     Raises:
-        UsageError: there is no such file, it is for another system, or it says itself what an option says.
+        UsageError: there is no such file, it is for another system, or it conflicts with an option.
     """
     from msgspec.structs import replace  # noqa: PLC0415  keeps --help fast
 

@@ -1,4 +1,4 @@
-"""`splitbrain findings`: what the runs of a store found, each cause once, and what people said about it."""
+"""`splitbrain findings`: lists, marks, merges, splits and shrinks the findings of a store."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ if TYPE_CHECKING:
 
 NEWEST = 10
 SHRINKING = 30.0
-"""Seconds for each finding, if nothing is said."""
+"""Default seconds for shrinking each finding."""
 
 
 @contextmanager
 def open_findings(store: Path) -> Iterator[tuple[Index, list[Finding]]]:
-    """Open the index of a store, and say what it found.
+    """Open the index of a store, and yield it with its findings.
 
     Raises:
-        UsageError: there is no such folder, or its `findings.toml` can't be understood.
+        UsageError: there is no such folder, or its `findings.toml` is invalid.
     """
     from ..findings.catalog import findings as known  # noqa: PLC0415  keeps --help fast
 

@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from ..backends.hosts.remote import Host
 
 CHECK_SECONDS = 10.0
-"""How long each step on the way to a host may take when one only wants to know."""
+"""Timeout of each step of connecting to a host, for `check`."""
 CLEAN_SECONDS = 20.0
-"""And when it matters."""
+"""The same timeout for `clean`."""
 
 json_option = click.option("--json", "json_output", is_flag=True, help="Print one JSON object on one line.")
 

@@ -1,4 +1,4 @@
-"""`splitbrain systems | workloads | models | faults`: what there is, a line each."""
+"""`splitbrain systems | workloads | models | faults`: lists what is available."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ as_json = click.option("--json", "json_output", is_flag=True, help="Print one JS
 
 
 SYSTEM_BRIEF = ("name", "members", "summary")
-"""What a line has room for; a system that is named is told in full."""
+"""The columns that fit a line. A named system is shown in full."""
 
 
 @click.command()

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class FiniteRange(click.FloatRange):
-    """A number in a range that is neither NaN nor infinite. Mistakes are told in words, and the help too."""
+    """A finite number in a range, with readable error messages."""
 
     name = "number"
 

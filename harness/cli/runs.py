@@ -201,7 +201,7 @@ def prune(store: Path, *, older_than: str | None, keep_size: int | None, dry_run
 def _prunable(
     runs: list[dict[str, Any]], store: Path, older_than: str | None, keep_size: int | None
 ) -> Iterator[dict[str, Any]]:
-    """Yield the runs that may go and have to."""
+    """Yield the runs that are removable and exceed the age or size limit."""
     latest = {(store / system / "latest").resolve() for system in {each["system"] for each in runs}}
     total = sum(each["bytes"] or 0 for each in runs)
     for each in runs:

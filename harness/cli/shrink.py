@@ -132,7 +132,7 @@ def write_shrunk(shrunk: Shrunk, output: Path) -> tuple[str, str]:
 
 
 def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
-    """Write what shrinking came to, and say it; return the exit code."""
+    """Write and print the result of shrinking, and return the exit code."""
     title, told = write_shrunk(shrunk, output)
     written = [output, output.with_suffix(".txt"), output.with_suffix(".svg")]
     how = "nothing simpler fails" if shrunk.complete else "stopped early, so a smaller one may exist"
@@ -172,11 +172,7 @@ def vars_of(size: Size) -> dict[str, int]:
 
 
 def write_text(path: Path, text: str) -> None:
-    """Write a text file.
-
-    Raises:
-        UsageError: it can't be written.
-    """
+    """Write a text file, or raise `UsageError`."""
     try:
         path.write_text(text, encoding="utf-8")
     except OSError as error:
@@ -184,14 +180,14 @@ def write_text(path: Path, text: str) -> None:
 
 
 def _beside(run: Path, kind: str) -> Path:
-    """Return where the result goes when nothing is said: into the run's directory, or beside the file."""
+    """Return the default output path: in the run's directory, or beside the file."""
     if run.is_dir():
         return run / f"shrunk-{kind}.json"
     return run.with_name(f"{run.stem}.shrunk.json")
 
 
 class Progress:
-    """Tells on standard error how far a search or a shrinking is; on a terminal in one line."""
+    """Shows the progress of a search or of shrinking on standard error, in one line on a terminal."""
 
     def __init__(self) -> None:
         self._shown = ""

@@ -57,7 +57,7 @@ class _Trials:
             verdict, run = execute(prepared, self._store, datetime.now(UTC), lambda *_: None, fail_fast=True)
         except (UndecidedError, UsageError) as error:
             if isinstance(error, UsageError) and self._runs == 1:
-                raise  # later it is bad luck, such as a slow start, which must not cost what was found
+                raise  # later it is chance, such as a slow start, and must not lose the result
             click.echo(f"run {self._runs}: {error}", err=True)
             return False
         except KeyboardInterrupt:  # between runs, or while one is checked
