@@ -1,1 +1,1 @@
-"""Verdicts, witnesses and progress as text for people."""
+"""Reports: verdicts, witnesses and progress as text, HTML and SVG."""

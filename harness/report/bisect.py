@@ -1,4 +1,4 @@
-"""Which commit brought a failure, as text: the commit, how sure that is, and two commands that show it."""
+"""The result of a bisection as text: the commit, its probability, and two commands that confirm it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ..diagnosis.bisect.search import Answer
 
 SHOWN = 5
-"""Commits that are listed while none is sure."""
+"""Number of commits listed when none is likely enough to be named."""
 SHORT = 12
 """Characters of a commit's name: enough in any repository."""
 

@@ -1,4 +1,4 @@
-"""A campaign as text, as JUnit's XML, and the line that says how it goes."""
+"""A campaign's summary as text and JUnit XML, and its progress line."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 WORDS = {True: "VALID", False: "INVALID", "unknown": "UNKNOWN"}
 MOST = 10
-"""Findings that a text tells of; the others are counted, and all are on the page."""
+"""Maximum findings in the text. The others are counted, and the page has them all."""
 MINUTE, HOUR = 60, 3600
 
 
@@ -33,7 +33,7 @@ class CampaignLine(LiveLine):
 
 
 def duration(seconds: float) -> str:
-    """Return a time as people say it: 40 s, 12 min, 7 h 05 min."""
+    """Format a duration: 40 s, 12 min, 7 h 05 min."""
     if seconds < 2 * MINUTE:
         return f"{seconds:.0f} s"
     if seconds < HOUR:
@@ -74,7 +74,7 @@ def render_campaign(summary: Mapping[str, Any], *, width: int | None = None) -> 
 
 
 def looked(tests: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str]]:
-    """Yield the simulated tests that found nothing, each with how far it looked."""
+    """Yield the simulated tests that found nothing, each with its search coverage."""
     for each in tests:
         if "extent" in each and not each["invalid"]:
             few = f" It had {each['too_few']}." if each.get("too_few") else ""
@@ -90,7 +90,7 @@ def _by_fault(coverage: Sequence[Mapping[str, Any]]) -> str:
 
 
 def rate_of(finding: Mapping[str, Any]) -> str:
-    """Say in how many of a campaign's runs a finding was seen, and since when."""
+    """Describe how many of a campaign's runs showed a finding, and since when."""
     here = finding["in_campaign"]
     first = finding["first"]
     since = f"since {first['at'][:10]}" + (f" ({first['revision']})" if first["revision"] else "")
@@ -114,7 +114,7 @@ def covered(coverage: Sequence[Mapping[str, Any]]) -> tuple[list[str], list[dict
 def render_campaign_junit(summary: Mapping[str, Any]) -> str:
     """Return a test case for each test, canary, finding and bound, and the coverage as properties.
 
-    What is not known failed, what is known was skipped, and doubts are errors.
+    Unexpected findings are failures, expected ones are skipped, and doubts are errors.
     """
     coverage = [
         (f"runs of {each['system']} on {each['on']}, {each['workload']}, under {each['fault']}", each["runs"])
@@ -143,7 +143,7 @@ def _cases(summary: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:
 
 
 def what(test: Mapping[str, Any]) -> str:
-    """Say what a test runs, and whether it is a canary."""
+    """Describe what a test runs, and whether it is a canary."""
     faults = test["faults"]
     under = "" if faults is None else f" under {', '.join(faults) or 'no faults'}"
     bugs = f" with {' and '.join(test['bugs'])}" if test["bugs"] else ""

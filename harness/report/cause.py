@@ -1,4 +1,4 @@
-"""When a run's failure became inevitable, as text: a curve for each kind of luck, and what decided it."""
+"""The cause analysis as text: a failure curve for each continuation, and the turning points."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ CONTINUATIONS: dict[Continuation, str] = {
     "good": "nothing more breaks",
     "silence": "no more messages",
 }
-"""What each kind of future is called."""
+"""The label of each continuation."""
 IN_WHICH: dict[Continuation, str] = {
     "same": "if faults and clients go on, at other times",
     "good": "even if nothing more breaks",
@@ -89,7 +89,7 @@ def cause_to_json(cause: Cause) -> dict[str, Any]:
 
 
 def opening(cause: Cause) -> str:
-    """Say what was done."""
+    """Return the introductory sentences."""
     return (
         f"When did it become inevitable? {plural(cause.futures, 'future')} of this run "
         f"{'was' if cause.futures == 1 else 'were'} tried: each repeats it up to some point and continues "
@@ -98,7 +98,7 @@ def opening(cause: Cause) -> str:
 
 
 def fared(decision: Decision) -> str:
-    """Say what share of the futures failed before and after a turning point."""
+    """Describe the share of futures that failed before and after a turning point."""
     start = "here" if decision.until - decision.time < SECOND // 10 else f"{decision.until / SECOND:.3f} s"
     return (
         f"From {start} on {decision.after:.0%} of the futures fail {IN_WHICH[decision.continuation]}; "
@@ -107,7 +107,7 @@ def fared(decision: Decision) -> str:
 
 
 def undecided(cause: Cause) -> str:
-    """Say why nothing is named."""
+    """Explain why no turning point is named."""
     first = [curve.shares()[0].value for curve in cause.curves.values() if curve.shares()]
     if first and min(first) > 0.5:
         return "No single event decided it: the run fails from the start, with most random seeds."

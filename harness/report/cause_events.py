@@ -1,4 +1,4 @@
-"""What happened at a turning point of a run, in the words of the run's story."""
+"""Describes the events at a run's turning points, in the wording of its narrative."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ if TYPE_CHECKING:
     from .narrative.events import Message, Operation, RunEvents
 
 MOST_PARTS = 3
-"""Things told of one turning point at most; a wide one holds more."""
+"""Maximum events described for one turning point."""
 PASSING = re.compile(r" ends$| is let go on| goes on| starts again")
-"""What goes first where there is more: that something is over."""
+"""Matches the end of a fault. Such events are dropped first when there are too many."""
 
 
 class Decision(NamedTuple):
-    """A turning point in words: when, what happened, and how the futures before and after it fared."""
+    """A described turning point: its time, its events, and the failing share before and after."""
 
     time: int
     text: str
@@ -75,10 +75,7 @@ class _Teller:
         }
 
     def between(self, before: int, after: int) -> list[tuple[int, str]]:
-        """Tell what befell the cluster after a step, what clients asked, and what came of the later step.
-
-        Each comes with its time.
-        """
+        """Return timed descriptions of the faults and requests between two steps, and of the later step."""
         first, last = self._steps[before] + 1, self._steps[after]
         since, until = self._entries[max(0, first - 1)].time, self._entries[last].time
         told = [
@@ -103,7 +100,7 @@ class _Teller:
         return sorted(told, key=lambda each: each[0])
 
     def _taken(self, entry: TraceEntry) -> str:
-        """Tell what a node took in with a step."""
+        """Describe the event that a node handled in a step."""
         node = entry.node
         if entry.kind == "receive":
             return self._received(node, self._messages[entry.message])
@@ -129,7 +126,7 @@ class _Teller:
         return f"{node} receives the message in which {message.source} {what}"
 
     def _did(self, at: int) -> list[str]:
-        """Tell what the node noted, answered or said in the step that begins at an entry."""
+        """Describe the notes and messages of the step that begins at a trace entry."""
         node, end = self._entries[at].node, at + 1
         while (
             end < len(self._entries)

@@ -1,4 +1,4 @@
-"""When a run's failure became inevitable, as a page: a picture that needs no script, and what decided it."""
+"""The cause analysis as an HTML page without scripts: the failure curves and the turning points."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def render_cause_page(cause: Cause, file: str) -> str:
 
 
 def draw_cause(cause: Cause, found: Sequence[Decision]) -> str:
-    """Return the curves of all kinds of luck over the same time, with the turning points across them."""
+    """Draw the curves of all continuations on one time axis, with the turning points across them."""
     end = max(cause.times[-1], 1)
 
     def across(time: int) -> float:

@@ -1,4 +1,4 @@
-"""Shows how far a long check is."""
+"""The progress line of a long check."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ if TYPE_CHECKING:
     from splitbrain.checkers.budget import Budget
 
 PATIENCE = 2.0
-"""Seconds after which something is said."""
+"""Seconds before progress is first shown."""
 OFTEN = 0.5
-"""Seconds between two looks at how far the check is."""
+"""Seconds between progress updates."""
 
 
 @contextmanager
 def telling(path: str, budget: Budget) -> Iterator[None]:
-    """Say on standard error how far the check of a file is, once it takes longer than two seconds."""
+    """Show the progress of a file's check on standard error, once it takes longer than two seconds."""
     done = Event()
     teller = Thread(target=_tell, args=(path, budget, done), daemon=True)
     teller.start()

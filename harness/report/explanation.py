@@ -33,9 +33,9 @@ MORE = "A higher limit (--timeout, --max-memory) may help."
 
 
 def paragraph(verdict: Mapping[str, Any], *, with_proof: bool = True) -> str:
-    """Say in one paragraph what contradicts itself, what proves a pass, or what stopped the search.
+    """Summarise a verdict in one paragraph: the contradiction, the proof, or why it is undecided.
 
-    `with_proof`: of a pass also where the certificate is.
+    With `with_proof`, a pass also names its certificate.
     """
     if verdict["valid"] is True:
         weaker = [check["checker"] for check in verdict["checks"] if check["checker"] in WEAKER]

@@ -143,7 +143,7 @@ def _seeds(seeds: Sequence[int], count: int = 0) -> str:
 
 
 def extent_in_words(extent: Mapping[str, Any]) -> str:
-    """Say how far a search without violations looked: cluster sizes, states, and the faults left out."""
+    """Describe the coverage of a search without violations: cluster sizes, states and unused faults."""
     sizes = ", ".join(
         f"{plural(int(nodes), 'node')} in {plural(count, 'run')}" for nodes, count in extent["nodes"].items()
     )

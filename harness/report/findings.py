@@ -1,4 +1,4 @@
-"""Findings in words: how often, since when, what people said, and the command that shows one again."""
+"""Findings as text and JSON: frequency, first sighting, marks, and the command that reproduces each."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ DAMAGED_SHOWN = 5
 
 
 def state_of(finding: Finding) -> str:
-    """Say what is to be thought of a finding, as people said it."""
+    """Describe the state of a finding, with its marks."""
     remark = finding.remark
     why = f" ({remark.why})" if remark.why else ""
     return {
@@ -73,7 +73,7 @@ def rows_of(finding: Finding) -> list[tuple[str, str]]:
 
 
 def render_findings(found: Sequence[Finding], damaged: Sequence[Mapping[str, Any]], store: str) -> str:
-    """Return the findings of a store, those that want somebody first, and the runs that can't be read."""
+    """Return the findings of a store, first those that need attention, and the unreadable runs."""
     width = terminal_width()
     lines: list[str] = []
     for each in found:

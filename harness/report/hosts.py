@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from ..backends.hosts.admin import Report
 
 FAULTS = {"cut": "partitions and lossy links", "clocks": "clocks that are off", "disks": "failing disks"}
-"""What the abilities of a host are good for."""
+"""The faults that each capability of a host enables."""
 
 
 def render_hosts(reports: Mapping[str, Report]) -> str:

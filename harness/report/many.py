@@ -31,7 +31,7 @@ MAX_FILES_IN_TOTAL = 20
 
 
 class Summary:
-    """Collects verdicts and tells them in short."""
+    """Collects verdicts and summarises them."""
 
     def __init__(self) -> None:
         self.documents: list[Mapping[str, Any]] = []
@@ -84,7 +84,7 @@ class Summary:
 
 
 def render_total(codes: Mapping[str, int], *, width: int | None = None) -> str:
-    """Return how many of several files ended how, by their exit codes, and which are not valid."""
+    """Return the number of files with each exit code, and list those that are not valid."""
     counts = [(word, sum(code == each for each in codes.values())) for code, word in ENDS.items()]
     told = ", ".join(f"{count:,} {word}" for word, count in counts if count)
     others = [(file, ENDS[code]) for file, code in codes.items() if code != VALID]

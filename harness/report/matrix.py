@@ -81,7 +81,7 @@ def result_of(cell: Mapping[str, Any]) -> str:
 
 
 def verdict_of(bug: Mapping[str, Any], cell: Mapping[str, Any]) -> str:
-    """Return the kinds of violations that were seen; those that would have convicted it if there was none."""
+    """Return the kinds of violation that were seen, or the expected ones if there was none."""
     if cell["trouble"]:
         return str(cell["trouble"])
     if not cell["kinds"]:
@@ -91,7 +91,7 @@ def verdict_of(bug: Mapping[str, Any], cell: Mapping[str, Any]) -> str:
 
 
 def rate_of(cell: Mapping[str, Any]) -> str:
-    """Return how many runs failed; of 1,000 where several tries tell that."""
+    """Return how many runs failed, as a rate per 1,000 if there were several failures."""
     if not cell["runs"]:
         return "-"
     if cell["failures"] > 1:

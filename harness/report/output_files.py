@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Files(NamedTuple):
-    """Where to write what; None: not asked for."""
+    """The output paths. None means not requested."""
 
     certificate: Path | None = None
     witness: Path | None = None
@@ -27,12 +27,9 @@ class Files(NamedTuple):
     junit: Path | None = None
 
     def refuse_mistakes(self, histories: Sequence[Path]) -> None:
-        """Refuse what would lose something, before anything is decided.
+        """Raise `UsageError` before checking if output would be lost.
 
-        That is: several answers in one file, a history overwritten, a file that has no place to be.
-
-        Raises:
-            UsageError: one sentence about the first mistake.
+        That is the case with several answers in one file, an overwritten history, or an unwritable path.
         """
         targets = {
             "--certificate": self.certificate,
@@ -56,11 +53,7 @@ class Files(NamedTuple):
 
 
 def check_writable(option: str, target: Path) -> None:
-    """Check that the file of an option can be written, before the work is done that is to fill it.
-
-    Raises:
-        UsageError: it can't.
-    """
+    """Raise `UsageError` if an option's file can't be written, before the work to fill it is done."""
     folder = target.absolute().parent
     if not folder.is_dir():
         raise UsageError(f"{option}: {target} can't be written: there is no folder {folder}.")

@@ -1,8 +1,8 @@
-"""One line on standard error that says how a run goes.
+"""The progress line of a run, on standard error.
 
-On a terminal the line is drawn over itself, at most five times a second; elsewhere (a CI log) a plain
-line is written every five seconds. Time is the run's own, as given to `update`. Progress is a courtesy:
-a standard error that can't be written to any more silences it and never ends a run.
+On a terminal the line is redrawn in place, at most five times a second. Elsewhere (a CI log) a plain line is
+written every five seconds. Time is the run's own, as given to `update`. If standard error can't be written,
+progress stops but the run continues.
 """
 
 from __future__ import annotations
@@ -97,7 +97,7 @@ class LiveLine:
         self._show(elapsed)
 
     def say(self, line: str, elapsed: float) -> None:
-        """Take any other line that says how something goes."""
+        """Show a custom progress line."""
         self._line = line
         self._show(elapsed)
 

@@ -96,7 +96,7 @@ def size_in_words(size: Mapping[str, float], faults: Sequence[Mapping[str, Any]]
 
 
 def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time") -> str:
-    """Return what shrinking a plan came to. `option` is the flag that gives it more time."""
+    """Describe the result of shrinking a plan. `option` is the flag that gives it more time."""
     kind, runs, faults = shrunk["kind"], plural(shrunk["runs"], "run"), shrunk["faults"]
     if not shrunk["repeated"]:
         return f"{kind} did not show again in {runs}, so the plan is unchanged. Allow more with {option}."

@@ -86,7 +86,7 @@ def _outside(spans: Iterable[list[Any]], down: Sequence[list[Any]]) -> Iterator[
 
 
 def _leading(notes: Sequence[NodeNote], leaders: Mapping[str, Leader], ended: int) -> Iterator[list[Any]]:
-    """Yield the spans in which a member said that it leads."""
+    """Yield the spans in which a member claimed to be the leader."""
     for name, leader in leaders.items():
         since, rank = None, ""
         for note in notes:

@@ -1,4 +1,4 @@
-"""The runs of a store in words: a table, what differs between two, JUnit's XML and a forge's annotations."""
+"""The runs of a store as a table, a comparison of two, JUnit XML and GitHub annotations."""
 
 from __future__ import annotations
 

@@ -62,7 +62,7 @@ def located_to_json(located: Located) -> dict[str, Any]:
             for each in deciding(located)
         ],
         "neighbours": {"failing": located.failing, "passing": located.passing},
-        "alterations": {"tried": 0, "complete": True},  # 01f1afb altered code, and scripts may read this
+        "alterations": {"tried": 0, "complete": True},  # a constant, kept for scripts that read it
         "places": [
             {**_as_json(each.code, each.contrast.line), "evidence": _evidence(each)}
             for each in located.places[:MOST_PLACES]

@@ -56,7 +56,6 @@ def line(
     width: float | None = None,
     dashes: str | None = None,
 ) -> str:
-    """Return a line."""
     return element(
         "line",
         x1=x1,

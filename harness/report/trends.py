@@ -1,4 +1,4 @@
-"""How measurements went from run to run, as small charts: a point a run, which leads to its report."""
+"""Small charts of measurements over runs, with one point for each run that links to its report."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def _chart(title: str, form: str, measured: Sequence[tuple[Mapping[str, Any], fl
 
 
 def _point(run: Mapping[str, Any], figure: str, x: float, y: float) -> str:
-    """Return a run's point: a square where it is no pass, so that nobody has to see the color."""
+    """Return a run's point. A failing run is a square, so that it does not depend on colour."""
     if run["verdict"] in BAD:
         size = POINT * 2.4
         mark = element("rect", x=x - size / 2, y=y - size / 2, width=size, height=size, class_="point bad")

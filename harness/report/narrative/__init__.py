@@ -1,1 +1,1 @@
-"""A simulated run in words."""
+"""The narrative of a simulated run: a timeline in plain sentences."""

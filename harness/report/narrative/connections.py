@@ -37,7 +37,7 @@ def as_delivered(messages: Iterable[Message]) -> list[Message]:
 
 
 def _deliver_in_order(stream: dict[int, list[Message]]) -> None:
-    """Give the first copy of each message the fate of the message."""
+    """Set the delivery or loss of each message on its first copy."""
     latest: tuple[int, int] | None = (0, 0)
     for number in sorted(stream):
         first, *_ = copies = stream[number]

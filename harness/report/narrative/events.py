@@ -1,9 +1,8 @@
-"""The trace of a simulated run put together: messages with their fates, operations with their attempts.
+"""Groups the trace of a simulated run into messages, operations, notes and faults.
 
-`splitbrain.backends.sim.trace` tells step by step; what people are shown is told by whole things: a
-message from its sending to its arrival, an operation from its invocation to its end, a fault from
-its begin to its heal. Narratives and diagrams are both made from these. Times are nanoseconds; `order`
-is the place in the events, which orders what has the same time.
+The trace (`splitbrain.backends.sim.trace`) has one entry per step. Narratives and diagrams need whole things:
+a message from its sending to its arrival, an operation from its invocation to its end, a fault from its start
+to its heal. Times are nanoseconds. `order` is the index in the trace, which breaks ties in time.
 """
 
 from __future__ import annotations
@@ -27,9 +26,9 @@ if TYPE_CHECKING:
 NODE_EVENTS = frozenset(
     {"start", "kill", "power-cut", "pause", "resume", "stop", "release", "raised", "clock", "disk"}
 )
-"""The entries that change how a node is."""
+"""The kinds of trace entry that change a node's state."""
 PROBE = "probe"
-"""The type of the messages with which the harness looks whether a link is cut; nobody's protocol."""
+"""The message type with which the harness probes whether a link is cut. It belongs to no protocol."""
 
 
 @dataclass(slots=True)
@@ -45,7 +44,7 @@ class Message:
     arrivals: list[int] = field(default_factory=list)
     lost: str = ""
     ended: int = 0
-    """When the last was heard of it: it arrived, or it was lost."""
+    """The time of its last arrival, or of its loss."""
     ended_order: int = 0
     arrival_orders: dict[int, int] = field(default_factory=dict)
     """The place in the trace of each arrival, by its time."""
@@ -87,7 +86,7 @@ class Operation:
 
 
 class NodeEvent(NamedTuple):
-    """Something that befell a node; `after` is what the node did last at the same instant, if anything."""
+    """An event such as a kill or restart. `after` is the node's last effect at that instant, if any."""
 
     time: int
     kind: str
@@ -121,7 +120,7 @@ class Span(NamedTuple):
 
 @dataclass(frozen=True)
 class RunEvents:
-    """Everything that a telling of a run is made from, each part in the order of time."""
+    """The input of narratives and diagrams, each part in time order."""
 
     nodes: tuple[str, ...]
     clients: tuple[str, ...]
@@ -148,7 +147,7 @@ class RunEvents:
 
 
 def read_events(case: RunSpec, outcome: Outcome, assessment: Assessment) -> RunEvents:
-    """Put the trace of a run together.
+    """Group the trace of a run into events.
 
     Raises:
         ValueError: the run was made without a trace.

@@ -1,4 +1,4 @@
-"""The lines of a narrative that tell of faults, of the lives of nodes and of their notes."""
+"""The lines of a narrative about faults, node crashes and restarts, and notes."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ if TYPE_CHECKING:
     from .phrases import Words
 
 RARE = 24
-"""A kind of note that appears more often than this in a run is told only where it is cited."""
+"""A kind of note that appears more often than this in a run is shown only where it is cited."""
 STARTED = "started"
-"""The runtime's own note of each life, which the trace tells as well."""
+"""The runtime's note at each start of a node, which duplicates the trace."""
 ON_NODES = frozenset({"Kill", "PowerCut", "Pause", "SetClock", "SetDisk", "SpoilDisk"})
-"""The actions that the trace tells of where they hit."""
+"""Fault actions that the trace already records on the affected node."""
 DID = {
     "persist": "right after it wrote a record",
     "replace": "right after it replaced its log",
@@ -29,13 +29,13 @@ DID = {
 
 
 def incident_sentences(events: RunEvents) -> list[Sentence]:
-    """Tell of the faults, and of what befell nodes."""
+    """Describe the faults and node events."""
     sentences = [_birth(events)] if events.node_events else []
     died = {(each.time, each.node) for each in events.node_events if each.kind in ("kill", "power-cut")}
     held = {(each.time, each.node) for each in events.node_events if each.kind == "stop"}
     together: dict[tuple[int, str], list[NodeEvent]] = {}
     for node_event in events.node_events:
-        # That a trigger held a node which then died at once says nothing more.
+        # Omit that a trigger held a node if the node then died at once.
         born = node_event.kind == "start" and node_event.fields["life"] == 1
         if not born and not (node_event.kind == "stop" and (node_event.time, node_event.node) in died):
             befell = _befell(node_event, events.spans, held=(node_event.time, node_event.node) in held)
@@ -63,7 +63,7 @@ def _birth(events: RunEvents) -> Sentence:
 
 
 def describe_node_event(node_event: NodeEvent, *, between: bool = True) -> str:
-    """Return what befell a node; it begins with a verb. With `between` it was between two effects, if any."""
+    """Describe a node event as a verb phrase. With `between`, name the effect that preceded it."""
     kind, fields = node_event.kind, node_event.fields
     if kind == "start":
         torn = ", the last one torn and dropped" if fields["torn"] else ""
@@ -87,9 +87,9 @@ def describe_node_event(node_event: NodeEvent, *, between: bool = True) -> str:
 
 
 def _befell(node_event: NodeEvent, spans: Sequence[Span], *, held: bool) -> str:
-    """Return what befell a node, with the fault that did it.
+    """Describe a node event, with the fault that caused it.
 
-    A fault that a plan times hits between two steps: what the node did at that instant is a coincidence.
+    A timed fault hits between two steps, so the node's effects at that instant are a coincidence.
     """
     fault = next(
         (
@@ -128,7 +128,7 @@ def _disk(fields: Any) -> str:
 
 
 def fault_in_words(span: Span, nodes: Sequence[str]) -> str:
-    """Return what a fault does, but for what is told of the nodes that it hits; nothing if that is all."""
+    """Describe the actions of a fault that are not shown as node events, or return ""."""
     actions = [each for each in span.actions if each.get("action") not in ON_NODES]
     return "; ".join(_does(action, nodes) for action in actions)
 
@@ -190,7 +190,7 @@ def _groups(links: set[tuple[str, str]], nodes: Sequence[str]) -> list[list[str]
 
 
 def telling_notes(events: RunEvents, words: Words) -> list[tuple[Noted, str]]:
-    """Return the notes that are cited, and those that are rare and say something of their own, in words."""
+    """Return the cited notes, and the rare ones that add information, each with its text."""
     counts = Counter(each.kind for each in events.notes)
     said: dict[tuple[str, str], str] = {}
     telling = []
@@ -205,7 +205,7 @@ def telling_notes(events: RunEvents, words: Words) -> list[tuple[Noted, str]]:
 
 
 def note_sentences(events: RunEvents, words: Words) -> list[Sentence]:
-    """Tell of the notes that tell something, those of several nodes together."""
+    """Describe the informative notes, merging equal ones of several nodes."""
     sentences: list[Sentence] = []
     together: dict[str, int] = {}
     for each, text in telling_notes(events, words):
@@ -221,7 +221,7 @@ def note_sentences(events: RunEvents, words: Words) -> list[Sentence]:
 
 
 def _near(sentence: Sentence, note: Noted) -> bool:
-    """Tell whether a note can join a line: the line's time must be true of it, and its node is named once."""
+    """Return whether a note can join a line: same displayed time, and its node is not named yet."""
     named = sentence.text.partition(" \0")[0].split(", ")
     return sentence.rank != CITED and seconds(note.time) == seconds(sentence.time) and note.node not in named
 

@@ -1,8 +1,8 @@
-"""The lines of a narrative before they are chosen and laid out, and how messages become such lines.
+"""The sentences of a narrative before selection and layout, and those that describe messages.
 
-What is said again and again is one line: a broadcast, whose copies leave together; a *run* of one
-family (heartbeats, retries) from one sender, until something happens to a node or a fault begins or
-ends. `arrivals.py` reports a message again when it arrives late, stale or twice.
+Repetitions share one line: the copies of a broadcast, or a *run* of one family (heartbeats, retries) from one
+sender until the next node event or fault boundary. `arrivals.py` reports a message again when it arrives
+late, stale or twice.
 """
 
 from __future__ import annotations
@@ -25,19 +25,19 @@ if TYPE_CHECKING:
     from .phrases import Phrase, Words
 
 CITED, INCIDENT, NOTE, RELATED, MESSAGE, OPERATION = range(6)
-"""The ranks of lines: what the violation rests on, faults and lives, notes, operations on the keys that the
-violation is about, messages, other operations."""
+"""The ranks of lines: evidence, faults and node events, notes, operations on the violation's keys,
+messages, other operations.
+"""
 MILLISECOND = 1_000_000
 ROUTINE = 12
-"""A family that its sender says more often than this in a run is routine."""
+"""A family that a node sends more often than this in a run is routine."""
 
 
 class Sentence(NamedTuple):
-    """One line to be: when, how much it matters, of what it tells how many, and what it says.
+    """A candidate line: its time, rank, text, and the counts of the things that it covers.
 
-    `order` puts lines of one time in order; what the trace does not have comes before it all, at -1.
-
-    `operation` is the position of the operation that it tells of, -1 for none.
+    `order` breaks ties in time. Events that are not in the trace come first, at -1. `operation` is the
+    position of the operation that it describes, or -1.
     """
 
     time: int
@@ -64,7 +64,7 @@ def seconds(time: int) -> str:
 
 
 def message_sentences(events: RunEvents, words: Words, incidents: Sequence[int]) -> list[Sentence]:
-    """Tell of the messages between nodes; `incidents` are the times that end runs, in order."""
+    """Describe the messages between nodes. `incidents` are the sorted times that end runs."""
     between = between_nodes(events)
     runs = runs_of(between, words, incidents)
     return _joined(runs, events.nodes)
@@ -79,7 +79,7 @@ def between_nodes(events: RunEvents) -> list[Message]:
 
 
 def runs_of(messages: Iterable[Message], words: Words, incidents: Sequence[int]) -> list[list[Broadcast]]:
-    """Return the messages as broadcasts, those that say the same again put together."""
+    """Return the messages as broadcasts, grouped into runs of repetitions."""
     return _runs(_broadcasts(messages, words), incidents)
 
 
@@ -95,7 +95,7 @@ def _broadcasts(messages: Iterable[Message], words: Words) -> list[Broadcast]:
 
 
 def _runs(broadcasts: Iterable[Broadcast], incidents: Sequence[int]) -> list[list[Broadcast]]:
-    """Put together what is said again without an incident between."""
+    """Group repeated broadcasts that have no incident between them."""
     families: dict[tuple[str, str], list[Broadcast]] = {}
     for each in broadcasts:
         families.setdefault((each.source, each.phrase.family), []).append(each)
@@ -121,7 +121,7 @@ def _runs(broadcasts: Iterable[Broadcast], incidents: Sequence[int]) -> list[lis
 
 
 def _joined(runs: Iterable[list[Broadcast]], nodes: Sequence[str]) -> list[Sentence]:
-    """Let nodes that say the same to the same in the same millisecond share a line."""
+    """Merge equal messages of several nodes to the same receivers in one millisecond into a line."""
     groups: list[list[list[Broadcast]]] = []
     newest: dict[tuple[Any, ...], list[list[Broadcast]]] = {}
     for run in runs:
@@ -187,7 +187,7 @@ REASONS = {
     "loss": "by chance",
     "refused": "refused",
 }
-"""Why messages are lost, by the word of the events."""
+"""Descriptions of the reasons for message loss in the trace."""
 
 
 def _reasons(lost: Iterable[Message]) -> str:

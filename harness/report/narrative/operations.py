@@ -1,4 +1,4 @@
-"""The lines of a narrative that tell what each client asked, whom, and what it was told."""
+"""The lines of a narrative about client operations: requests, attempts and results."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ UNTOLD = ("type", "in_reply_to", "msg_id")
 
 
 def operation_sentences(events: RunEvents) -> list[Sentence]:
-    """Tell of each operation's begin and end; of a cited one also when it was answered."""
+    """Describe each operation's start and end, and for a cited one also its reply."""
     sentences: list[Sentence] = []
     about = [each.key for each in events.operations if each.cited]
     for each in events.operations:
@@ -56,7 +56,7 @@ def whole(operation: Operation) -> str:
 
 
 def name(operation: Operation) -> str:
-    """Return by what a narrative names an operation."""
+    """Return the name of an operation in a narrative."""
     return f"#{operation.position} {operation.client}"
 
 
@@ -72,7 +72,7 @@ def asked(operation: Operation) -> str:
 
 
 def told(operation: Operation) -> str:
-    """Return what the client was told in the end."""
+    """Describe the result of an operation."""
     if operation.status == "ok":
         if operation.f in READS or operation.result not in (None, operation.value):
             return say_value(operation.result, LONGEST_VALUE)

@@ -1,17 +1,17 @@
-"""Messages and notes in words: by their type and fields, or in those that their system brings.
+"""Phrases for messages and notes: generic ones from type and fields, or those that a system supplies.
 
 A system that is a package may have a module `phrases` in it, with any of these:
 
     MESSAGES                            functions from a body to a phrase, by the message's type
     message(body) -> (family, phrase)   a message, in place of these
     note(kind, fields) -> phrase        a note
-    QUIET                               the kinds of notes that say no more than the messages do
+    QUIET                               the kinds of notes that add nothing to the messages
 
-What a function doesn't know it leaves to its type and fields, by raising KeyError or the like.
+A function falls back on the generic phrase by raising KeyError or the like.
 
-A phrase begins with a verb of the third person. Its `{to}` stands for whom the message goes to. Phrases
-of one `family` from one sender are the same thing said again (heartbeats, retries): what differs
-among them is in `fields`, which are told as long as they are the same.
+A phrase begins with a third-person verb, and `{to}` is replaced by the receivers. Phrases of one `family`
+from one sender are repetitions (heartbeats, retries). Their varying parts are in `fields`, which are shown
+only where they are equal.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 LONGEST_FIELD = 48
 MOST_FIELDS = 5
 UNTOLD = frozenset({"type", "msg_id", "in_reply_to", BYTES, HEADER})
-"""The fields of a body of which only the harness makes something."""
+"""Body fields that only the harness uses."""
 PROGRAM_NOTES = {
     "preempted": "resumes {thread} at {at}, preempted for {ms} ms",
     "split_read": "reads only {bytes} of the {of} bytes that have come from {peer}",
@@ -50,7 +50,7 @@ IRREGULAR = {"has": "have", "is": "are", "does": "do", "goes": "go"}
 
 
 class Phrase(NamedTuple):
-    """What a sender says; see above."""
+    """The description of a message. See the module docstring."""
 
     family: str
     text: str
@@ -58,7 +58,7 @@ class Phrase(NamedTuple):
 
 
 class Words(NamedTuple):
-    """What a system says in words of its own; see the module's beginning."""
+    """A system's own phrases. See the module docstring."""
 
     message: Callable[[Mapping[str, Any]], tuple[str, str]]
     note: Callable[[str, Mapping[str, Any]], str]

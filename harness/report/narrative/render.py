@@ -46,17 +46,17 @@ if TYPE_CHECKING:
 TIMELINE = 140
 """Lines that the timeline may have."""
 MOST_OTHERS = 50
-"""Lines of a longer run's timeline about operations that the violation does not rest on."""
+"""Maximum lines about uncited operations, in a timeline that has to be cut."""
 MOST_VIOLATIONS = 4
-"""Violations told in full; the rest are counted."""
+"""Maximum violations shown in full. The rest are counted."""
 OMISSION_LINE_MIN_OPERATIONS = 8
-"""So many operations left out in one place have a line there; fewer are counted at the line before."""
+"""This many omitted operations in one place get a line. Fewer are counted on the line before."""
 EXPLANATION = 12
 """Sentences of a violation's own explanation."""
 QUIET = SECOND // 2
 """A stretch without a line that is at least this long gets a mark."""
 REACH = 1.0
-"""So many seconds away from everything cited, a line counts for as little as one a rank lower."""
+"""A line this many seconds from any evidence matters as little as a line one rank lower."""
 LOG_LINES = 8
 MARGIN = 11
 GAP_MARK = f"{'⋮':>{MARGIN - 3}}      "
@@ -190,7 +190,7 @@ def _wrapped(text: str, width: int, head: str) -> list[str]:
 
 
 def _worth_a_line(left_out: Iterable[Sentence]) -> bool:
-    """Tell whether more was left out than messages and a few operations."""
+    """Return whether more was left out than messages and a few operations."""
     ranks = Counter(each.rank for each in left_out)
     operations = ranks.pop(OPERATION, 0) + ranks.pop(RELATED, 0)
     return operations >= OMISSION_LINE_MIN_OPERATIONS or any(rank != MESSAGE for rank in ranks)

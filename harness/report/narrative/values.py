@@ -50,7 +50,7 @@ def say_value(value: Any, longest: int = 60) -> str:
 
 
 def told_apart(tell: Callable[[], T]) -> T:
-    """Return what `tell` makes when `say_value` keeps its values apart."""
+    """Call `tell`, ensuring that `say_value` shortens different values differently."""
     story = _Story()
     token = _STORY.set(story)
     try:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from .select import Arrow, Choice
 
 PLAIN = "#8793a1"
-"""The colour of what clients and nodes say to each other."""
+"""The colour of messages between clients and nodes."""
 HEAD = 6.0
 BAR = 9.0
 BAND = 56.0
@@ -43,7 +43,7 @@ NODE_EVENTS = {
     "stop": "held",
     "release": "let go on",
 }
-"""What is written beside a mark, where that is not the word of the events."""
+"""Labels of node events, where they differ from the kind in the trace."""
 NEARBY = (0.0, 6.0, -6.0, 12.0, -12.0)
 """Pixels by which a label may be moved to find a free place."""
 
@@ -257,7 +257,7 @@ def _contents(arrow: Arrow) -> str:
 
 
 def draw_operations(sheet: Sheet, operations: Iterable[Operation], end: int) -> list[str]:
-    """Draw each operation as a bar on its client's line, with what was asked and told beside it."""
+    """Draw each operation as a bar on its client's line, with its request and result beside it."""
     parts = []
     for each in operations:
         x, top = sheet.columns[each.client], sheet.scale.y(each.begin)

@@ -70,7 +70,7 @@ class Scale:
         ]
 
     def ticks(self, apart: float) -> list[tuple[int, float]]:
-        """Return instants with their heights that are at least so many pixels apart."""
+        """Return instants with their heights, at least `apart` pixels from each other."""
         ticks: list[tuple[int, float]] = []
         for time, height in zip(self._times, self._heights, strict=True):
             if not ticks or height - ticks[-1][1] >= apart:

@@ -93,7 +93,7 @@ def _arrows(
     end: int,
     distance: Callable[[int], float],
 ) -> tuple[list[Arrow], int]:
-    """Return the messages to draw, and how many those stand for."""
+    """Return the arrows to draw, and how many messages they represent."""
     incidents = sorted(
         {each.time for each in events.node_events}
         | {time for each in events.spans for time in (each.begin, each.end or 0)}

@@ -1,6 +1,6 @@
-"""Says where and when a violation showed, and picks the faults that surround it.
+"""Describes where and when a violation showed, and picks the faults that surround it.
 
-A fault that was on is not claimed to be the cause: `splitbrain shrink` finds the faults that a failure needs.
+An active fault is not claimed to be the cause: `splitbrain shrink` finds the faults that a failure needs.
 """
 
 from __future__ import annotations
