@@ -216,7 +216,7 @@ class Site:
         }
 
     def _report_link(self, run: Mapping[str, Any]) -> str:
-        """Return where the report is. Of the files only what is no pass has one, and what had one already."""
+        """Return a run's report link. An export has only bad runs' reports and existing ones."""
         written = (
             not self.static or run["verdict"] in BAD or (self.store / run["path"] / "report.html").is_file()
         )
