@@ -22,7 +22,7 @@ class ExplorationLine(LiveLine):
     """The line on standard error while an exploration runs."""
 
     def campaign(self, *, runs: int, virtual: float, violations: int, seconds: float) -> None:
-        """Show runs, virtual hours and violations after so many real seconds."""
+        """Show runs, virtual hours and violations after `seconds` of real time."""
         self._line = campaign_line(runs=runs, virtual=virtual, violations=violations, seconds=seconds)
         self._show(seconds)
 
