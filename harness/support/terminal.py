@@ -1,4 +1,4 @@
-r"""Keeps text from steering a terminal or a CI job, whoever wrote it: a node, a file, a host.
+r"""Escapes terminal and CI control sequences in untrusted output from nodes, files and hosts.
 
 While a command runs, all of its standard output and error passes through `plain`. So code that prints needs
 to escape nothing. These are written as `\uXXXX`, which leaves JSON output valid and its values the same:
