@@ -1,6 +1,6 @@
 """Put and delete keys while watches follow them: does each watch deliver every change, once and in order?
 
-The first threads only watch, and keep a watch for as long as it works, so that it lives through faults. The
+The first threads only watch, and keep a watch for as long as it works, so that it spans faults. The
 next ones write, and also open a new watch every few polls. All others only write. A watch that breaks is
 resumed after its last event. One that is compacted is resumed at the oldest revision that the server has.
 """
