@@ -55,7 +55,7 @@ class Run(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The revision of the system under test."""
     started: str
     reason: str = ""
-    """What was wrong, in a sentence."""
+    """The reason for the verdict, in a sentence."""
     repeated: bool = True
     """False if its violation did not appear in a second run of the case."""
     divergence: str = ""
