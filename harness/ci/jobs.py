@@ -205,7 +205,7 @@ SERVICES: dict[str, tuple[Callable[[Job, str], str], str]] = {
     "gitlab": (gitlab, ".gitlab-ci.yml"),
     "container": (container, "Containerfile"),
 }
-"""What writes each file, and where its service looks for it; {} is the job's name."""
+"""The function that writes each file, and where its service looks for it; {} is the job's name."""
 
 
 def from_here(name: str) -> str:

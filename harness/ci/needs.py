@@ -1,4 +1,4 @@
-"""What a fresh machine needs to test a system: splitbrain itself, libraries, Debian packages, privileges."""
+"""The requirements of a CI job: splitbrain itself, libraries, Debian packages, privileges."""
 
 from __future__ import annotations
 
