@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ..matrix.searches import BugSearchResult, Search
 
 BRIEF = ("system", "number", "name", "violates", "summary")
-"""What a terminal has room for."""
+"""The columns that fit a terminal."""
 
 
 def _fault_sets(

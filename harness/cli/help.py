@@ -1,4 +1,4 @@
-"""What `--help` shows: subcommands by task, options by topic, and examples.
+"""The layout of `--help`: subcommands by task, options by topic, and examples.
 
 The tables import no subcommand, which keeps `splitbrain --help` fast. An option that no topic names is listed
 under "Other options".

@@ -1,4 +1,4 @@
-"""What the subcommands share: stricter types for numbers, completion, --verbose, and printing results."""
+"""Helpers for subcommands: strict number types, completion, --verbose, and printing results."""
 
 from __future__ import annotations
 
