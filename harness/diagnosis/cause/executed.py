@@ -55,7 +55,7 @@ class HandledEvent(NamedTuple):
     node: str
     path: tuple[Visit, ...]
     effects: Sequence[tuple[Effect, Origin | None]] = ()
-    """What it did, and from which line if that is known. Kept only in a run with a trace."""
+    """Its effects, each with its source line if known. Kept only in a run with a trace."""
     raised: Origin | None = None
 
     @property

@@ -65,7 +65,7 @@ class Cause:
     futures: int
     seconds: float
     steps: Sequence[HandledEvent] = ()
-    """What ran in each step, from step 1 on."""
+    """The code that ran in each step, from step 1 on."""
 
     @property
     def times(self) -> list[int]:
