@@ -92,7 +92,7 @@ def _has_messages(poll: Operation) -> bool:
 
 @dataclass
 class Ledger:
-    """What the clients have seen so far. The final polls need it to know what to look for."""
+    """The messages sent and polled so far, which the final polls look for."""
 
     last_sent: dict[str, int] = field(default_factory=dict)
     """The highest acknowledged offset of each key."""
