@@ -1,4 +1,4 @@
-"""What a kill matrix searches for: seeded bugs, each where it can be found."""
+"""The targets of a kill matrix: seeded bugs, each where it can be found."""
 
 from __future__ import annotations
 
