@@ -85,7 +85,7 @@ def load_file(path: Path) -> Any:
 
 
 _SOURCES: dict[str, bytes] = {}
-"""What each single file contained when it was loaded, by module name."""
+"""The contents of each single file when it was loaded, by module name."""
 
 
 def _loaded(name: str, root: Path) -> Any:
