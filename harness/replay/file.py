@@ -44,7 +44,7 @@ LISTED = ("operations", "faults", "crash_points", "deviations", "scenario")
 
 
 class Expectation(Struct, frozen=True, forbid_unknown_fields=True):
-    """What the run showed when the file was written; `trace` is a digest, `summary` one sentence."""
+    """The run's result when the file was written; `trace` is a digest, `summary` one sentence."""
 
     kinds: tuple[str, ...]
     summary: str

@@ -36,7 +36,7 @@ MOST_STEPS = 200
 
 
 class ScenarioEvent(Struct, frozen=True, array_like=True):
-    """What happened at `at` nanoseconds, such as "n1: send vote to n2", and in which phase."""
+    """A step at `at` nanoseconds, such as "n1: send vote to n2", and in which phase."""
 
     at: Count
     phase: str
