@@ -1,4 +1,4 @@
-"""What `splitbrain hosts` found on each host, as text and as JSON."""
+"""The results of `splitbrain hosts` for each host, as text and as JSON."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What all pages share: their templates, and data for their scripts.
+"""Template rendering and script data for all HTML pages.
 
 A page is one file that loads nothing, which its own policy forbids (`templates/base.html`). Templates escape
 whatever is not marked as safe, so what a history holds is text on every page.

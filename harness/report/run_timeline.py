@@ -27,7 +27,7 @@ MOST_NOTES = 100_000
 NOTE = 160
 """Longest note, in characters."""
 STARTED = "started"
-"""What the runtime notes when a node starts or restarts."""
+"""The runtime's note when a node starts or restarts."""
 
 
 def lanes(

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Explanation(NamedTuple):
-    """What `explain` prints, without and with --json, and what makes its page."""
+    """The output of `explain` as text and JSON, and a function that renders its page."""
 
     text: str
     document: dict[str, Any]

@@ -131,7 +131,7 @@ class RunEvents:
     spans: Sequence[Span]
     end: int
     words: Words
-    """What the system calls its messages and notes."""
+    """The system's phrases for its messages and notes."""
     writes: Sequence[NodeEvent] = ()
     """Records that nodes appended ("persist"), and logs that they replaced ("replace")."""
 

@@ -44,7 +44,7 @@ PROGRAM_NOTES = {
     "split_read": "reads only {bytes} of the {of} bytes that have come from {peer}",
     "exception": "survives {error} at {at}",
 }
-"""What the simulator notes for a whole program (`systems/service`)."""
+"""Phrases for the simulator's notes about a whole program (`systems/service`)."""
 IRREGULAR = {"has": "have", "is": "are", "does": "do", "goes": "go"}
 """Verbs whose plural is not the singular without its s."""
 

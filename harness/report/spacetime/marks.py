@@ -49,7 +49,7 @@ NEARBY = (0.0, 6.0, -6.0, 12.0, -12.0)
 
 
 class Sheet(NamedTuple):
-    """What all marks share. `spacing` is the distance between two nodes' lines, in pixels."""
+    """The layout that all marks share. `spacing` is the distance between two nodes' lines, in pixels."""
 
     columns: Mapping[str, float]
     nodes: Sequence[str]

@@ -38,7 +38,7 @@ class Arrow(NamedTuple):
 
 
 class Choice(NamedTuple):
-    """What is drawn, each in the order of time, and how much is not."""
+    """The items to draw, each in time order, and counts of those left out."""
 
     arrows: Sequence[Arrow]
     operations: Sequence[Operation]
