@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 PILOT_SECONDS = 10.0
 STARTUP_SECONDS = 30.0
-"""What a short time limit still allows for the pilot runs, and for starting other processes."""
+"""Minimum seconds allowed for the pilot runs, and for starting other processes."""
 
 LAST_RUN_SECONDS = 1.0
 """How long a search waits for its last run after the time is over."""

@@ -39,7 +39,7 @@ class Finding:
 
 @dataclass(frozen=True)
 class SearchResult:
-    """What all runs showed together. `virtual` is nanoseconds, `seconds` real ones.
+    """The combined result of all runs. `virtual` is nanoseconds, `seconds` real ones.
 
     `milestones` counts the runs that reached each. `unrepeated` are seeds whose violation did not come back.
     """
@@ -61,7 +61,7 @@ class SearchResult:
     stuck: str = ""
     """Why the search was abandoned, if a run did not end."""
     unrepeated_violation: str = ""
-    """What the first of the `unrepeated` seeds showed."""
+    """The violation of the first of the `unrepeated` seeds."""
     extent: Extent = field(default_factory=Extent, compare=False)
     outcomes: Mapping[str, int] = field(default_factory=dict)
     """The number of operations that ended as ok, fail and info."""

@@ -43,7 +43,7 @@ PROGRAM_REPEATS = 5
 
 @dataclass(frozen=True)
 class RunSummary:
-    """What one run showed. `ended` is in virtual nanoseconds."""
+    """The result of one run. `ended` is in virtual nanoseconds."""
 
     seed: int
     ended: int

@@ -162,7 +162,7 @@ def _telling(fields: Mapping[str, Mapping[Any, int]]) -> tuple[tuple[str, tuple[
 
 @dataclass(frozen=True)
 class Limits:
-    """What the user fixed; None leaves it to the draw. `nodes` is "5", or sizes by role ("participant=3")."""
+    """The user's choices, where None means random. `nodes` is "5", or sizes by role ("participant=3")."""
 
     nodes: str | None = None
     workload: str | None = None

@@ -1,4 +1,4 @@
-"""What a real run showed of a server's behaviour, read from its files.
+"""Coverage features of a real run, read from its files.
 
 An unmodified server reports no code coverage. Its log is the next best thing: a new kind of line means that
 code ran which had not run before. Clients' errors, leader changes and crash points complete the picture.

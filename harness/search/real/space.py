@@ -33,7 +33,7 @@ class Space:
     system: type[System]
     workloads: tuple[str, ...]
     rooms: Mapping[str | None, Sequence[Room]]
-    """What faults can aim at, by the value of `--nodes`. The first is the system's usual size."""
+    """The possible fault targets, by the value of `--nodes`. The first is the system's usual size."""
     variations: Mapping[str, Sequence[Any]]
     faults: Mapping[str, Fault]
     usual: Mapping[str, Prepared]
