@@ -45,7 +45,7 @@ SILENCE = 5.0
 
 
 class Job(Protocol):
-    """What a worker does: plain data that can be pickled."""
+    """The job of a worker: plain data that can be pickled."""
 
     def prepare(self) -> Callable[[Any], Any]:
         """Build, in the worker, what all tasks share; return the function from a task to its result."""
