@@ -48,12 +48,12 @@ class Workload(ABC):
     initial: ClassVar[Any] = None
     """The initial value of each key, if it differs from the model's."""
     assume: ClassVar[str | None] = None
-    """What its transactions may assume of each register, as with `check --assume`."""
+    """The assumption about each register, as with `check --assume`."""
     functions: ClassVar[tuple[str, ...]]
     other_functions: ClassVar[tuple[str, ...]] = ()
     """Operations that come only at the end or after certain replies. No sanity check requires them."""
     promises: ClassVar[tuple[str, ...]] = ()
-    """What every run of this workload is checked for. Without a `model` they replace linearizability."""
+    """The promises checked in every run. Without a `model` they replace linearizability."""
     options: ClassVar[Mapping[str, Any]] = {}
     most_operations: ClassVar[int] = 240
     """Approximate operations in an explored run. A longer history costs more and rarely finds more."""

@@ -46,4 +46,4 @@ def _row(random: Random) -> str:
 
 
 LINES = {"word-count": _sentence, "sort": _sentence, "join": _row}
-"""What a line of input looks like for each kind of job."""
+"""The generator of input lines for each kind of job."""
