@@ -1,1 +1,1 @@
-"""Where nodes live: one package a backend."""
+"""Cluster backends: local processes, network namespaces, SSH hosts and the simulator."""

@@ -1,9 +1,8 @@
-"""Where nodes live, seen from the runner: one protocol for real processes and simulation alike.
+"""The `Backend` protocol and its actions and events, shared by real and simulated clusters.
 
-The runner is single-threaded and polls. Everything that takes time (a restart, a probe) is asked
-for with `perform`, which returns at once with a ticket; its outcome comes back from `poll` as
-`ActionDone`. So the same runner and the same nemesis drive a cluster of processes and, later, a
-simulated world whose `now` is virtual.
+The runner is single-threaded and polls. Anything that takes time (a restart, a probe) is started with
+`perform`, which returns a ticket at once. The outcome arrives from `poll` as `ActionDone`. The same runner
+and nemesis can therefore drive both real processes and a simulation whose `now` is virtual.
 
 Times are integer nanoseconds since the run began.
 """
@@ -13,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeAlias
 
-from ..agent.link_policy import LinkPolicy as LinkPolicy  # noqa: PLC0414, TC001  # whoever writes a fault finds it here
+from ..agent.link_policy import LinkPolicy as LinkPolicy  # noqa: PLC0414, TC001  # re-exported for faults
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -27,7 +26,7 @@ CLIENTS = "clients"
 
 @dataclass(frozen=True)
 class SetLinks:
-    """Lay a policy on each directed link (source, destination), under the name of a fault.
+    """Apply a policy to each directed link (source, destination), under the name of a fault.
 
     Policies of several faults on one link add up; those of one fault replace each other.
     """
@@ -38,9 +37,9 @@ class SetLinks:
 
 @dataclass(frozen=True)
 class ClearLinks:
-    """Take all policies of that fault off. Outcome: {"links": n}.
+    """Remove all link policies of a fault. Outcome: {"links": n}.
 
-    Hosts of servers add how many `server_packets` and `client_packets` the policies hit.
+    For real servers, the outcome also counts the `server_packets` and `client_packets` that were affected.
     """
 
     fault: str
@@ -102,10 +101,10 @@ class Resume:
 
 @dataclass(frozen=True)
 class Arm:
-    """Have the node stop right after the `skip + 1`-th effect that matches, before its next one.
+    """Set a trigger that stops the node right after the `skip + 1`-th matching effect.
 
-    `effect` is a name such as `send vote` (`systems/outbox.py`), `where` what its fields must hold. The
-    stop shows as `Triggered`; the node goes on at `Release`, or dies by what is done to it.
+    `effect` is a name such as `send vote` (`systems/outbox.py`), and `where` has the required field values.
+    The stop is reported as `Triggered`. The node waits until `Release`, or until a fault kills it.
     """
 
     node: str
@@ -117,7 +116,7 @@ class Arm:
 
 @dataclass(frozen=True)
 class Disarm:
-    """Forget the trigger of that name on the node."""
+    """Remove the named trigger from the node."""
 
     node: str
     trigger: str
@@ -125,7 +124,7 @@ class Disarm:
 
 @dataclass(frozen=True)
 class Release:
-    """Let a node that a trigger stopped go on."""
+    """Resume a node that a trigger stopped."""
 
     node: str
 
@@ -134,9 +133,9 @@ class Release:
 class Probe:
     """Send one probe line over the directed link. Outcome: {"arrived": bool, "seconds": s or null}.
 
-    It takes the same way as a protocol message, through the same policies; it has not arrived
-    when `within` seconds have passed. Between hosts, an estimate of the controller's own way to them is
-    subtracted and given as "margin": the probe may have taken that much longer than "seconds".
+    The probe passes the same policies as a protocol message, and counts as lost after `within` seconds.
+    Between hosts, the controller's estimated latency to them is subtracted and reported as "margin": the
+    probe may have taken that much longer than "seconds".
     """
 
     source: str
@@ -154,9 +153,9 @@ class LinkCounters:
 
 @dataclass(frozen=True)
 class SetClock:
-    """Let a node's clocks run at `rate` (1: as they do by themselves), its wall clock `offset` seconds ahead.
+    """Run a node's clocks at `rate` (1 is normal), with its wall clock `offset` seconds ahead.
 
-    The steady reading never jumps; both readings drift. Outcome: {"rate", "offset"} as they are now.
+    The monotonic clock never jumps; both clocks drift. Outcome: the current {"rate", "offset"}.
     """
 
     node: str
@@ -166,10 +165,10 @@ class SetClock:
 
 @dataclass(frozen=True)
 class SetDisk:
-    """Let a node's disk lie or dawdle from now on.
+    """Make a node's disk lose syncs, slow down or fill up.
 
-    With `lose_syncs` it reports as durable what a power cut will still take; each sync takes `delay`
-    seconds more; a `full` one has no room for more. Outcome: {"lose_syncs", "delay", "full"} as they are now.
+    With `lose_syncs`, a sync succeeds although a power cut can still lose the data. Each sync takes `delay`
+    extra seconds. A `full` disk accepts no more data. Outcome: the current {"lose_syncs", "delay", "full"}.
     """
 
     node: str
@@ -180,10 +179,10 @@ class SetDisk:
 
 @dataclass(frozen=True)
 class SpoilDisk:
-    """Spoil the disk of a node that is down: `how` is "bit-rot" (one record), "truncate" or "wipe" (all).
+    """Damage the disk of a node that is down: `how` is "bit-rot" (one record), "truncate" or "wipe" (all).
 
-    "replace" gives a server that was removed from its cluster an empty disk, which is no damage.
-    Outcome: {"records": how many were there, "spoiled": how many are gone or unreadable}.
+    "replace" gives an empty disk to a server that was removed from its cluster, and does not count as damage.
+    Outcome: {"records": the number before, "spoiled": the number now missing or unreadable}.
     """
 
     node: str
@@ -206,7 +205,7 @@ class FailCall:
 
 @dataclass(frozen=True)
 class Request:
-    """Ask a node as its administrator would: a client session of its own, one request, one answer.
+    """Send one administrative request to a node, in a client session of its own.
 
     Outcome: {"answer": the body of the reply, or null if none came `within` seconds}.
     """
@@ -218,11 +217,11 @@ class Request:
 
 @dataclass(frozen=True)
 class Harass:
-    """Let a hostile client loose on a node, or call it off: then there is nothing to say.
+    """Start a hostile client against a node, or stop it if `bodies` is empty.
 
-    It sends `bodies`, each session all of them, twice. Where nodes have ports it also tries what strangers
-    can do there. Outcome: {"tried": attempts, "refused": how many were answered by an error, or by a closed
-    connection}, since it began.
+    Each session sends all `bodies` twice. If nodes have ports, the client also misuses those. Outcome,
+    counted since it started: {"tried": attempts, "refused": attempts that got an error or a closed
+    connection}.
     """
 
     node: str
@@ -322,9 +321,9 @@ class NodeUp(NamedTuple):
 
 
 class NodeExited(NamedTuple):
-    """A node's process ended outside any fault. `log` is the end of its log.
+    """A node's process exited without a fault causing it. `log` is the end of its log.
 
-    It is a CRASH, unless `error` says what on the machine ended it: a full disk, or memory that ran out.
+    This is a CRASH, unless `error` names a cause on the machine: a full disk, or lack of memory.
     """
 
     node: str
@@ -336,9 +335,9 @@ class NodeExited(NamedTuple):
 
 
 class NodeGaveUp(NamedTuple):
-    """A node stopped deliberately on a disk that was "full", "failing" or "damaged". That is no crash.
+    """A node stopped deliberately because its disk was "full", "failing" or "damaged". This is not a crash.
 
-    `reason` is the line of its log that says why.
+    `reason` is the log line that explains it.
     """
 
     node: str
@@ -348,7 +347,7 @@ class NodeGaveUp(NamedTuple):
 
 
 class HostLost(NamedTuple):
-    """A host can't be reached any more, and what runs there is not known. The run can't go on."""
+    """A host became unreachable, so the state of its nodes is unknown. The run cannot continue."""
 
     host: str
     nodes: tuple[str, ...]
@@ -362,9 +361,9 @@ class Aborted(NamedTuple):
 
 
 class Triggered(NamedTuple):
-    """A node stopped behind the effect that an armed trigger names, and waits.
+    """A node stopped after the effect that an armed trigger names, and is waiting.
 
-    For a trigger on the disk, `where` has the rest of the crash point; it is empty if the disk was idle.
+    For a disk trigger, `where` has the rest of the crash point; it is empty if the disk was idle.
     """
 
     node: str
@@ -374,7 +373,7 @@ class Triggered(NamedTuple):
 
 
 class ActionDone(NamedTuple):
-    """The action of that ticket is complete. `error` is a sentence where it failed."""
+    """The action with this ticket is complete. `error` is the message if it failed."""
 
     ticket: int
     outcome: Mapping[str, Any]
@@ -408,11 +407,10 @@ class DiskPoint:
 
 @dataclass(frozen=True)
 class HostClock:
-    """A host's clocks during a run, by the controller's.
+    """A host's clocks during a run, relative to the controller's.
 
-    `origin` is what its steady clock said when the run began, give or take `margin`, in nanoseconds. `walls`
-    are readings of its wall clock: seconds since the run began, by how many it was ahead, and how wrong that
-    may be.
+    `origin` is its monotonic time at the start of the run, plus or minus `margin`, in nanoseconds. Each entry
+    of `walls` is a wall clock reading in seconds: time since the run began, offset, and error bound.
     """
 
     host: str
@@ -424,7 +422,7 @@ class HostClock:
 
 @dataclass(frozen=True)
 class ServerProgram:
-    """What a node of a real server ran: the program's path on its host, and the version that it printed."""
+    """The program that a real server ran: its path on the host, and the version that it printed."""
 
     node: str
     path: str
@@ -438,7 +436,7 @@ class Backend(Protocol):
 
     nodes: Sequence[str]
     origin: int
-    """What the controller's steady clock said when `now` was 0, in nanoseconds."""
+    """The controller's monotonic time when `now` was 0, in nanoseconds."""
 
     @property
     def clocks(self) -> Sequence[HostClock]:
@@ -449,8 +447,8 @@ class Backend(Protocol):
         """Deploy and wait until every node is ready.
 
         Raises:
-            HarnessError: a node did not come up; the sentence holds the end of its log, and
-                everything is torn down.
+            HarnessError: a node did not start. The message includes the end of its log, and the cluster
+                is torn down.
         """
         ...
 
@@ -463,7 +461,7 @@ class Backend(Protocol):
         ...
 
     def retire(self, client: str) -> None:
-        """Close the connections of a client session that will not be heard of again."""
+        """Close the connections of a client session that has ended."""
         ...
 
     def perform(self, action: Action) -> int:

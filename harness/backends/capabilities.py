@@ -1,7 +1,7 @@
-"""What faults ask of a backend beside starting, stopping and asking nodes, and which backends have it at all.
+"""The capabilities that faults require, and the backends that support each.
 
-Whether a certain host has it as well (its kernel, its tools, our rights there) is found out when the nodes
-are deployed there: the agent prepares what the run's faults will need, and refuses what it can't prepare.
+Support on a particular host depends on its kernel, tools and permissions, and is checked at deployment: the
+agent prepares what the run's faults need, and refuses the run if it can't.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 LOCAL, NETNS, SSH, SIM = "local", "netns", "ssh", "sim"
 BACKENDS = (LOCAL, NETNS, SSH, SIM)
-"""The words of `--on`."""
+"""The values of `--on`."""
 
 WHERE: Mapping[str, tuple[str, ...]] = {
     "cut": BACKENDS,  # links
@@ -29,7 +29,7 @@ WHERE: Mapping[str, tuple[str, ...]] = {
 }
 
 NOT_EVERYWHERE = frozenset({"clocks", "disks", "full-disk"})
-"""What takes a compiler, or namespaces. A real run for which nothing is said does without."""
+"""Capabilities that need a compiler or namespaces. Default faults of real runs avoid them."""
 
 
 def backends_with(capabilities: Iterable[str]) -> tuple[str, ...]:

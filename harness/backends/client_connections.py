@@ -1,15 +1,15 @@
-"""Client connections, in the controller's own process: one per client session and node.
+"""Client connections in the controller's process, one per client session and node.
 
-Clients talk to nodes directly; policies that name `CLIENTS` as an end of a link are applied here, by the
-same `Link` that the proxies use. A connection is opened by the first message on it and closed when its
-session is retired or its node goes down.
+Clients connect to nodes directly. Policies with `CLIENTS` as a link end are applied here, by the same `Link`
+class that the proxies use. A connection is opened by its first message, and closed when its session is
+retired or its node goes down.
 
-What a client may conclude from a broken connection decides the history: `ClientUnreachable` is said only
-if the connection never came to be, so that nothing on it can have arrived; a connection that was
-established and broke is `ClientDisconnected`, however little was sent on it.
+The kind of failure determines the history. `ClientUnreachable` is reported only if the connection was never
+established, so no message can have arrived. An established connection that breaks is `ClientDisconnected`,
+however little was sent.
 
-Administrators' requests are client sessions too, each with one message and one answer: a session
-deduplicates by message number, and a request that is repeated is meant to be taken again.
+Each administrative request has its own client session, with one message and one reply. Sessions deduplicate
+by message number, and a repeated request must be executed again.
 """
 
 from __future__ import annotations
@@ -101,7 +101,7 @@ class ClientConnections:
             self._pump(link)
 
     def retire(self, client: str) -> None:
-        """Close the session's connections; nothing more is heard of it."""
+        """Close the session's connections. It produces no further events."""
         for connection in self._sessions.pop(client, {}).values():
             connection.stream.close()
 
@@ -130,13 +130,13 @@ class ClientConnections:
             sink(lines)
 
     def lay(self, fault: str, policies: Mapping[tuple[str, str], LinkPolicy]) -> None:
-        """Lay a fault's policies on client links."""
+        """Apply a fault's policies to client links."""
         for ends, policy in policies.items():
             self._links[ends].lay(fault, policy, self._clock())
             self._pump(self._links[ends])
 
     def lift(self, fault: str) -> None:
-        """Take a fault's policies off all client links."""
+        """Remove a fault's policies from all client links."""
         for link in self._links.values():
             if link.lift(fault, self._clock()):
                 self._pump(link)
@@ -149,8 +149,7 @@ class ClientConnections:
     def probe(self, ticket: int, source: str, destination: str, within: float) -> None:
         """Send a probe line through the policies of a client link.
 
-        It is delivered to this side of the node's port: the clients' protocol has no line that a node
-        would report.
+        The probe stops short of the node's port, because the client protocol has no probe message.
         """
         self._probes.begin(ticket, (source, destination), within)
         link = self._links[source, destination]
@@ -169,7 +168,7 @@ class ClientConnections:
         if stream is None:
             return None
         connection.stream = stream
-        # No policy loses it: it belongs to setting up the connection, as TCP's own first packets do.
+        # Bypass the policies: this line is part of connection setup, like the TCP handshake.
         stream.write(
             orjson.dumps({"hello": {"token": credential(self._token, client), "src": client}}) + b"\n"
         )
@@ -202,7 +201,7 @@ class ClientConnections:
             self._emit(message)
 
     def broken(self, connection: _Connection) -> None:
-        """Forget a connection that ended and say what its session may conclude."""
+        """Drop a closed connection and report the failure to its session."""
         session = self._sessions.get(connection.client)
         if session is None or session.get(connection.node) is not connection:
             return
@@ -229,7 +228,7 @@ class _Connection:
         self.msg_id: int | None = None
 
     def received(self, data: bytes) -> None:
-        """Cut what was read into lines."""
+        """Split received data into lines."""
         if self._partial:
             data = self._partial + data
         end = data.rfind(b"\n") + 1
@@ -243,13 +242,13 @@ class _Connection:
 
 
 class Requests:
-    """Those under way. Events of clients pass through `hear`, which keeps what belongs to a request."""
+    """Pending administrative requests. Client events pass through `hear`, which consumes their replies."""
 
     def __init__(self, clock: Callable[[], int], emit: Callable[[BackendEvent], None]) -> None:
         self._clock = clock
         self._emit = emit
         self._open: dict[str, tuple[int, int]] = {}
-        """By session, the ticket and when it is given up."""
+        """The ticket and deadline of each session."""
 
     def begin(self, ticket: int, request: Request, connections: ClientConnections) -> None:
         """Send a request; its `ActionDone` follows."""
@@ -258,20 +257,20 @@ class Requests:
         connections.send(session, request.node, {**request.body, "msg_id": 1})
 
     def hear(self, event: BackendEvent, connections: ClientConnections) -> bool:
-        """Take in an event of a client; tell whether it belonged to a request and went no further."""
+        """Handle a client event; return whether a request consumed it."""
         if not self._open or not isinstance(event, CLIENT_EVENTS) or event.client not in self._open:
             return False
-        # A node that is gone has said nothing, and won't.
+        # A connection failure means that no answer will come.
         answer = event.body if isinstance(event, ClientMessage) else None
         self._end(event.client, answer, connections)
         return True
 
     def due(self) -> int | None:
-        """Return when the next request is given up, None if none is open."""
+        """Return the earliest deadline, or None if no request is pending."""
         return min((until for _, until in self._open.values()), default=None)
 
     def expire(self, connections: ClientConnections) -> None:
-        """Give up the requests that are overdue."""
+        """Time out overdue requests."""
         if self._open:
             now = self._clock()
             for session in [session for session, (_, until) in self._open.items() if until <= now]:

@@ -18,7 +18,7 @@ def prepare_nodes(classes: Iterable[type[BaseNode]]) -> None:
     """Build the programs of these node classes, and check that they can run.
 
     Raises:
-        UsageError: one can't; the sentence is followed by the last that it printed.
+        UsageError: a program can't run. The message ends with its last output.
     """
     for each in classes:
         if issubclass(each, External):

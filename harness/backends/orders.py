@@ -1,4 +1,4 @@
-"""Actions under way on one or several hosts: each is done when every host has reported its part."""
+"""Tracks actions that run on one or more hosts. An action is done when every host has reported."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ if TYPE_CHECKING:
 @dataclass
 class _Order:
     hosts: set[str]
-    """Those that have yet to report."""
+    """The hosts that have not reported yet."""
     outcome: dict[str, Any]
     errors: list[str] = field(default_factory=list)
 
 
 class Orders:
-    """Those under way, by ticket."""
+    """Pending actions, by ticket."""
 
     def __init__(self, emit: Callable[[BackendEvent], None]) -> None:
         self._emit = emit
@@ -34,7 +34,7 @@ class Orders:
         self._settle(ticket)
 
     def reported(self, host: str, ticket: int, outcome: Mapping[str, Any], error: str | None) -> None:
-        """Take a host's report. Numbers that several hosts tell are added up."""
+        """Record a host's report. Numbers from several hosts are summed."""
         order = self._open[ticket]
         order.hosts.discard(host)
         for name, value in outcome.items():
@@ -45,7 +45,7 @@ class Orders:
         self._settle(ticket)
 
     def lost(self, host: str) -> None:
-        """Report for a host that won't any more."""
+        """Report failure on behalf of a lost host."""
         for ticket in [ticket for ticket, order in self._open.items() if host in order.hosts]:
             self.reported(host, ticket, {}, f"The host {host} was lost.")
 

@@ -1,4 +1,4 @@
-"""Probes on their way over links: each has arrived, or is given up when its time is over."""
+"""Tracks link probes until they arrive or time out."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class _Probe(NamedTuple):
 
 
 class Probes:
-    """Those under way, by ticket. Times are nanoseconds of the clock that it is given."""
+    """Pending probes, by ticket. Times are nanoseconds of the given clock."""
 
     def __init__(self, clock: Callable[[], int], emit: Callable[[BackendEvent], None]) -> None:
         self._clock = clock
@@ -30,12 +30,12 @@ class Probes:
         self._open: dict[int, _Probe] = {}
 
     def begin(self, ticket: int, link: tuple[str, str], within: float, lag: int = 0) -> None:
-        """Expect a probe. `lag` is about how long orders take to get there and news to come back."""
+        """Expect a probe. `lag` estimates the time for the order to arrive and the report to return."""
         began = self._clock() + lag
         self._open[ticket] = _Probe(link, began, began + round(within * SECOND), lag)
 
     def arrived(self, ticket: int, link: tuple[str, str]) -> None:
-        """Take note of an arrival. One that was given up, or a duplicate, changes nothing."""
+        """Record an arrival. Late arrivals and duplicates are ignored."""
         probe = self._open.get(ticket)
         if probe is not None and probe.link == link:
             del self._open[ticket]
@@ -44,11 +44,11 @@ class Probes:
             self._emit(ActionDone(ticket, {"arrived": True, "seconds": seconds, **margin}, None))
 
     def due(self) -> int | None:
-        """Return when the next probe is given up, None if none is open."""
+        """Return the earliest deadline, or None if no probe is pending."""
         return min((probe.until for probe in self._open.values()), default=None)
 
     def expire(self, looked: int) -> None:
-        """Give up what was overdue when the connections were last looked at."""
+        """Time out the probes that were overdue when the connections were last polled."""
         for ticket in [ticket for ticket, probe in self._open.items() if probe.until <= looked]:
             del self._open[ticket]
             self._emit(ActionDone(ticket, {"arrived": False, "seconds": None}, None))

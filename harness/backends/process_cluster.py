@@ -1,8 +1,8 @@
-"""What clusters of real processes share: `Backend` over the agents of one or several hosts.
+"""The base class of backends that run real processes through agents on one or more hosts.
 
-An agent is the supervisor of its host's nodes (`splitbrain.agent`). The controller's side turns actions into
-its orders and its messages into events, and holds the client connections. Nothing here blocks but `open`,
-`poll` and `close`. How agents are started and ended is each backend's own.
+An agent supervises the nodes of its host (`splitbrain.agent`). This class turns actions into orders for
+agents and their messages into events, and holds the client connections. Only `open`, `poll` and `close`
+block. Subclasses start and stop the agents.
 """
 
 from __future__ import annotations
@@ -56,9 +56,9 @@ OPEN_SECONDS = 60.0
 class ProcessCluster(ABC):
     """A cluster of processes.
 
-    `directory` is the run's `nodes/` folder. `system` is what the nodes load, and the source that is shipped
-    to them with it; `watch` names the note kinds that `poll` forwards, and `needs` what faults will ask of
-    the hosts (`capabilities.py`). `homes` names each node's host. `clock` is a steady clock in nanoseconds.
+    `directory` is the run's `nodes/` folder. `system` names the code that nodes load, and the source shipped
+    with it. `watch` lists the note kinds that `poll` forwards, and `needs` the capabilities that faults
+    require (`capabilities.py`). `homes` maps nodes to hosts. `clock` is a monotonic clock in nanoseconds.
     """
 
     open_seconds = OPEN_SECONDS
@@ -101,7 +101,7 @@ class ProcessCluster(ABC):
         self._tickets = 0
         self._points: dict[str, list[DiskPoint]] = {}
         self.gave_up: list[NodeGaveUp] = []
-        """The exits that a bad disk excused."""
+        """Deliberate exits caused by disk faults."""
         self._laid: dict[str, Collection[tuple[str, str]]] = {}
         self._events: deque[BackendEvent] = deque()
         self._selector = selectors.DefaultSelector()
@@ -133,7 +133,7 @@ class ProcessCluster(ABC):
         """Deploy and wait until every node is ready.
 
         Raises:
-            HarnessError: a node did not come up; the sentence ends with its log's last lines, and everything
+            HarnessError: a node did not start. The message includes the end of its log, and the cluster
                 is torn down.
         """
         try:
@@ -154,7 +154,7 @@ class ProcessCluster(ABC):
 
     @abstractmethod
     def _check(self) -> None:
-        """Look after the agents. Raises HarnessError if the cluster is gone."""
+        """Check the agents. Raises HarnessError if the cluster is gone."""
 
     def _await_nodes(self) -> None:
         deadline = self._clock() + round(self.open_seconds * SECOND)
@@ -169,7 +169,7 @@ class ProcessCluster(ABC):
             self._turn(0.1)
 
     def _heed_refusal(self) -> None:
-        """Raise what an agent said if it can't open its nodes."""
+        """Raise the error of an agent that could not start its nodes."""
         if self._refusal is None:
             return
         if "log" in self._refusal:
@@ -206,7 +206,7 @@ class ProcessCluster(ABC):
         self._connections.send(client, dest, body)
 
     def retire(self, client: str) -> None:
-        """Close the connections of a client session that will not be heard of again."""
+        """Close the connections of a client session that has ended."""
         self._connections.retire(client)
 
     def poll(self, until: int) -> list[BackendEvent]:
@@ -232,7 +232,7 @@ class ProcessCluster(ABC):
         return events
 
     def _due(self) -> int | None:
-        """Return when this cluster has something to do by itself."""
+        """Return the time of the next internal deadline."""
         return None
 
     def _turn(self, seconds: float) -> None:
@@ -244,7 +244,7 @@ class ProcessCluster(ABC):
         self._probes.expire(looked)
 
     def _tell(self, event: BackendEvent) -> None:
-        """Take what a client connection has to say: to an administrator's request, or to the runner."""
+        """Route a client event to its administrative request, or else to the runner."""
         if not self._requests.hear(event, self._connections):
             self._events.append(event)
 
@@ -296,12 +296,12 @@ class ProcessCluster(ABC):
         if agent is not None:
             agent.write({"probe": order})
 
-    def _lag(self, source: str, destination: str) -> int:  # noqa: ARG002  here it is too short to count
+    def _lag(self, source: str, destination: str) -> int:  # noqa: ARG002  negligible locally
         """Return about how long it takes to give one host an order and to hear from another."""
         return 0
 
     def _of_links(self, ticket: int, action: SetLinks | ClearLinks | LinkCounters) -> None:
-        """Clients' links are policed here; those between nodes by the hosts of both ends."""
+        """Apply policies to client links here, and to links between nodes on the hosts of both ends."""
         match action:
             case SetLinks(fault, links):
                 self._laid[fault] = links.keys()
@@ -329,7 +329,7 @@ class ProcessCluster(ABC):
                 self._order(ticket, action, everywhere, self._connections.counts._asdict())
 
     def _problem(self, action: Action) -> str | None:
-        """Say why an action can't be performed, before an agent would stumble over it."""
+        """Return why an action is invalid, so that it is never sent to an agent."""
         for name in _names(action):
             if name not in self.nodes and name != CLIENTS:
                 return f"The cluster has no node {name!r}."
@@ -386,7 +386,7 @@ class ProcessCluster(ABC):
 
 
 def with_log(sentence: str, log: str) -> str:
-    """Return a sentence with the end of a log."""
+    """Append the end of a log to a message."""
     return f"{sentence} The end of its log:\n{log}" if log else f"{sentence} Its log is empty."
 
 

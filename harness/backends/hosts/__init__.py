@@ -1,1 +1,1 @@
-"""Clusters over several hosts: an agent on each, reached by ssh or whatever else leads there."""
+"""The multi-host backend: one agent per host, reached over SSH or another transport."""

@@ -1,4 +1,4 @@
-"""What is done on hosts beside runs: looking whether they can be used, and cleaning up after runs."""
+"""Host maintenance outside runs: checking that hosts are usable, and cleaning up leftovers."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ if TYPE_CHECKING:
     from .remote import Host
 
 READINGS = 5
-"""Questions for the time to each host. The quickest answer counts."""
+"""Clock readings per host. The one with the shortest round trip is used."""
 
 
 @dataclass
 class Report:
-    """What is known of a host in the end: what its agent said, or why it can't be used."""
+    """The result for one host: its agent's report, or the reason why it is unusable."""
 
     told: Mapping[str, Any] = field(default_factory=dict)
     clock: Answer | None = None
@@ -40,14 +40,14 @@ class Report:
 def visit(
     wanted: Sequence[NamedHost], task: Callable[[Sequence[Host]], Mapping[str, Report]]
 ) -> dict[str, Report]:
-    """Do an errand, `check` or `clean`, on the hosts that can be tried; return a report for every host."""
+    """Run a task, `check` or `clean`, on the hosts that can be tried; return a report for every host."""
     found, unknown = find(wanted)
     reports = {**{name: Report(failure=failure) for name, failure in unknown.items()}, **task(found)}
     return {each.name: reports[each.name] for each in wanted}
 
 
 class _AdminTask:
-    """Agents of a mode other than `serve` on several hosts, for as long as it is open."""
+    """Runs agents in a mode other than `serve` on several hosts until it is closed."""
 
     def __init__(self, hosts: Sequence[Host], mode: str, patience: float) -> None:
         self.hosts = {host.name: host for host in hosts}
@@ -88,12 +88,12 @@ class _AdminTask:
             self.said[host].update(message)
 
     def turn(self) -> None:
-        """Hear what there is to hear."""
+        """Process pending messages."""
         for key, mask in self._selector.select(0.1):
             key.data(mask)
 
     def ask(self, questions: Mapping[str, dict[str, Any]], answered: Callable[[str], bool]) -> None:
-        """Ask hosts, and wait until each has answered or takes too long."""
+        """Send requests to hosts, and wait until each has answered or timed out."""
         for name, question in questions.items():
             self.logins.remotes[name].pipe.write(question)
         deadline = time.monotonic() + self._patience
@@ -102,7 +102,7 @@ class _AdminTask:
 
 
 def clean(hosts: Sequence[Host], patience: float) -> Mapping[str, Report]:
-    """Undo on all hosts what earlier runs left there. Each step may take `patience` seconds."""
+    """Remove the leftovers of earlier runs from all hosts. Each step may take `patience` seconds."""
     with _AdminTask(hosts, "clean", patience) as task:
         while task.logins.advance():
             task.turn()
@@ -114,7 +114,7 @@ def clean(hosts: Sequence[Host], patience: float) -> Mapping[str, Report]:
 
 
 def check(hosts: Sequence[Host], patience: float) -> Mapping[str, Report]:
-    """Look at all hosts at once: what is there, and who reaches whom. Each step may take `patience`."""
+    """Check all hosts and their connectivity in parallel. Each step may take `patience` seconds."""
     with _AdminTask(hosts, "examine", patience) as task:
         while task.logins.advance():
             task.turn()
@@ -139,7 +139,7 @@ def _read_clocks(task: _AdminTask, usable: Sequence[str]) -> None:
 
 
 def _connect(task: _AdminTask, usable: Sequence[str]) -> Mapping[str, Mapping[str, str]]:
-    """Have everyone connect to every host; return who can't, and why, by host."""
+    """Try connections to every host; return, by host, the sources that failed and their errors."""
     places = {name: (task.hosts[name].address, task.said[name]["examined"]["port"]) for name in usable}
     places = {name: place for name, place in places.items() if place[1] is not None}
     questions = {
@@ -156,7 +156,7 @@ def _connect(task: _AdminTask, usable: Sequence[str]) -> Mapping[str, Mapping[st
 def _failure(
     host: Host, examined: Mapping[str, Any], met: HostsMet, unreached: Mapping[str, str]
 ) -> HostFailure | None:
-    """Return what would keep a run from using a host that can be logged in to."""
+    """Return the reason, if any, why a host is unusable although the login succeeded."""
     failure = met.meet(host, examined["identity"])
     if failure is not None:
         return failure

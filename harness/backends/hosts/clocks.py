@@ -1,9 +1,9 @@
-"""How far a host's clocks are from the controller's, with what is certain about it.
+"""Estimates the offset between a host's clocks and the controller's, with error bounds.
 
-A question leaves at s and its answer arrives at r, both by the controller's clock. The host read its own
-clock, as h, at some instant between. So the host's clock is ahead by something from h - r to h - s (Cristian
-1989). The quickest answer says most, but clocks drift apart meanwhile: an answer that came t earlier or later
-says the same with t times the drift on both sides.
+A request leaves at s and its answer arrives at r, both by the controller's clock. The host read its own clock
+as h at some instant in between, so its offset lies between h - r and h - s (Cristian 1989). The shortest
+round trip gives the tightest bound. Clocks drift, so a bound measured t earlier or later widens by t times
+the drift on both sides.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from itertools import pairwise
 from typing import NamedTuple
 
 DRIFT = 1e-3
-"""How much faster one clock may run than another: two that are corrected by NTP, 0.5 ms a second each."""
+"""The maximum relative drift of two clocks. NTP slews each by up to 0.5 ms a second."""
 
 
 class Answer(NamedTuple):
-    """A question for the time, in nanoseconds.
+    """One clock measurement, in nanoseconds.
 
-    `ahead` is the host's steady clock without the controller's, and `wall` the same for the wall clocks, both
-    taken as if the clock was read in the middle.
+    `ahead` is the host's monotonic clock minus the controller's, and `wall` the same for the wall clocks.
+    Both assume that the host read its clock halfway through the round trip.
     """
 
     sent: int
@@ -29,29 +29,29 @@ class Answer(NamedTuple):
 
     @property
     def margin(self) -> int:
-        """How wrong `ahead` and `wall` can be."""
+        """The error bound of `ahead` and `wall`."""
         return (self.received - self.sent + 1) // 2
 
 
 class Offset(NamedTuple):
-    """For a whole run a host's clock was ahead by `ahead`, give or take `margin`, in nanoseconds."""
+    """A host's clock offset over a whole run: `ahead` plus or minus `margin`, in nanoseconds."""
 
     ahead: int
     margin: int
 
 
 def read_answer(sent: int, received: int, steady: int, wall: int, wall_now: int) -> Answer:
-    """Return what an answer says; `wall_now` is the controller's wall clock at `received`."""
+    """Return the measurement for one round trip. `wall_now` is the controller's wall clock at `received`."""
     middle = (sent + received) // 2
     return Answer(sent, received, steady - middle, wall - (wall_now - (received - middle)))
 
 
 def whole_run(answers: list[Answer]) -> Offset:
-    """Return by how much a host's steady clock was ahead while these questions were asked."""
+    """Return the offset of a host's monotonic clock over the period of these measurements."""
     low = [each.ahead - each.margin for each in answers]
     high = [each.ahead + each.margin for each in answers]
     gaps = [later.received - earlier.received for earlier, later in pairwise(answers)]
-    # What one answer says holds for its neighbours, a drift less exactly.
+    # Each measurement also bounds its neighbours, widened by the drift.
     for order in (range(1, len(answers)), range(len(answers) - 2, -1, -1)):
         step = order.step
         for number in order:

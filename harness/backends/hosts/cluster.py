@@ -1,7 +1,7 @@
-"""A cluster over several hosts: `splitbrain.backends.base.Backend` with an agent on each.
+"""The `Backend` for a cluster on several hosts, with an agent on each.
 
-Nodes talk to each other and to clients over the hosts' own network. They work in a folder of their host,
-which is gone after the run; what they noted and logged is fetched before.
+Nodes and clients communicate over the hosts' own network. Nodes work in a temporary folder on their host.
+Their notes and logs are fetched before the folder is deleted.
 """
 
 from __future__ import annotations
@@ -34,26 +34,26 @@ if TYPE_CHECKING:
     from .remote import Host, Remote
 
 STEP_SECONDS = 30.0
-"""How long each step on the way to a host may take: the login, the upload, the choice of ports.
+"""The timeout of each setup step: login, upload and port reservation.
 
-It takes a second, or twenty where all hosts are one machine with much else to do.
+A step takes about a second, or twenty if all hosts are one busy machine.
 """
 LINK_SECONDS = 10.0
-"""How long it may take until every node is reached by all others and by clients."""
+"""The timeout for every node to become reachable by its peers and by clients."""
 CLOSE_SECONDS = 15.0
-"""How long the hosts may take to send what their nodes wrote, and to clean up."""
+"""The timeout for hosts to send their nodes' files and clean up."""
 RENEW = SECOND
 """How often leases are renewed, in nanoseconds."""
 LOST = 10 * SECOND
-"""A host that says nothing for so long is lost: its lease has run out as well."""
+"""A host that is silent for this long is considered lost. Its lease has expired by then."""
 RECENT = 10
-"""Of so many answers the quickest tells how far away a host is."""
+"""A host's latency is the minimum over this many recent round trips."""
 READINGS = 20
 """How many readings of each host's clock are recorded."""
 
 
 class HostsCluster(ProcessCluster):
-    """A cluster over hosts, which take the members in turn. `run` names it on them."""
+    """A cluster whose members are assigned to hosts round-robin. `run` identifies it on the hosts."""
 
     mode = "serve"
     """Which agent runs there (`splitbrain.agent.archive`)."""
@@ -112,11 +112,7 @@ class HostsCluster(ProcessCluster):
         self._await_links()
 
     def _await_links(self) -> None:
-        """Wait until clients reach every node, and every node the others.
-
-        Raises:
-            UsageError: some don't, so something stands between them.
-        """
+        """Wait until clients and peers can reach every node. Raises UsageError if a link is blocked."""
         deadline = self._clock() + round(LINK_SECONDS * SECOND)
         addresses = {node: address for node, address in self._connections.addresses.items() if address}
         clients = {
@@ -148,7 +144,7 @@ class HostsCluster(ProcessCluster):
                 stream.close()
 
     def _unlinked(self, missing: set[tuple[str, str]], unreached: set[str]) -> str:
-        """Say who doesn't reach whom, and which ports are to be opened."""
+        """Describe the blocked links, and the ports to open."""
         ports = {node: f"{self._address(self._homes[node])} port" for node in self.nodes}
         told = [
             f"  this machine can't reach {node}: {ports[node]} {self._ports[node][0]}"
@@ -183,7 +179,7 @@ class HostsCluster(ProcessCluster):
         if self._logins is not None:
             self._logins.close()
 
-    # What agents say
+    # Messages from agents
 
     def _lag(self, source: str, destination: str) -> int:
         recent = (self._answers[source][-RECENT:], self._answers[destination][-RECENT:])
@@ -199,7 +195,7 @@ class HostsCluster(ProcessCluster):
             self._renew(now)
 
     def _renew(self, now: int) -> None:
-        """Renew the leases, which asks for the time as well."""
+        """Renew the leases. Each renewal also reads the host's clock."""
         self._renewed = now
         for pipe in self._agents.values():
             pipe.write({"lease": {"sent": now}})
@@ -224,19 +220,19 @@ class HostsCluster(ProcessCluster):
                 super()._heard(host, message)
 
     def _arrived(self, host: str, identity: tuple[str, str]) -> None:
-        """An agent runs: give it its ports, unless its host has one already."""
+        """Send a new agent its ports, unless its host already has an agent."""
         remote = self._remotes[host]
         failure = self._met.meet(remote.host, identity)
         if failure is not None:
             remote.failure = failure
             return
         self._agents[host] = remote.pipe
-        # Silence is counted from the last answer, so there has to be one before the host counts as there.
+        # The timeout counts from the last answer, so the host must answer once before it counts as up.
         remote.pipe.write({"lease": {"sent": self._clock()}})
         remote.pipe.write({"reserve": {"nodes": self._nodes_of(host), "ports": remote.host.ports}})
 
     def _keep(self, name: str, data: str) -> None:
-        """Write down a piece of a node's file."""
+        """Store a chunk of a node's file."""
         node, _, file = name.partition("/")
         if node in self.nodes and file in KEPT:
             target = self._directory / node / file
@@ -245,7 +241,7 @@ class HostsCluster(ProcessCluster):
                 out.write(zlib.decompress(base64.b64decode(data)))
 
     def _ended(self, host: str, why: str = "") -> None:
-        """Take note that a host is gone: nothing that was asked of it will be answered."""
+        """Record that a host is gone, so its pending orders will get no answer."""
         if self._agents.pop(host, None) is None:
             return
         nodes = tuple(self._nodes_of(host))
@@ -257,7 +253,7 @@ class HostsCluster(ProcessCluster):
         self._orders.lost(host)
 
     def _check(self) -> None:
-        """Look whether an agent fell silent, or ended before its nodes were up."""
+        """Check for agents that timed out, or exited before their nodes were up."""
         now = self._clock()
         for name in tuple(self._agents):
             answers = self._answers[name]
@@ -273,7 +269,7 @@ class HostsCluster(ProcessCluster):
 
     @property
     def clocks(self) -> Sequence[HostClock]:
-        """What each host's clocks said, from the first moment to the last."""
+        """Each host's clock readings over the whole run."""
         return [self._clock_of(name, answers) for name, answers in self._answers.items() if answers]
 
     def _clock_of(self, host: str, answers: list[Answer]) -> HostClock:

@@ -1,4 +1,4 @@
-"""Why a host can't be used: which step failed, what was said, and what its user can do about it."""
+"""Diagnoses of unusable hosts: the step that failed, its error, and advice for the user."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class HostFailure(NamedTuple):
-    """One host's. `passing` if it may pass by itself: the host doesn't answer, or its disk is full."""
+    """Why one host is unusable. `passing` marks a transient failure, such as a timeout or a full disk."""
 
     step: str
     why: str
@@ -24,7 +24,7 @@ class HostFailure(NamedTuple):
 
 
 class HostError(Exception):
-    """There is no way to a host, because of its `failure`."""
+    """A host can't be reached. `failure` has the reason."""
 
     def __init__(self, failure: HostFailure) -> None:
         super().__init__(str(failure))
@@ -32,7 +32,7 @@ class HostError(Exception):
 
 
 def refuse(failures: Mapping[str, HostFailure]) -> UsageError | UndecidedError:
-    """Return the error that tells of all hosts that can't be used."""
+    """Return one error that lists all unusable hosts."""
     passing = all(failure.passing for failure in failures.values())
     told = "\n".join(f"  {host}: {failure}" for host, failure in failures.items())
     subject = "A host" if len(failures) == 1 else f"{len(failures)} hosts"
@@ -40,7 +40,7 @@ def refuse(failures: Mapping[str, HostFailure]) -> UsageError | UndecidedError:
 
 
 def unknown_key(name: str, fingerprint: str, command: str) -> HostFailure:
-    """Return the trouble with a host that was never seen here."""
+    """Return the failure for a host whose key is not in known_hosts."""
     return HostFailure(
         "host key",
         f"{name} is not known here; its key is {fingerprint}",
@@ -49,12 +49,11 @@ def unknown_key(name: str, fingerprint: str, command: str) -> HostFailure:
 
 
 def same_host(other: str) -> HostFailure:
-    """Return the trouble with a host that was named twice."""
+    """Return the failure for a host that was named twice."""
     return HostFailure("host", f"it is {other} under another name", "Name each host once.")
 
 
 def changed_key(name: str, fingerprint: str, forget: str) -> HostFailure:
-    """Return the trouble with a host whose key is another than before."""
     return HostFailure(
         "host key",
         f"{name} has another key than the one known here: {fingerprint}. "
@@ -64,7 +63,7 @@ def changed_key(name: str, fingerprint: str, forget: str) -> HostFailure:
 
 
 def no_login(user: str, command: str) -> HostFailure:
-    """Return the trouble with a host that lets nobody in."""
+    """Return the failure for a rejected login."""
     return HostFailure(
         "login",
         f"the host accepts no key that this machine offers for {user}",
@@ -73,7 +72,6 @@ def no_login(user: str, command: str) -> HostFailure:
 
 
 def no_answer(where: str, why: str) -> HostFailure:
-    """Return the trouble with a host that doesn't answer."""
     return HostFailure(
         "connection",
         f"{where}: {why}",
@@ -83,7 +81,7 @@ def no_answer(where: str, why: str) -> HostFailure:
 
 
 def no_name(name: str) -> HostFailure:
-    """Return the trouble with a name that means nothing."""
+    """Return the failure for a host name that does not resolve."""
     return HostFailure(
         "name", f"{name} is no host's name", "Correct it, or give it a HostName in ~/.ssh/config."
     )
@@ -92,11 +90,11 @@ def no_name(name: str) -> HostFailure:
 NO_ANSWER = (
     "Temporary failure|connect to host|Connection (closed|reset|timed out)|banner exchange|kex_exchange"
 )
-"""What ssh says of a host that doesn't answer, or not now."""
+"""Messages of ssh for a host that is unreachable, perhaps temporarily."""
 
 
 def read_ssh(said: str, name: str, user: str, command: str) -> HostFailure:
-    """Return what the system's `ssh -v` meant by what it said before it gave up."""
+    """Diagnose a failed login from the output of `ssh -v`."""
     lines = [line for line in said.splitlines() if line and not line.startswith("debug")]
     last = lines[-1] if lines else "ssh said nothing"
     if failure := _read_host_key(said, name, command):
@@ -111,7 +109,7 @@ def read_ssh(said: str, name: str, user: str, command: str) -> HostFailure:
 
 
 def _read_host_key(said: str, name: str, command: str) -> HostFailure | None:
-    """Return why ssh did not trust the host, if that is why it gave up."""
+    """Return the failure if ssh rejected the host key."""
     keys = re.findall(r"Server host (?:key|certificate): (\S+ [^\s,]+)", said)
     fingerprint = keys[-1] if keys else "not shown"
     if "REVOKED HOST KEY" in said or " revoked by file " in said:

@@ -1,6 +1,6 @@
-"""Hosts as their user names them: on the command line, or a line each in a file.
+"""Parses host specifications, given on the command line or one per line in a file.
 
-# name as ssh has it     what differs from the usual
+# name as for ssh        optional settings
 db1
 admin@db2                address=10.0.0.2 ports=7000-7010
 db3                      via=openssh
@@ -21,23 +21,23 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 PORTS = (20400, 20499)
-"""Where nodes listen when nothing else is said."""
+"""The default port range for nodes."""
 LONGEST_LINE = 10_000
 
 Client = Literal["paramiko", "openssh"]
 
 
 class NamedHost(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
-    """A host as its user names it; what isn't said follows from the configuration of ssh."""
+    """A host specification. Omitted values come from the ssh configuration."""
 
     name: str
     """As `ssh` takes it: an alias, `user@host`, or `ssh://user@host:port`."""
     address: str | None = None
-    """Where nodes and clients reach it, if that is another address than that of its sshd."""
+    """The address for nodes and clients, if it differs from that of its sshd."""
     ports: str = f"{PORTS[0]}-{PORTS[1]}"
-    """Those on which nodes may listen."""
+    """The ports on which nodes may listen."""
     folder: str | None = None
-    """Where it keeps our files, instead of /var/tmp."""
+    """The folder for the agent's files, instead of /var/tmp."""
     via: Client | None = None
     config: str | None = None
     """A file for `ssh -F`."""
@@ -56,10 +56,10 @@ class NamedHost(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=T
 
 
 def read_host(line: str) -> NamedHost:
-    """Read a host: its name, and `setting=value` for what differs from the usual.
+    """Parse a host name followed by optional `setting=value` pairs.
 
     Raises:
-        UsageError: the line is empty, or a setting doesn't exist or fit.
+        UsageError: the line is empty, or a setting is unknown or invalid.
     """
     if len(line) > LONGEST_LINE:
         raise UsageError(f"A line of {len(line):,} characters is no host; a line is NAME [setting=value].")

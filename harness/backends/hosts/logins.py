@@ -1,4 +1,4 @@
-"""Logs in to several hosts at once, until each has done what it was asked for or is known to be unusable."""
+"""Logs in to several hosts in parallel and starts an agent on each."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ if TYPE_CHECKING:
     from .remote import Host
 
 AT_A_TIME = 5
-"""Logins at a time through one jump host: its sshd drops what is more (MaxStartups)."""
+"""Concurrent logins through one jump host. Its sshd drops any excess (MaxStartups)."""
 
 
 class Logins:
-    """The hosts of one run or errand, in `remotes` as soon as their login began.
+    """The logins of one run or maintenance task. A host appears in `remotes` when its login begins.
 
-    `mode` is what the archive is to do there (`splitbrain.agent.archive`). `folder` is where it is built, and
-    where each host's standard error goes. `first` makes the first order for each agent. `heard` gets each
-    host's name and message, `ended` the name.
+    `mode` selects the agent (`splitbrain.agent.archive`). `folder` holds the archive and each host's standard
+    error. `first` builds each agent's first order. `heard` is called with a host's name and each message, and
+    `ended` with the name when the agent exits.
     """
 
     def __init__(
@@ -68,7 +68,7 @@ class Logins:
         }
 
     def advance(self) -> bool:
-        """Begin the logins that there is room for, give up what takes too long; tell whether any is open."""
+        """Start queued logins and time out slow ones; return whether any is still pending."""
         under_way = [each for each in self.remotes.values() if each.step and each.failure is None]
         busy = Counter(each.host.jump for each in under_way if each.step == "login")
         for host in tuple(self._waiting):
@@ -96,6 +96,6 @@ class Logins:
         return {name: each.failure for name, each in self.remotes.items() if each.failure is not None}
 
     def close(self) -> None:
-        """Break every connection. Idempotent."""
+        """Close every connection. Idempotent."""
         for remote in self.remotes.values():
             remote.close()

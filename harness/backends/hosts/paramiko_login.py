@@ -68,7 +68,7 @@ def unsupported(way: Way) -> str | None:
 
 
 def logs_in_otherwise(way: Way) -> bool:
-    """Tell whether the user has credentials that only `ssh` can use, such as a hardware key."""
+    """Return whether the user has credentials that only `ssh` can use, such as a hardware key."""
     return any(way.is_set(option.lower()) for option in OTHER_LOGINS) or any(
         word.endswith("-SK)") for file in way.identity_files() for word in describe_key(file)[-1:]
     )
@@ -78,8 +78,8 @@ def log_in(transport: paramiko.Transport, way: Way, seconds: float) -> None:
     """Check the host's key and authenticate; each step may take `seconds`.
 
     Raises:
-        TroubleError: the host is not trusted, or accepts none of the user's keys.
-        OSError: the connection failed. So may EOFError and paramiko's SSHException say.
+        HostError: the host is not trusted, or accepts none of the user's keys.
+        OSError: the connection failed. EOFError and paramiko's SSHException can mean the same.
     """
     known = next((keys for keys in way.known_keys() if keys), [])
     options = transport.get_security_options()
@@ -156,7 +156,7 @@ def _load(file: Path) -> paramiko.PKey | None:
         if status.st_uid == os.getuid() and status.st_mode & 0o077:
             return None
         return paramiko.PKey.from_path(file)
-    except Exception:  # noqa: BLE001  each of the libraries below has its own
+    except Exception:  # noqa: BLE001  each underlying library has its own exceptions
         return None
 
 

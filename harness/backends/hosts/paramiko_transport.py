@@ -1,7 +1,7 @@
-"""The way to a host by paramiko: a thread logs in, and three carry what the command says and is told.
+"""An SSH transport based on paramiko: one thread logs in, and three copy the standard streams.
 
-All that may wait for the host does so there. None of its calls has a limit that covers everything, so whoever
-waits closes the transport, and the call fails.
+All blocking calls run in those threads. Paramiko has no overall timeout, so the caller times out by closing
+the transport, which makes the blocked call fail.
 """
 
 from __future__ import annotations
@@ -27,13 +27,13 @@ if TYPE_CHECKING:
 
 CHUNK = 1 << 16
 LONGEST = 60.0
-"""Seconds for a single call. Whoever waits for the whole has less patience."""
+"""The timeout of a single paramiko call, in seconds. The caller's overall timeout is shorter."""
 
 logging.getLogger("paramiko").addHandler(logging.NullHandler())  # it would print tracebacks
 
 
 class ParamikoTransport:
-    """One login."""
+    """One SSH connection, for one command."""
 
     def __init__(self, way: Way) -> None:
         self._way = way
@@ -62,10 +62,10 @@ class ParamikoTransport:
                 threads[-1].start()
             _pour(channel.recv, tell)
             threads[0].join()
-        except Exception as error:  # noqa: BLE001  whatever it raises, this is why the host can't be used
+        except Exception as error:  # noqa: BLE001  any error makes the host unusable
             self._failure = self._why(error)
         finally:
-            os.close(tell)  # last: who sees this end asks for the trouble
+            os.close(tell)  # last, because the reader calls `failure` on EOF
             os.close(errors)
             self.close()
             if len(threads) > 1:
@@ -103,11 +103,11 @@ class ParamikoTransport:
         return HostFailure("login", f"{type(error).__name__}: {error}", f"`{command}` must work by itself.")
 
     def failure(self, said: str) -> HostFailure:
-        """Say why the login failed, or the command ended."""
+        """Return why the login failed or the command ended."""
         return self._failure or HostFailure("agent", said.strip() or "it ended", "Try again.", passing=True)
 
     def close(self) -> None:
-        """Break the connection, whatever it is doing. Idempotent."""
+        """Close the connection in any state. Idempotent."""
         self._closed = True
         if self._socket is not None:
             with suppress(OSError):
@@ -118,9 +118,9 @@ class ParamikoTransport:
 
 
 def _pour(receive: Callable[[int], bytes], target: int) -> None:
-    """Write what comes until it ends.
+    """Copy received data to `target` until EOF.
 
-    When nobody takes it any more it is still read, so that the host isn't held up.
+    If the reader is gone, data is still drained so that the host does not block.
     """
     while data := receive(CHUNK):
         with suppress(OSError):
@@ -129,7 +129,7 @@ def _pour(receive: Callable[[int], bytes], target: int) -> None:
 
 
 def _feed(channel: paramiko.Channel, source: int) -> None:
-    """Send what is written until its end."""
+    """Copy `source` to the channel until EOF."""
     with suppress(OSError, EOFError):
         while data := os.read(source, CHUNK):
             channel.sendall(data)

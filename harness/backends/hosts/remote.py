@@ -1,4 +1,4 @@
-"""The controller's end of one host: from the login to its agent, and what its agent reports of itself."""
+"""The controller's connection to one host: login, upload of the agent, and the agent's status messages."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ FIND_PYTHON = (
     '2>/dev/null); test -n "$found" && exec "$found" -I -S -c "$0"; done; '
     """echo "{\\"unfit\\": {\\"step\\": \\"python\\", \\"why\\": \\"$(python3 -V 2>&1)\\"}}" """
 )
-"""For the host's shell: `$0` is what the first Python that is new enough is to run.
+"""A shell script that runs the code in `$0` with the first Python that is new enough.
 
-The name may be that of a script which looks for the right Python, and takes its time; so it is asked once.
+A candidate may be a slow wrapper script that searches for the real Python, so each is started only once.
 """
 
 LOADER = (
-    "import signal; signal.alarm(10); "  # nobody is left waiting if the connection breaks unnoticed
+    "import signal; signal.alarm(10); "  # exit if the connection breaks unnoticed
     "exec(eval(open(0, 'rb', 0, closefd=False).readline()))"
 )
 """Runs the text in the first line of standard input, read byte by byte, so that the rest stays there."""
@@ -41,10 +41,10 @@ LOADER = (
 
 @dataclass(frozen=True)
 class Host:
-    """A host as the user named it.
+    """A host that is ready for login.
 
-    `address` is where nodes and clients reach it, `ports` the first and last on which nodes may listen there,
-    and `folder` where it keeps our files; None is the agent's choice.
+    `address` is for nodes and clients, `ports` is the inclusive range on which nodes may listen, and `folder`
+    holds the agent's files (None lets the agent choose).
     """
 
     name: str
@@ -53,19 +53,19 @@ class Host:
     ports: tuple[int, int] = PORTS
     folder: str | None = None
     jump: str = ""
-    """What stands in between, if anything does: it takes only so many logins at a time."""
+    """The jump host, if any. It accepts a limited number of concurrent logins."""
 
 
 class HostsMet:
-    """Which hosts have answered, so that one with two names is noticed."""
+    """The hosts that have answered so far. Used to detect one host under two names."""
 
     def __init__(self) -> None:
         self._names: dict[tuple[str, str], str] = {}
 
     def meet(self, host: Host, identity: tuple[str, str]) -> HostFailure | None:
-        """Take note of a host, which says what it is (`splitbrain.agent.host`); say if it was met before.
+        """Record a host's identity (`splitbrain.agent.host`); return a failure if it is a duplicate.
 
-        One machine may well stand for several hosts, if each has an address and a folder of its own.
+        One machine may serve as several hosts if each has its own address and folder.
         """
         machine, folder = identity
         for mark in (host.address, folder):
@@ -90,18 +90,18 @@ class Archive:
 
 
 LAST = frozenset({"reserved", "cleaned", "examined"})
-"""What an agent says when nothing more is awaited of it at the start."""
+"""The messages that complete an agent's startup."""
 
 ADVICE = {
     "python": "Install Python 3.11 or later there; beside the host's own it is enough.",
     "folder": "See to that, or name another with folder=PATH.",
     "ports": "Name others with ports=FIRST-LAST.",
 }
-"""What helps where the host itself says what is wrong."""
+"""Advice for errors that the agent reports."""
 
 
 class Remote:
-    """A host with its agent, for the run of that name. Each step on the way has `patience`, in seconds."""
+    """A host and its agent, for one run. `patience` is the timeout of each setup step, in seconds."""
 
     def __init__(
         self,
@@ -123,7 +123,7 @@ class Remote:
         self.ended = False
         self.failure: HostFailure | None = None
         self.step = "login"
-        """What is awaited: a login, its `upload`, the `ports`, or nothing more."""
+        """The pending step: the login, the `upload`, the `ports`, or none."""
         self._log = log
         self._archive = archive
         self._first = first
@@ -152,7 +152,7 @@ class Remote:
             self.failure = HostFailure(
                 unfit["step"], unfit["why"], ADVICE[unfit["step"]], unfit.get("full", False)
             )
-        elif "garbage" not in message:  # a login script that greets
+        elif "garbage" not in message:  # garbage is output of a login script
             if "host" in message:
                 self._reached("ports")
             elif LAST.intersection(message):
@@ -164,7 +164,7 @@ class Remote:
         self._since = self._clock()
 
     def look(self) -> None:
-        """See whether the host takes too long, and give it up then."""
+        """Fail the host if its current step has timed out."""
         if self.step and self.failure is None and self._clock() - self._since > self._patience * SECOND:
             why = f"nothing came for {self._patience:.0f} s"
             self.failure = HostFailure(
@@ -180,11 +180,11 @@ class Remote:
         self._on_end(self.host.name)
 
     def close(self) -> None:
-        """Break the connection. Idempotent."""
+        """Close the connection. Idempotent."""
         self.pipe.close()
         self.host.transport.close()
 
     def last_words(self) -> str:
-        """Return the end of what came on standard error."""
+        """Return the end of the agent's standard error."""
         lines = self._log.read_text(encoding="utf-8", errors="replace").splitlines()
         return "\n".join([line for line in lines if not line.startswith("debug1:")][-5:])

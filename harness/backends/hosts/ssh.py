@@ -1,7 +1,7 @@
-"""Hosts behind ssh, reached as their user's configuration says (`ssh_config.py`).
+"""Resolves SSH hosts from the user's configuration (`ssh_config.py`) and picks a client for each.
 
-There are two clients. `paramiko` is a library: it needs no process for each host, and says exactly what went
-wrong. `openssh` is the system's own `ssh`, and is used wherever paramiko can't honour the configuration.
+There are two clients. The `paramiko` library needs no process per host and reports precise errors. `openssh`
+is the system's `ssh`, used wherever paramiko can't honour the configuration.
 """
 
 from __future__ import annotations
@@ -24,10 +24,11 @@ if TYPE_CHECKING:
 
 
 def reach(hosts: Sequence[NamedHost]) -> list[Host]:
-    """Return the hosts, ready to be logged in to.
+    """Return the hosts, ready for login.
 
     Raises:
-        UsageError: some can't be; the sentence names each, and what to do. Or it is an UndecidedError.
+        UsageError: some hosts are unusable. The message names each, with advice.
+        UndecidedError: the same, for transient failures.
     """
     found, failures = find(hosts)
     if failures:
@@ -55,7 +56,7 @@ def find(hosts: Sequence[NamedHost]) -> tuple[list[Host], dict[str, HostFailure]
 
 
 def _host(way: Way) -> Host:
-    """Return a host. Raises TroubleError if there is no way to it."""
+    """Resolve a host. Raises HostError if it can't be reached."""
     named = way.named
     first, last = named.ports.split("-")
     address = named.address or _address(way)
@@ -73,7 +74,7 @@ def _transport(way: Way) -> Transport:
     via = way.named.via
     if via == "openssh":
         return OpenSsh(way)
-    from .paramiko_login import logs_in_otherwise, unsupported  # noqa: PLC0415  a third of a second
+    from .paramiko_login import logs_in_otherwise, unsupported  # noqa: PLC0415  takes 0.3 s
     from .paramiko_transport import ParamikoTransport  # noqa: PLC0415  as above
 
     lacking = unsupported(way)
@@ -86,7 +87,7 @@ def _transport(way: Way) -> Transport:
 
 
 def _address(way: Way) -> str:
-    """Return the IPv4 address of a host. Raises TroubleError if its name means nothing."""
+    """Return the IPv4 address of a host. Raises HostError if its name does not resolve."""
     name = way.one("hostname", way.named.name)
     try:
         return str(socket.getaddrinfo(name, None, socket.AF_INET, socket.SOCK_STREAM)[0][4][0])
@@ -102,9 +103,9 @@ def _address(way: Way) -> str:
 
 
 class OpenSsh(CommandTransport):
-    """The system's own client.
+    """A transport that uses the system's `ssh`.
 
-    It may ask nobody anything, and shares no connection, which could end at any time.
+    It never prompts, and never uses a shared connection, which could end at any time.
     """
 
     def __init__(self, way: Way) -> None:
@@ -116,12 +117,12 @@ class OpenSsh(CommandTransport):
             "RequestTTY=no",
             "RemoteCommand=none",
         )
-        # With -v it tells the fingerprint of a host that it doesn't know.
+        # With -v, ssh prints the fingerprint of an unknown host.
         prefix = [*way.command[:-1], "-v", *(f"-o{option}" for option in options), "--", way.command[-1]]
         super().__init__(prefix, one_line=True)
         self._way = way
 
     def failure(self, said: str) -> HostFailure:
-        """Say why it gave up."""
+        """Return why ssh failed."""
         way = self._way
         return read_ssh(said, way.named.name, way.one("user"), shlex.join([*way.command, "true"]))

@@ -1,7 +1,7 @@
-"""What a user's OpenSSH configuration says about a host: options, known keys, identity files.
+"""Reads the user's OpenSSH configuration for a host: options, known keys and identity files.
 
-OpenSSH's own programs answer each question (`ssh -G`, `ssh-keygen -F`), so that nothing here parses
-`ssh_config` or matches host patterns differently from `ssh`.
+All queries go to OpenSSH's own programs (`ssh -G`, `ssh-keygen -F`), so parsing and host pattern matching
+can't differ from `ssh`.
 """
 
 from __future__ import annotations
@@ -39,17 +39,17 @@ class KnownKey(NamedTuple):
 
 
 class Way(NamedTuple):
-    """How ssh reaches a host, by its user's configuration (`ssh -G`): the values of each keyword."""
+    """The effective ssh configuration of a host (`ssh -G`): the values of each keyword."""
 
     named: NamedHost
     values: Mapping[str, Sequence[str]]
 
     def one(self, keyword: str, default: str = "") -> str:
-        """Return the value of a keyword that has one."""
+        """Return the value of a single-valued keyword."""
         return next(iter(self.values.get(keyword, ())), default)
 
     def is_set(self, keyword: str) -> bool:
-        """Tell whether an option is turned on, or has a value."""
+        """Return whether an option is turned on or has a value."""
         return self.one(keyword, "none") not in ("none", "no", "false")
 
     @property
@@ -60,7 +60,7 @@ class Way(NamedTuple):
 
     @property
     def jump(self) -> str:
-        """What stands in between, "" if nothing does."""
+        """The jump host or proxy, or "" for a direct connection."""
         return next((self.one(way) for way in ("proxyjump", "proxycommand") if self.is_set(way)), "")
 
     @property
@@ -102,7 +102,7 @@ class Way(NamedTuple):
 
 
 def ask(named: NamedHost, *options: str) -> subprocess.Popen[str]:
-    """Start to ask ssh for its configuration. Raises UsageError if there is no `ssh`."""
+    """Start `ssh -G` for a host. Raises UsageError if there is no `ssh`."""
     command = ["ssh", "-G", "-T", *options, *(["-F", named.config] if named.config else []), "--", named.name]
     try:
         return subprocess.Popen(  # noqa: S603  a list
@@ -113,7 +113,7 @@ def ask(named: NamedHost, *options: str) -> subprocess.Popen[str]:
 
 
 def read_way(named: NamedHost, asked: subprocess.Popen[str]) -> Way:
-    """Return ssh's answer. Raises TroubleError if it rejects its configuration."""
+    """Parse the output of `ssh -G`. Raises HostError if ssh rejects its configuration."""
     printed, complaint = asked.communicate()
     if asked.returncode:
         raise HostError(HostFailure("configuration", " ".join(complaint.split()), "Correct it."))

@@ -1,7 +1,7 @@
-"""The way to a host: whatever starts a command there and carries its input and output.
+"""The `Transport` protocol, which starts a command on a host and carries its input and output.
 
-Nothing here waits. A command's input and output are file descriptors at once, and what goes wrong on the way
-shows as their end; `failure` then says what it was. Whoever has waited long enough closes the transport.
+Nothing here blocks. The command's file descriptors are returned at once. An error shows as EOF, and `failure`
+then returns the cause. The caller times out by closing the transport.
 """
 
 from __future__ import annotations
@@ -21,32 +21,32 @@ CLOSE_SECONDS = 2.0
 
 
 class Ends(NamedTuple):
-    """Where to read what a command says, and where to write to it. Whoever asked for them closes them."""
+    """File descriptors for a command's output and input. The caller closes them."""
 
     read: int
     write: int
 
 
 class Transport(Protocol):
-    """The way to one host, for one command."""
+    """A connection to one host, for one command."""
 
     def run(self, command: Sequence[str], log: IO[bytes]) -> Ends:
         """Start a command there, with its standard error in `log`. Raises OSError if that can't be tried."""
         ...
 
     def failure(self, said: str) -> HostFailure:
-        """Say why the command ended before it did anything. `said` is what came on its standard error."""
+        """Return why the command ended prematurely. `said` is its standard error."""
         ...
 
     def close(self) -> None:
-        """Break the connection, whatever it is doing. Idempotent."""
+        """Close the connection in any state. Idempotent."""
         ...
 
 
 class CommandTransport:
-    """A host behind a command of this machine, such as `ip netns exec NAME`; without one it is this machine.
+    """Reaches a host through a command prefix such as `ip netns exec NAME`, or runs locally without one.
 
-    With `one_line` the other end gets one line for its shell, as ssh has it.
+    With `one_line`, the command is passed as a single shell line, as ssh expects.
     """
 
     def __init__(self, prefix: Sequence[str] = (), *, one_line: bool = False) -> None:
@@ -55,7 +55,6 @@ class CommandTransport:
         self._process: subprocess.Popen[bytes] | None = None
 
     def run(self, command: Sequence[str], log: IO[bytes]) -> Ends:
-        """Start a command there."""
         told = [shlex.join(command)] if self._one_line else command
         process = self._process = subprocess.Popen(  # noqa: S603  the caller's own command
             [*self._prefix, *told],
@@ -71,7 +70,6 @@ class CommandTransport:
             return Ends(os.dup(process.stdout.fileno()), os.dup(process.stdin.fileno()))
 
     def failure(self, said: str) -> HostFailure:
-        """Say why the command ended before it did anything."""
         return HostFailure("command", said.strip() or "it ended", "It must run a shell.")
 
     def close(self) -> None:

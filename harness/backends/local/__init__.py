@@ -1,1 +1,1 @@
-"""The local cluster: a process a node under one supervisor, a proxy on every directed link."""
+"""The local backend: one process per node under a supervisor, and a proxy on every directed link."""

@@ -1,7 +1,7 @@
-"""The local cluster: `splitbrain.backends.base.Backend` on real processes of this machine.
+"""The `Backend` for real processes on this machine.
 
-One agent, which is this process's child, and a proxy on every directed link. The nodes work in the run
-directory itself, so that what they wrote is there however the run ends.
+It uses one agent, a child of this process, and a proxy on every directed link. Nodes work directly in the run
+directory, so their files are kept however the run ends.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class LocalCluster(ProcessCluster):
     """A cluster of processes on loopback. `python` runs the nodes; see `ProcessCluster` for the rest."""
 
     supervisor_arguments: tuple[str, ...] = ()
-    """What selects the supervisor in the agent's archive."""
+    """Arguments that select the supervisor in the agent's archive."""
 
     def __init__(
         self,

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class InsideTransport(CommandTransport):
-    """The way to a host of such a network: one step to the side."""
+    """Reaches a host by entering its network namespace."""
 
     def __init__(self, network: Network, host: str) -> None:
         super().__init__()
@@ -28,16 +28,14 @@ class InsideTransport(CommandTransport):
         self._host = host
 
     def run(self, command: Sequence[str], log: IO[bytes]) -> Ends:
-        """Start a command there."""
         with self._network.inside(self._host):
             return super().run(command, log)
 
 
 def hosts_of(network: Network) -> list[Host]:
-    """Return the hosts of a network."""
-    # Who is root of a user namespace alone has another name outside, where the folder is.
+    # Root of a user namespace has a different UID outside it, where the folder is.
     user = Path("/proc/self/uid_map").read_text(encoding="ascii").split()[1]
-    folder = f"/var/tmp/splitbrain-{user}"  # noqa: S108  the agent sees to it that it is ours
+    folder = f"/var/tmp/splitbrain-{user}"  # noqa: S108  the agent checks its owner
     return [
         Host(name, InsideTransport(network, name), address, folder=folder)
         for name, address in network.addresses.items()
@@ -45,7 +43,7 @@ def hosts_of(network: Network) -> list[Host]:
 
 
 class NetnsCluster(HostsCluster):
-    """A cluster whose hosts come and go with it. While it is open, this thread is in their network."""
+    """A cluster that creates and removes its own hosts. While it is open, this thread is in their network."""
 
     def __init__(self, system: Shipment, members: Sequence[Member], **options: Any) -> None:
         self._network = Network([each.name for each in members])

@@ -1,14 +1,14 @@
-"""A network of our own on this machine: a switch, and on it hosts, each a network namespace.
+"""A private network on this machine: a bridge, and one network namespace per host.
 
     the machine | switch namespace:  bridge 10.0.0.254 --+-- veth -- eth0 10.0.0.1 | first host
                                                          +-- veth -- eth0 10.0.0.2 | second host
 
-No namespace has a name, and none of this is in the machine's own network. A namespace lives as long as
-somebody is in it or holds it open, and its devices, routes and firewall rules end with it. So whatever
-becomes of us, even by SIGKILL, the kernel clears everything away, and two networks never meet.
+The namespaces are unnamed and separate from the machine's network. A namespace exists while a process is in
+it or holds it open, and its devices, routes and firewall rules end with it. The kernel therefore cleans up
+even after SIGKILL, and two networks never conflict.
 
-Only the calling thread moves: while a network is open it lives in the switch's namespace, where it reaches
-all hosts and nothing else. A socket stays where it was made, and a process where it was started.
+Only the calling thread changes namespace. While a network is open, the thread is in the switch's namespace,
+where it reaches all hosts and nothing else. Sockets and processes stay where they were created.
 """
 
 from __future__ import annotations
@@ -53,10 +53,10 @@ class Network:
         self.close()
 
     def open(self) -> None:
-        """Make the network and move into its switch.
+        """Create the network and enter the switch's namespace.
 
         Raises:
-            UsageError: this machine or this user can't; the sentence says what to do.
+            UsageError: the machine or user lacks permission or support. The message has advice.
         """
         if len(self.addresses) > MOST_HOSTS:
             raise UsageError(f"A network on this machine has room for {MOST_HOSTS} hosts.")
@@ -90,7 +90,7 @@ class Network:
 
     @contextmanager
     def inside(self, host: str) -> Iterator[None]:
-        """Be on a host for a while: sockets made and processes started meanwhile are there for good."""
+        """Enter a host's namespace for the block. Sockets and processes created in it stay there."""
         before = self._here
         self._go(self._hosts[host])
         try:
@@ -103,10 +103,10 @@ class Network:
         self._here = namespace
 
     def close(self) -> None:
-        """Go back to where we were. What nobody is in any more is gone. Idempotent."""
+        """Return to the original namespace. Namespaces without processes disappear. Idempotent."""
         if self._outside is None:
             return
-        # Who may not make a namespace may not enter one either, and has never left.
+        # A thread that could not create a namespace never left its own, and may not call setns.
         if not os.path.samestat(Path(OURS).stat(), os.fstat(self._outside)):
             self._go(self._outside)
         for namespace in (self._outside, self._switch, *self._hosts.values()):
@@ -117,10 +117,10 @@ class Network:
 
 
 def become_root() -> None:
-    """Start this command anew as root of a user namespace, who may make networks. Root has no need of it.
+    """Re-execute this command as root of a user namespace, so it can create networks. Root skips this.
 
     Raises:
-        UsageError: the machine doesn't allow that; the sentence says what to do.
+        UsageError: the machine doesn't allow that. The message has advice.
     """
     prefix = as_root()
     if prefix:
@@ -128,10 +128,10 @@ def become_root() -> None:
 
 
 def as_root() -> list[str]:
-    """Return what to put before a command so that it may make networks: nothing, for root.
+    """Return the command prefix that grants the right to create networks. It is empty for root.
 
     Raises:
-        UsageError: the machine doesn't allow that; the sentence says what to do.
+        UsageError: the machine doesn't allow that. The message has advice.
     """
     if platform.system() != "Linux":
         raise UsageError("Hosts can be made of a Linux machine only; use --on local.")
@@ -163,7 +163,7 @@ def _new_namespace() -> int:
 
 
 def _ip(commands: Sequence[str], descriptors: Sequence[int] = ()) -> None:
-    """Carry out commands of `ip` where this thread is."""
+    """Run `ip` commands in this thread's namespace."""
     try:
         subprocess.run(
             ["ip", "-batch", "-"],  # noqa: S607  wherever the system has it

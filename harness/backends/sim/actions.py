@@ -1,4 +1,4 @@
-"""The actions of `splitbrain.backends.base` on a simulated cluster. Most are complete at once."""
+"""Implements the actions of `splitbrain.backends.base` in the simulator. Most complete at once."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class Actions:
-    """Carries actions out: each `_do_` method is one, and returns its outcome or None if it takes time."""
+    """Performs actions. Each `_do_` method returns its action's outcome, or None if it completes later."""
 
     def __init__(
         self, queue: EventQueue, network: Network, schedule: Schedule, processes: Processes, clients: Clients

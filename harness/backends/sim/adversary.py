@@ -1,25 +1,26 @@
-"""A network that watches the nodes, and drops, delays or keeps messages to suit what they do.
+"""An adversarial network that observes the nodes and drops, delays or holds messages in response.
 
-Random latency rarely delivers an old vote in the first millisecond of the next election. So the adversary
-keeps a message until a *cue*. It knows no protocol. A node is at a *turning point* when it sends a type of
-message, or notes a kind of event, for the first time in a while: it stands for election, takes office,
-changes the view.
+Random latency rarely delivers an old vote in the first millisecond of the next election. The adversary
+therefore holds a message until a *cue*. It knows no protocol. A node is at a *turning point* when it sends a
+message type, or notes a kind of event, for the first time in a while: it starts an election, becomes leader
+or changes the view. A *spell* is a series of messages of one type on one link without a pause. The cues are:
 
-    asks      the receiver repeats, at a turning point, the last thing that it sent to the sender
-    echoes    the receiver reaches the same place in a later spell of such messages, so old answers keep pace
-    speaks    the receiver begins a spell of any type of message to the sender
-    restarts  the receiver starts its next life, or reaches the same point in it
+    asks      the receiver repeats, at a turning point, its last message to the sender
+    echoes    the receiver reaches the same position in a later spell, so old answers keep pace
+    speaks    the receiver begins a spell of any message type to the sender
+    restarts  the receiver starts its next incarnation, or reaches the same point in it
     turns     the receiver reaches one of its next few turning points
     anyone    any node does
     later     some time has passed
 
-A *round* is what one node sends of one type between two turning points. Cutting by round lets each round
-reach other nodes, however often it is repeated. *Circles* (`circles.py`) go further, and partition the
-network by phase. A stale answer does harm only where the true one is missing. So a node that gets old answers
-is often cut off from the new ones: by a smaller circle, or because the link is *muted*.
+A *round* is all messages of one type that a node sends between two turning points. Cutting by round lets each
+round reach a different set of nodes, however often it is retransmitted. *Partition groups*
+(`partition_groups.py`) go further, and partition the network by phase. A stale answer does harm only if the
+true one is missing. So a node that gets old answers is often cut off from the new ones, by a smaller
+partition group or because the link is *muted*.
 
-Every decision is drawn at the address of its message, and is recorded as a deviation if the schedule is. So
-the shrinker replaces the adversary by the few late or lost messages that matter.
+Every decision is drawn at the address of its message, and becomes an override if the schedule is recorded.
+The shrinker can then replace the adversary with the few late or lost messages that matter.
 """
 
 from __future__ import annotations
@@ -53,28 +54,28 @@ MOST_ROUNDS = 3
 """An answer waits for at most this many repetitions of its question."""
 
 MISLED = 0.7
-"""How often, at least, a phase that gets stale answers reaches only a minority."""
+"""The minimum probability that a phase that gets stale answers reaches only a minority."""
 
 VANISHING = 0.5
-"""How often a node whose link is muted is soon cut off from all others."""
+"""The probability that a node whose link is muted is soon cut off from all others."""
 
 NEVER = range(0)
 
 LONGEST_ROUND = 1_000_000_000
-"""Nanoseconds after which a node that never pauses is in another round."""
+"""Nanoseconds after which a new round begins even if the node never pauses."""
 
 SOON, LATE = 1_000_000, 2_000_000_000
-"""Nanoseconds that a message may wait by the clock, alone or after its cue."""
+"""The range of timed delays in nanoseconds, on their own or after a cue."""
 
 LAGGING = 0.4
-"""How many of the messages that wait for any turning point arrive a while after it."""
+"""The fraction of messages waiting for any turning point that are delayed further after it."""
 
 DRAWS = 5
-"""Numbers that belong to one message."""
+"""Random numbers reserved for each message."""
 
 
 class Message(NamedTuple):
-    """A message between nodes: its number in the trace, and what hands its body to its receiver."""
+    """A message between nodes, with its trace number and its delivery callback."""
 
     source: str
     destination: str
@@ -84,7 +85,6 @@ class Message(NamedTuple):
     receive: Callable[[str, str, Any, int], None]
 
     def deliver(self) -> None:
-        """Hand it to its receiver."""
         self.receive(self.source, self.destination, self.body, self.number)
 
 
@@ -99,7 +99,7 @@ class Kept(NamedTuple):
 
 
 class Interceptor:
-    """Carries out what an `Adversary` describes, in one run."""
+    """Applies the rules of an `Adversary` in one run."""
 
     def __init__(
         self,
@@ -115,26 +115,26 @@ class Interceptor:
         self._keys: dict[Hashable, int] = {}
         self._kept: dict[Hashable, list[Kept]] = {}
         self._latest: dict[str, dict[str, int]] = {}
-        """When each node last did each thing, in its present life."""
+        """When each node last did each thing in its current incarnation."""
         self._rounds: dict[tuple[str, str], tuple[int, int]] = {}
         """The number and the start of the present round, by node and type."""
         self._turns: Counter[str | None] = Counter()
         """Turning points by node, and of all nodes under None."""
         self._sent: dict[str, Counter[tuple[str, str]]] = {}
-        """What each node sent in its present life, by receiver and type."""
+        """Messages that each node sent in its current incarnation, by receiver and type."""
         self._asked: dict[tuple[str, str], tuple[str, int]] = {}
         """The last message of each link: its type, and how many of that type the link had carried."""
         self._spells: dict[tuple[str, str, str], tuple[int, int]] = {}
         """By link and type: how many messages were sent since the last pause, and when the last one was."""
         self._groups = PartitionGroups(members)
         self._times: Counter[tuple[str, str]] = Counter()
-        """Turning points by node and what it did, over all its lives."""
+        """Turning points by node and label, over all incarnations."""
         self._misled = ("", -1)
         """The last node that got stale answers, and when."""
         self._muted: dict[tuple[str, str], int] = {}
-        """Until when a link loses everything."""
+        """The time until which each link drops everything."""
         self._absent: dict[str, range] = {}
-        """When all links of a node do."""
+        """The period in which all links of a node drop everything."""
         self.draw_anew(seed, adversary)
         queue.at(adversary.until, self._give_up)
 
@@ -144,7 +144,7 @@ class Interceptor:
         return self._queue.time < self._until
 
     def draw_anew(self, seed: int, adversary: Adversary | None) -> None:
-        """Decide from another seed from now on. Without an adversary, only release what is kept."""
+        """Switch to a new seed. Without an adversary, only release the messages already held."""
         self._seed, self._keys, self._rules = seed, {}, {}
         for number, rule in enumerate(adversary.rules if adversary else ()):
             self._rules.setdefault(rule.type, []).append((number, rule))
@@ -152,7 +152,7 @@ class Interceptor:
     # Watching.
 
     def noted(self, node: str, kind: str) -> None:
-        """Learn that a node noted an event."""
+        """Observe a node's note."""
         label = f"note {kind}"
         if label == STARTED:
             self._latest.pop(node, None)
@@ -160,7 +160,7 @@ class Interceptor:
         self._did(node, label)
 
     def sent(self, source: str, destination: str, kind: str) -> None:
-        """Learn that a node sent a message to another."""
+        """Observe a message between nodes."""
         now = self._queue.time
         number, began = self._rounds.get((source, kind), (0, now))
         if self._did(source, kind) or now - began > LONGEST_ROUND:
@@ -177,7 +177,7 @@ class Interceptor:
             self._answer((source, destination, SPEAKS))
 
     def _did(self, node: str, label: str) -> bool:
-        """Release what waits for this, if it is a turning point; return whether it is one."""
+        """Return whether this is a turning point, and if so release the messages that wait for it."""
         now, latest = self._queue.time, self._latest.setdefault(node, {})
         before, latest[label] = latest.get(label), now
         if before is not None and now - before <= self._pause:
@@ -193,7 +193,7 @@ class Interceptor:
     # Interfering.
 
     def intercept(self, message: Message, arrivals: tuple[int, ...]) -> tuple[int, ...]:
-        """Return when the message that was just sent arrives. It doesn't if it is dropped or held."""
+        """Return the arrival times of a new message: none if it is dropped or held."""
         source, destination, kind = message.source, message.destination, message.type
         now = self._queue.time
         if len(arrivals) != 1 or not self.active:
@@ -240,7 +240,7 @@ class Interceptor:
         self._release(None)
 
     def _is_outside(self, source: str, destination: str, kind: str) -> bool:
-        """Tell whether circles keep a message from its receiver. It may begin its sender's next phase."""
+        """Return whether partition groups block a message. The message may begin its sender's next phase."""
         now = self._queue.time
         for _, rule in self._rules.get(kind, ()):
             number = self._rounds[source, kind][0]
@@ -254,7 +254,7 @@ class Interceptor:
         return self._groups.separate(source, destination, now)
 
     def _cue(self, name: str, source: str, destination: str, draw: float) -> Hashable:
-        """Return what a message waits for, as `_release` will be told it."""
+        """Return the key under which `_release` will release a message."""
         asked = self._asked.get((destination, source))
         if name == "restarts":
             return (destination, source, asked) if asked and draw < 1 / 2 else (destination, STARTED)
@@ -273,7 +273,7 @@ class Interceptor:
         return (whose, self._turns[whose] + int((MOST_TURNS + 1) ** draw))
 
     def _answer(self, cue: Hashable) -> None:
-        """Release the messages that wait for a question. Their links may fall silent."""
+        """Release the messages that wait for a request. Their links may then be muted."""
         now = self._queue.time
         for each in self._kept.get(cue, ()):
             source, destination, kind, *_ = each.message
@@ -284,7 +284,7 @@ class Interceptor:
         self._release(cue)
 
     def _mute(self, rule: Interference, source: str, misled: str) -> None:
-        """Maybe cut the link of a stale answer. Then the misled node may have time to act, and disappear."""
+        """Randomly cut the link of a stale answer, and perhaps isolate the misled node once it has acted."""
         now = self._queue.time
         draw = fraction(stream(self._seed, "mute", misled), now)
         if draw >= rule.share:
@@ -305,7 +305,7 @@ class Interceptor:
 
     def _release(self, cue: Hashable) -> None:
         for each in self._kept.pop(cue, ()):
-            # A nanosecond later and in the order of sending, so that its deviation repeats it exactly.
+            # Deliver a nanosecond later and in sending order, so that the override reproduces it exactly.
             at = max(self._queue.time, min(self._queue.time + each.lag, self._until)) + 1
             self._record(each.recorded, **{"copy" if each.is_copy else "delay": at - each.sent})
             self._queue.in_place_of(each.message.number, at, each.message.deliver)
@@ -323,7 +323,7 @@ class Interceptor:
 
 
 def _lag(cue: Cue, draw: float) -> int:
-    """Return how long after its cue a message arrives. Each order of magnitude is as likely."""
+    """Return the delay between a cue and the delivery, drawn log-uniformly."""
     if cue == "later":
         return int(10 * SOON * (LATE / SOON / 10) ** draw)
     if cue in ("turns", "anyone") and draw < LAGGING:

@@ -1,8 +1,8 @@
-"""Sessions of clients and administrators, as simulated nodes see them.
+"""Simulated sessions of clients, administrators and hostile clients.
 
-A client has a connection to a node: it learns when that node dies, and that a machine on which none runs
-refuses. An administrator's session asks one question, whose answer ends an action. Hostile clients have
-sessions too; nobody but they hears the answers.
+A client has a connection to a node: it notices when the node dies, and is refused while the node is down. An
+administrator's session sends one request, whose answer completes an action. Answers to hostile clients are
+not passed on to the runner.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ PAUSE = 5_000_000
 
 @dataclass
 class Hostile:
-    """A hostile client: what its sessions say, what it has tried, and how much of that was refused."""
+    """A hostile client: its messages, and its counts of attempts and refusals."""
 
     bodies: tuple[Mapping[str, Any], ...] = ()
     tried: int = 0
@@ -39,7 +39,7 @@ class Hostile:
 
 
 class Clients:
-    """All sessions. What they send goes to `processes`, and what they receive to the runner."""
+    """All sessions. Requests go to `processes`, and replies to the runner."""
 
     def __init__(self, queue: EventQueue, network: Network, processes: Processes) -> None:
         self._queue, self._network, self._processes = queue, network, processes
@@ -68,7 +68,7 @@ class Clients:
         self.send(client, node, {**body, "msg_id": 1})
 
     def harass(self, node: str, bodies: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
-        """Let a hostile client loose on a node, or call it off; return how it fared so far."""
+        """Start or stop a hostile client on a node; return its counts so far."""
         hostile = self._hostile.pop(node, Hostile())
         outcome = {"tried": hostile.tried, "refused": hostile.refused}
         if bodies:
@@ -77,7 +77,7 @@ class Clients:
         return outcome
 
     def _pester(self, node: str, hostile: Hostile) -> None:
-        """Say the next thing; who has said all begins again under another name."""
+        """Send the next message. After the last one, start over in a new session."""
         if self._hostile.get(node) is hostile:
             place = hostile.tried % len(hostile.bodies)
             self._sessions += place == 0
@@ -93,7 +93,7 @@ class Clients:
         self._hear(client, body, ClientMessage(client, source, body))
 
     def _request(self, client: str, node: str, body: Any, number: int) -> None:
-        """A request reaches a node, or is refused by a machine on which none runs."""
+        """Deliver a request to a node, or refuse it if the node is down."""
         if self._network.drops(client, node, number):
             return
         host = self._processes.hosts[node]
@@ -115,6 +115,6 @@ class Clients:
             self._queue.events.append(event)
 
     def _answered(self, client: str, body: Any) -> None:
-        """An administrator's request is answered, refused (None) or given up (None)."""
+        """Complete an administrator's request. `body` is None if it was refused or timed out."""
         if client in self._asked:
             self._queue.events.append(ActionDone(self._asked.pop(client), {"answer": body}, None))

@@ -1,4 +1,4 @@
-"""A simulated cluster behind the protocol of `splitbrain.backends.base`: `now` is virtual, nothing waits."""
+"""The `Backend` for a simulated cluster: time is virtual and nothing blocks."""
 
 from __future__ import annotations
 
@@ -33,31 +33,31 @@ if TYPE_CHECKING:
     from .trace import Trace
 
 LARGEST_ORIGIN = 1_000_000_000_000
-"""Steady clocks begin anywhere below this many nanoseconds."""
+"""The upper bound of the initial monotonic clock readings, in nanoseconds."""
 
 
 class SimulatedCluster:
-    """The whole cluster, made of its parts. Everything that it will do follows from the arguments.
+    """A simulated cluster. Its behaviour is fully determined by the arguments.
 
     Args:
         members: the nodes.
         classes: the node class of each role.
-        seed: of everything that is drawn.
+        seed: the seed of all random draws.
         environment: latencies, disks, clock rates.
-        deviations: departures from what the environment would draw.
+        overrides: fixed outcomes that replace the environment's draws.
         crash_points: where nodes crash between two effects.
         watch: the kinds of notes that are reported as events.
         trace: where the trace goes, if one is wanted.
-        record: whether the schedule is written down as deviations.
+        record: whether the schedule is recorded as overrides.
         census: whether effects are counted by label, as crash points address them.
     """
 
     origin = 0
     clocks = ()
     longest_sleep: int | None = None
-    """No wait in it is real, so none has to be cut short to notice an interrupt."""
+    """Waits are virtual, so none has to be cut short to notice an interrupt."""
     _polls = _polled = 0
-    """How often the cluster was looked at while no time passed, and when it was looked at last."""
+    """The number of polls since time last advanced, and the time of the last poll."""
 
     def __init__(
         self,
@@ -115,7 +115,7 @@ class SimulatedCluster:
             UsageError: a whole program did.
         """
         for host in self.processes.hosts.values():
-            # One that a crash point hit in its first step comes back by itself.
+            # A node that hit a crash point in its first step restarts by itself.
             if not self.processes.start(host) and not host.returning:
                 exits = [event for event in self.queue.events if isinstance(event, NodeExited)]
                 status = exits[-1].status if exits else "its log is corrupt"
@@ -124,9 +124,9 @@ class SimulatedCluster:
                 raise HarnessError(f"The simulated node {host.name} did not come up: {status}.")
 
     def draw_anew(self, seed: int, environment: Environment) -> None:
-        """Let chance be another one from now on, and network and disks those of `environment`.
+        """Switch to a new seed, and to the network and disks of `environment`.
 
-        What is under way arrives as it would have. Nodes go on with other random numbers too.
+        Messages in flight keep their arrival times. The nodes' own random generators are reseeded too.
         """
         self.schedule.draw_anew(seed, environment)
         if self._network.interceptor is not None:
@@ -138,7 +138,7 @@ class SimulatedCluster:
                     value.seed(f"{seed} {host.name} {name}")
 
     def silence(self) -> None:
-        """Lose whatever nodes say to each other from now on."""
+        """Drop all messages between nodes from now on."""
         lost = LinkPolicy(loss=1.0)
         self._network.links.lay("silence", {(a, b): lost for a in self.nodes for b in self.nodes if a != b})
         self._network.update()
@@ -157,10 +157,10 @@ class SimulatedCluster:
         return self.queue.time
 
     def poll(self, until: int) -> list[BackendEvent]:
-        """Let time pass until something happened that the runner has to know, or until then.
+        """Advance time until there is an event for the runner, or to `until`.
 
         Raises:
-            HarnessError: whoever drives it never lets time pass.
+            HarnessError: the caller keeps polling without letting time pass.
         """
         now = self.queue.time
         self._polls = self._polls + 1 if now == self._polled else 0

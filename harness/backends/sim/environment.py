@@ -1,7 +1,7 @@
-"""What surrounds the simulated nodes when nothing is broken: latencies, disks, clocks. Plain data.
+"""Settings of the simulated environment without faults: latencies, disks and clocks.
 
-Times are nanoseconds, probabilities are shares of 1. `EVEN` has no chance in it at all: every message
-takes a millisecond, every sync half of one. What a run adds to it is spelled out as deviations.
+Times are nanoseconds, and probabilities range from 0 to 1. `EVEN` has no randomness: every message takes one
+millisecond, and every sync half a millisecond. A run's differences from it are expressed as overrides.
 """
 
 from __future__ import annotations
@@ -20,18 +20,18 @@ EPOCH = 1_700_000_000_000_000_000
 
 Cue: TypeAlias = Literal["asks", "echoes", "speaks", "restarts", "turns", "anyone", "later"]
 CUES: tuple[Cue, ...] = ("asks", "echoes", "speaks", "restarts", "turns", "anyone", "later")
-"""What a kept message may wait for. `adversary.py` explains them."""
+"""The cues that a held message may wait for. `adversary.py` explains them."""
 
 
 class Interference(Struct, frozen=True, forbid_unknown_fields=True):
-    """What happens to a `share` of the messages of one type between nodes.
+    """An adversary's rule for a `share` of the messages of one type between nodes.
 
     They are dropped, delayed by up to `longest`, held until one of the `cues`, or delivered and then copied
-    at the cue. With `by_round`, all that one round sends on one link is treated alike. With "majority" and
-    "minority" the type begins a phase, in which its sender talks with only so many peers for up to `longest`;
-    `share` is how often it is a minority indeed. With "mute", a kept message that arrives in place of an
-    answer cuts its link for `longest`, so that the true answer is missing. "save" holds what these three
-    would lose.
+    at the cue. With `by_round`, all messages of one round on one link are treated alike. With "majority" and
+    "minority" the type begins a phase, in which its sender reaches only that many peers for up to `longest`;
+    `share` is the probability that it really is a minority. With "mute", a held message that arrives in place
+    of an answer cuts its link for `longest`, so that the true answer is lost. "save" holds the messages that
+    these three would drop.
     """
 
     action: Literal["drop", "majority", "minority", "mute", "delay", "hold", "copy", "save"]
@@ -69,7 +69,7 @@ class Network(Struct, frozen=True, forbid_unknown_fields=True):
     duplicate: Share = 0.0
     reorder: Share = 0.0
     adversary: Adversary | UnsetType = UNSET
-    """Unset, it is left out of files."""
+    """Left out of files if unset."""
 
 
 class Disk(Struct, frozen=True, forbid_unknown_fields=True):
@@ -87,12 +87,12 @@ class Environment(Struct, frozen=True, forbid_unknown_fields=True):
     rates: Mapping[str, float] = {}
     boot: Count = 20 * MILLISECOND
     draws: Mapping[str, Count] | UnsetType = UNSET
-    """Seeds of some nodes' own random draws, in place of the run's. Unset, it is left out of files."""
+    """Per-node random seeds that replace the run's seed. Left out of files if unset."""
     settles: Count | UnsetType = UNSET
-    """From this time on, network and disks are quick and lose nothing. Unset, it is left out of files."""
+    """From this time on, network and disks are fast and lose nothing. Left out of files if unset."""
 
     def settled(self) -> Environment:
-        """Return what it is like once it has settled."""
+        """Return the environment that applies after `settles`."""
         network, disk = self.network, self.disk
         return replace(
             self,

@@ -1,8 +1,8 @@
-"""Virtual time: a heap of what is to come, and what became known when it came.
+"""The simulator's event queue and virtual clock.
 
-One thread, no clock, no sockets. An entry of the heap is (time, number, function, arguments); the
-number rises with each entry, so that what is due at the same time happens in the order in which it
-was ordered, whatever Python's hashes are.
+It uses one thread, and no real clock or sockets. A heap entry is (time, number, function, arguments). The
+number increases with each entry, so calls due at the same time run in scheduling order, independent of
+Python's hashes.
 """
 
 from __future__ import annotations
@@ -18,31 +18,31 @@ if TYPE_CHECKING:
 
 
 class EventQueue:
-    """The time, in nanoseconds since the run began, and what is due. `trace` is None if none is wanted."""
+    """Scheduled calls and the current time, in nanoseconds since the run began. `trace` is optional."""
 
     def __init__(self, trace: Trace | None = None) -> None:
         self.time = 0
         self.trace = trace
         self.events: list[BackendEvent] = []
-        """What the runner has to know and was not told yet."""
+        """Events not yet returned to the runner."""
         self._heap: list[tuple[int, int, Callable[..., None], tuple[Any, ...]]] = []
         self._number = 0
 
     def at(self, time: int, function: Callable[..., None], *arguments: Any) -> None:
-        """Order a call for a time."""
+        """Schedule a call."""
         self._number = number = self._number + 1
         heappush(self._heap, (time, number, function, arguments))
 
     def in_place_of(self, number: int, time: int, function: Callable[[], None]) -> None:
-        """Order a call for a time, as if it had been ordered when `count` returned that number."""
+        """Schedule a call as if it had been scheduled when `count` returned `number`."""
         heappush(self._heap, (time, number, function, ()))
 
     def next(self, function: Callable[..., None]) -> None:
-        """Order a call for now, before whatever else is due."""
+        """Schedule a call for now, ahead of all others."""
         heappush(self._heap, (self.time, 0, function, ()))
 
     def count(self) -> int:
-        """Return a number that nothing else in the run has."""
+        """Return a number that is unique in the run."""
         self._number += 1
         return self._number
 
@@ -52,7 +52,7 @@ class EventQueue:
             self.trace.add(self.time, kind, node, peer, message, fields)
 
     def advance(self, until: int) -> list[BackendEvent]:
-        """Let time pass until the runner has to know something, or until then; return what it has to know."""
+        """Advance time until there are events for the runner, or to `until`; return the events."""
         heap = self._heap
         while not self.events:
             if not heap or heap[0][0] > until:

@@ -1,13 +1,13 @@
-"""One simulated machine: its disk, its clock, and the life of the node on it.
+"""One simulated machine: its disk, its clock, and the state of its node.
 
-*The disk* is a log of records, JSON texts, some of them not yet synced. What is pending is lost in part
-when the power fails: a seeded prefix survives, and the first record after it may be torn, which leaves the
-beginning of its text. A process that is merely killed loses nothing, since the page cache outlives it.
-`Replace` is atomic: it survives whole or not at all.
+The disk is a log of JSON records, some of them not yet synced. A power cut loses part of the unsynced
+records: a seeded prefix survives, and the next record may be torn, which leaves the beginning of its text. A
+killed process loses nothing, since the page cache outlives it. `Replace` is atomic: it survives whole or not
+at all.
 
-A disk that loses syncs says that records are durable and keeps them pending in truth. Bit rot makes
-one synced record unreadable: the last one looks like a torn one then, and is dropped; with any other
-the node can't start, as recovery in the process runtime refuses (`systems/runtime/log.py`).
+A disk that loses syncs reports records as durable but keeps them pending. Bit rot makes one synced record
+unreadable. If that is the last record, it looks torn and is dropped. Otherwise the node can't start, just as
+recovery fails in the process runtime (`systems/runtime/log.py`).
 """
 
 from __future__ import annotations
@@ -38,10 +38,10 @@ ROTTEN: Any = object()
 
 
 class SimulatedClock:
-    """Steady and wall time of one node; both drift with `rate`, and an offset moves the wall clock alone.
+    """A node's monotonic and wall clocks. Both drift with `rate`; an offset moves only the wall clock.
 
-    The steady readings of two nodes have nothing to do with each other: `origin` is where this one's
-    stands when the run begins. All in nanoseconds. `own_rate` is the one it has while no fault sets another.
+    Monotonic readings of different nodes are unrelated: `origin` is this node's reading when the run begins.
+    Times are in nanoseconds. `own_rate` is the rate while no fault sets another.
     """
 
     __slots__ = ("_base", "_since", "_wall", "origin", "own_rate", "rate", "shift")
@@ -71,14 +71,14 @@ class SimulatedClock:
         return delay if self.rate == 1.0 else -int(-delay // self.rate)
 
     def set(self, time: int, rate: float, offset: int) -> None:
-        """Go on from here at another rate; the steady reading does not jump."""
+        """Change the rate and offset from `time` on. The steady reading does not jump."""
         self._base, self._since = self.steady(time), time
         self.shift = self._base - time
         self.rate, self._wall = rate, EPOCH - self.origin + offset
 
 
 class Cut(NamedTuple):
-    """What a power cut did, in records: pending before, kept of them, and whether one was torn."""
+    """The result of a power cut: how many records were pending and kept, and whether one was torn."""
 
     unsynced: int
     kept: int
@@ -98,13 +98,13 @@ class SimulatedDisk:
         self.delay = 0
 
     def write(self, effect: Persist | Replace) -> None:
-        """Let a record, or a new log, wait for the next sync."""
+        """Buffer a record, or a new log, until the next sync."""
         self.pending.append(
             effect if isinstance(effect, Persist) else Replace(effect.id, tuple(effect.records))
         )
 
     def sync(self, identity: int) -> None:
-        """Make everything up to that id durable, unless this disk lies."""
+        """Make everything up to that id durable, unless this disk loses syncs."""
         if self.lose_syncs:
             return
         done = 0
@@ -116,13 +116,13 @@ class SimulatedDisk:
         del self.pending[:done]
 
     def kill(self) -> None:
-        """Settle what a dead process leaves: all that it wrote."""
+        """Apply a process kill: all written records survive."""
         for write in self.pending:
             self._apply(write)
         self.pending.clear()
 
     def cut(self, seed: int, tear: bool | None) -> Cut:  # noqa: FBT001  as the action has it
-        """Settle what a power failure leaves; `tear` as in `splitbrain.backends.base.PowerCut`."""
+        """Apply a power cut; `tear` is as in `splitbrain.backends.base.PowerCut`."""
         pending, self.pending = self.pending, []
         key = stream(seed, "cut")
         kept = below(key, 0, len(pending) + 1)
@@ -138,7 +138,7 @@ class SimulatedDisk:
         return Cut(len(pending), kept, torn=True)
 
     def spoil(self, how: str, seed: int) -> int:
-        """Let a record rot, or lose all of them; return how many are gone."""
+        """Corrupt one record, or lose all of them; return how many are gone."""
         if not self.records:
             return 0
         if how == "wipe":
@@ -166,17 +166,17 @@ class SimulatedDisk:
 
 
 class Host:
-    """Where a node lives.
+    """The machine of one node.
 
-    `node` is None while it is down. `incarnation` counts starts. `held` are the effects behind a trigger that
-    stopped the node in mid-step, `inbox` is what arrived while it was stopped. `timers` maps names to true
-    times, `connections` are the client sessions that have one, in the order of their opening.
+    `node` is None while it is down. `incarnation` counts starts. `held` has the remaining effects of a step
+    that a trigger interrupted, and `inbox` the input that arrived while the node was stopped. `timers` maps
+    names to true times. `connections` lists the connected client sessions, oldest first.
     """
 
     def __init__(self, name: str, clock: SimulatedClock, build: Callable[[], BaseNode], seeds: int) -> None:
         self.name, self.clock, self.build = name, clock, build
         self.seeds = seeds
-        """The key of the seeds that the node's lives get."""
+        """The key from which each incarnation's seed is derived."""
         self.notes: list[NodeNote] = []
         self.disk = SimulatedDisk()
         self.node: BaseNode | None = None
@@ -189,7 +189,7 @@ class Host:
         self.syncing = self.paused = self.blocked = self.returning = False
         self.triggers = Triggers()
         self.armed = False
-        """Whether a trigger waits: asked in each step."""
+        """Whether a trigger is set. Checked in each step."""
 
     @property
     def running(self) -> bool:

@@ -1,7 +1,7 @@
-"""What JSON gives back of a message, so that simulated nodes share no objects and send what real ones can.
+"""Copies messages as a JSON round trip would, so simulated nodes share no objects and send only JSON.
 
-Plain values are copied directly. The nodes' own encoder copies or refuses the rest: keys that are no strings,
-subclasses, deep nesting, and what is no JSON at all.
+Plain values are copied directly. The nodes' own encoder copies or rejects the rest: non-string keys,
+subclasses, deep nesting, and values that are not JSON.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 DEEPEST = 32
-"""Nesting that is copied directly. A value that contains itself is deeper."""
+"""The maximum nesting that is copied directly. Self-referential values exceed it."""
 
 
 class _UnusualError(Exception):
@@ -26,10 +26,10 @@ class _UnusualError(Exception):
 
 
 def json_copy(fields: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a copy of a body, or of a note's fields, as JSON gives it back.
+    """Return a copy of a body, or of a note's fields, as a JSON round trip would.
 
     Raises:
-        ContractError: it is no JSON; the sentence names the part.
+        ContractError: it is not JSON. The message names the offending part.
     """
     copy: dict[str, Any] = dict(fields)
     for name, value in copy.items():
@@ -44,7 +44,7 @@ def json_copy(fields: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def read_record(text: str) -> Any:
-    """Return the value of a record, as `json_text.parse` does. msgspec is quicker, but takes less."""
+    """Parse a record as `json_text.parse` does. msgspec is faster, but accepts fewer inputs."""
     try:
         return msgspec.json.decode(text)
     except (msgspec.DecodeError, ValueError, RecursionError):

@@ -1,9 +1,9 @@
-"""How long everything takes: messages, syncs, boots. Nothing of it is decided by what came before.
+"""Draws the latencies of messages, syncs and boots, each independently of earlier draws.
 
-A message's fate is drawn at its address (`overrides.Address`); only the order of its link couples it
-to others: it arrives no earlier than the one before, unless it may overtake. A deviation replaces
-the whole fate. With `record` on, every fate is written down as the deviation that would repeat it, so
-that a run under any environment can be had again under `EVEN`.
+A message's fate is drawn at its address (`overrides.Address`). It depends on other messages only through link
+order: it arrives no earlier than the previous one, unless it may overtake. An override replaces the whole
+fate. With `record` on, every fate is stored as an override, so that a run under any environment can be
+reproduced under `EVEN`.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ if TYPE_CHECKING:
     from .environment import Environment
 
 SLOTS: Final = 8
-"""Numbers that belong to one message under a key: the first is its latency, and these are for policies."""
+"""Random numbers per message under a key: the first for its latency, the last four for policies."""
 POLICY_LOSS, POLICY_DUPLICATE, POLICY_JITTER, POLICY_REORDER = range(4, SLOTS)
 
 SHARE: Final = 1 << 16
-"""A message's fate is one number; each sixteenth part of a word decides one thing."""
+"""A message's fate is one random word, of which each 16 bits decide one thing."""
 
 
 class Order:
@@ -36,9 +36,9 @@ class Order:
 
 
 class Lane:
-    """The messages of one type on one link: the keys of their numbers, and how many there were.
+    """The messages of one type on one link: their random keys, and their count.
 
-    A `wild` link may double and reorder. `overrides` are those of the lane by ordinal, if it has any.
+    A `wild` link may duplicate and reorder. `overrides` has the lane's overrides by ordinal, if any.
     """
 
     __slots__ = ("count", "fates", "key", "order", "overrides", "wild")
@@ -54,12 +54,12 @@ class Lane:
         self.wild = wild
 
     def chance(self, slot: int) -> float:
-        """Return the number, from 0 to 1, of the newest message in a slot."""
+        """Return the newest message's random number in a slot, from 0 to 1."""
         return fraction(self.key, (self.count - 1) * SLOTS + slot)
 
 
 class Schedule:
-    """Draws the fates of one run."""
+    """Draws the message fates and the sync and boot times of one run."""
 
     def __init__(
         self,
@@ -99,12 +99,12 @@ class Schedule:
             self._overrides.setdefault(each.message[:3], {})[each.message.ordinal] = each
 
     def settle(self) -> None:
-        """Make network and disks quick from now on. Deviations still apply."""
+        """Make network and disks fast from now on. Overrides still apply."""
         self._settled = True
         self._draw_from(*self._drawn_from)
 
     def draw_anew(self, seed: int, environment: Environment) -> None:
-        """Draw what is sent or synced from now on from another seed, without deviations."""
+        """Use a new seed, and no overrides, for all later messages and syncs."""
         self._draw_from(seed, environment, ())
         for (source, destination, kind), lane in self._lanes.items():
             lane.key = stream(seed, "network", source, destination, kind)
@@ -123,14 +123,14 @@ class Schedule:
                 stream(self._seed, "network", source, destination, kind),
                 self._orders.setdefault((source, destination), Order()),
                 self._overrides.get((source, destination, kind)),
-                # A client has a connection, which keeps the order and doubles nothing: it may count answers.
+                # Client connections keep order and never duplicate, since a client may count answers.
                 wild=source in self._peers and destination in self._peers,
             )
             self._lanes[source, destination, kind] = lane
         return lane
 
     def message(self, source: str, destination: str, kind: str, now: int) -> tuple[int, ...]:
-        """Return when a message sent now arrives: nothing if it is lost, two times if it is doubled."""
+        """Return the arrival times of a message sent now: none if it is lost, two if it is duplicated."""
         lane: Lane = self._lanes.get((source, destination, kind)) or self.lane(source, destination, kind)
         ordinal = lane.count
         lane.count = ordinal + 1

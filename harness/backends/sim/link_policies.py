@@ -1,7 +1,7 @@
-"""The policies that faults lay on simulated links, and what they did to messages so far.
+"""The policies that faults apply to simulated links, and counters of their effects.
 
-Policies are kept by fault, and put together as between real processes (`agent/link_policy.py`). A cut drops
-what is in flight too.
+Policies are stored per fault, and combined as for real processes (`agent/link_policy.py`). A cut also drops
+messages in flight.
 """
 
 from __future__ import annotations
@@ -20,24 +20,24 @@ Link = tuple[str, str]
 
 
 class Links:
-    """All links. `policies` holds those on which anything lies, put together."""
+    """All links. `policies` has the combined policy of each link that has any."""
 
     def __init__(self) -> None:
         self.policies: dict[Link, LinkPolicy] = {}
         self.cuts: frozenset[Link] = frozenset()
         """The links that are cut."""
         self.busy: dict[Link, int] = {}
-        """Until when links of a limited rate have something to carry."""
+        """The time until which each rate-limited link is busy."""
         self._by_fault: dict[str, Mapping[Link, LinkPolicy]] = {}
         self.counters = dict.fromkeys(("dropped", "lost", "duplicated", "delayed", "held", "reordered"), 0)
 
     def lay(self, fault: str, links: Mapping[Link, LinkPolicy]) -> None:
-        """Lay a fault's policies, in place of its earlier ones."""
+        """Apply a fault's policies, replacing its earlier ones."""
         self._by_fault[fault] = dict(links)
         self._combine()
 
     def lift(self, fault: str) -> int:
-        """Take a fault's policies off, and all backlogs; return on how many links they lay."""
+        """Remove a fault's policies and clear all backlogs; return the number of links it affected."""
         self.busy.clear()
         lifted = len(self._by_fault.pop(fault, {}))
         self._combine()
@@ -59,11 +59,11 @@ class Links:
         for policies in self._by_fault.values():
             for link, policy in policies.items():
                 laid.setdefault(link, []).append(policy)
-        # One alone stays as it is: 1 - (1 - p) is not always p, and a draw may lie between them.
+        # Don't combine a single policy: in floats 1 - (1 - p) may differ from p, and a draw may lie between.
         self.policies = {link: on[0] if len(on) == 1 else combine(on) for link, on in laid.items()}
         self.cuts = frozenset(link for link, policy in self.policies.items() if policy.cut)
 
 
 def end(name: str, nodes: Mapping[str, object]) -> str:
-    """Return what stands for an end of a link in policies: a node's name, or that of all clients."""
+    """Return the name of a link end in policies: the node's name, or `CLIENTS`."""
     return name if name in nodes else CLIENTS

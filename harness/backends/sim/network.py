@@ -1,7 +1,7 @@
-"""Messages under way: latency, the policies of faults, and who can reach whom.
+"""The simulated network: message delivery with latency, fault policies and reachability.
 
-Between nodes there is no connection: a message that is under way when its destination dies may reach the next
-life, as one that a link held may. Whoever takes a message where it arrives asks `drops` first.
+Links between nodes are connectionless. A message that is in flight or held when its destination dies may
+reach the next incarnation. Receivers must check `drops` before they accept a message.
 """
 
 from __future__ import annotations
@@ -33,22 +33,22 @@ if TYPE_CHECKING:
 
 
 class Network:
-    """Carries messages. `schedule` says how long they take, `hosts` which ends of a link are nodes."""
+    """Delivers messages. `schedule` draws their latency, and `hosts` has the link ends that are nodes."""
 
     to_node: Receive
     to_client: Receive
-    """Who takes what nodes send: called with source, destination, body and number of the message."""
+    """The callback for messages to clients. It takes source, destination, body and message number."""
 
     def __init__(self, queue: EventQueue, schedule: Schedule, hosts: Mapping[str, Host]) -> None:
         self.links = Links()
         self.interceptor: Interceptor | None = None
         self.reach: list[tuple[int, frozenset[str], frozenset[Link], frozenset[Link]]] = []
-        """From which time on which nodes are silent, which links impaired, and which of those deliver."""
+        """Reachability changes: time, silent nodes, impaired links, and those of them that deliver."""
         self._queue, self._schedule, self._hosts = queue, schedule, hosts
         self._held: dict[Link, list[tuple[Any, ...]]] = {}
 
     def transmit(self, source: str, destination: str, body: Any) -> None:
-        """Send a message from a node to a node or client; `body` is nobody else's."""
+        """Send a message from a node to a node or client. `body` must not be shared."""
         queue = self._queue
         if destination not in self._hosts:
             self.carry(source, destination, body, self.to_client)
@@ -61,14 +61,14 @@ class Network:
             and self.interceptor is None
             and (source, destination) not in self.links.policies
         ):
-            # What `carry` would do, on the way that nearly every message takes.
+            # Fast path: `carry` inlined for the common case.
             arrivals = self._schedule.message(source, destination, body.get("type", ""), queue.time)
             self._arrive(arrivals, self.to_node, source, destination, body, queue.count())
         else:
             self.carry(source, destination, body, self.to_node)
 
     def carry(self, source: str, destination: str, body: Any, receive: Receive) -> None:
-        """Let a message take its way; `receive` is called when it arrives, if it does."""
+        """Send a message; `receive` is called if and when it arrives."""
         queue, kind = self._queue, body.get("type", "")
         arrivals = self._schedule.message(source, destination, kind, queue.time)
         number = queue.count()
@@ -98,13 +98,13 @@ class Network:
     def _arrive(  # noqa: PLR0917  the arguments of `receive`
         self, times: tuple[int, ...], receive: Receive, source: str, destination: str, body: Any, number: int
     ) -> None:
-        """Order each arrival of a message. Duplicates share nothing: a node may change what it gets."""
+        """Schedule each arrival of a message. Duplicates are copied, since a node may mutate its input."""
         for at in times:
             own = json_copy(body) if len(times) > 1 else body
             self._queue.at(at, receive, source, destination, own, number)
 
     def drops(self, source: str, destination: str, number: int) -> bool:
-        """Tell whether a cut that was laid meanwhile drops a message where it would arrive."""
+        """Return whether a cut made since sending drops a message on arrival."""
         if (end(source, self._hosts), end(destination, self._hosts)) not in self.links.cuts:
             return False
         self.links.counters["dropped"] += 1
@@ -112,7 +112,7 @@ class Network:
         return True
 
     def update(self) -> None:
-        """Take into account that policies or nodes changed: who can reach whom, and what is held no more."""
+        """Recompute reachability and release held messages after policies or nodes changed."""
         policies, now = self.links.policies, self._queue.time
         for link in [each for each in self._held if each not in policies or not policies[each].hold]:
             for entry in self._held.pop(link):

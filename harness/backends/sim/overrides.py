@@ -1,9 +1,8 @@
-"""How a schedule departs from the default order, written so that it survives changes.
+"""Overrides and crash points: changes to the default schedule, with stable addresses.
 
-A deviation addresses what it changes by what that is, never by when it happened in one particular
-run: the 7th `append_entries` on the link from n1 to n2, the 3rd sync of n2's disk, the 4th vote that
-n3 sends. So it still means the same when other things were taken out of the run, or when the code
-was mended, and one that addresses nothing any more does nothing.
+An override addresses its target by identity, never by its time in one run: the 7th `append_entries` from n1
+to n2, the 3rd sync of n2's disk, the 4th vote that n3 sends. It therefore keeps its meaning when other parts
+of the run are removed or the code is fixed. An override whose target no longer exists does nothing.
 """
 
 from __future__ import annotations
@@ -28,10 +27,10 @@ class Address(NamedTuple):
 
 
 class Override(Struct, frozen=True, array_like=True):
-    """What the network or a disk did with one message instead of the usual.
+    """A fixed outcome for one message or sync.
 
-    `delay` is how long it took in nanoseconds, None if it was lost; `copy` that of a second copy.
-    Order on the link binds neither.
+    `delay` is its latency in nanoseconds, or None if it is lost. `copy` is the latency of a duplicate. Both
+    ignore link order.
     """
 
     message: Address
@@ -40,10 +39,10 @@ class Override(Struct, frozen=True, array_like=True):
 
 
 class CrashPoint(Struct, frozen=True, forbid_unknown_fields=True, rename={"label": "after", "lasts": "for"}):
-    """Crash a node right after one effect: the `ordinal`-th of that name over all of the node's lives.
+    """Crash a node right after one effect: the `ordinal`-th of that name over all its incarnations.
 
     The names are those of `systems/outbox.py`, such as `send vote` or `persist commit`, and `sync`: the
-    disk is done, and the node doesn't know yet. With `power` unsynced writes are lost but for a prefix
+    disk is done, and the node doesn't know yet. With `power`, unsynced writes are lost except for a prefix
     drawn from `seed`. The node is down for `lasts` nanoseconds.
     """
 
@@ -56,5 +55,5 @@ class CrashPoint(Struct, frozen=True, forbid_unknown_fields=True, rename={"label
 
 
 def is_coarse(label: str) -> bool:
-    """Tell whether a name means a note, or effects of any type. No search generates such names."""
+    """Return whether a label matches a note, or effects of any type. Searches never generate such labels."""
     return label.startswith("note ") or label in ("send", "answer", "persist")

@@ -1,8 +1,8 @@
 """Partitions that change with each phase of a protocol, as in Twins (Bano et al., OPODIS 2021).
 
-A node that begins a phase gets a *circle*: the peers with which it can talk for a while. The first phase gets
-a bare majority, and succeeds. A later one may get a minority of that, and leaves its work half done. The next
-majority is often formed without the nodes that know.
+A node that begins a phase gets a *partition group*: the peers that it can reach for a while. The first phase
+gets a bare majority, and succeeds. A later phase may get a minority of that, and leaves its work half done.
+The next majority often excludes the nodes that saw that work.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ if TYPE_CHECKING:
     from .environment import Interference
 
 AVOID_MINORITY_PROBABILITY = 0.7
-"""How often a new circle avoids the nodes of recent minorities."""
+"""The probability that a new group avoids the nodes of recent minorities."""
 
 OPEN = 0.4
-"""How often a later phase that succeeds reaches everyone."""
+"""The probability that a later phase that succeeds reaches all nodes."""
 
 
 class PartitionGroup(NamedTuple):
@@ -42,7 +42,7 @@ NO_GROUP = PartitionGroup()
 
 
 class PartitionGroups:
-    """The circles of all nodes in one run. Where two disagree about a link, the newer one decides."""
+    """The partition groups of all nodes in one run. If two disagree about a link, the newer one wins."""
 
     def __init__(self, members: Sequence[Member]) -> None:
         self._peers = {
@@ -54,7 +54,7 @@ class PartitionGroups:
         """When each node was last in a minority."""
 
     def is_due(self, node: str, rule: Interference, round_number: int, now: int) -> bool:
-        """Tell whether a node needs a new circle for a message of this rule and round."""
+        """Return whether a node needs a new group for a message of this rule and round."""
         group, phase = self._groups.get(node, NO_GROUP), (rule.type, round_number)
         if now >= group.ends:
             return True
@@ -63,7 +63,7 @@ class PartitionGroups:
         return phase not in group.phases and not group.is_minority
 
     def draw(self, link: tuple[str, str], rule: Interference, round_number: int, now: int, seed: int) -> None:
-        """Give the sender on a link a circle among the receiver and its peers."""
+        """Draw a group for the link's sender from the receiver and its peers."""
         node, random = link[0], Random(seed)
         peers, before = self._peers[link[1]], self._groups.get(node, NO_GROUP)
         order, size = random.sample(peers, len(peers)), len(peers) // 2 + 1
@@ -89,7 +89,7 @@ class PartitionGroups:
             self._informed.update(dict.fromkeys(inside, now))
 
     def separate(self, one: str, other: str, now: int) -> bool:
-        """Tell whether a message between two nodes is lost."""
+        """Return whether a message between two nodes is dropped."""
         apart, newest = False, -1
         for node, peer in ((one, other), (other, one)):
             group = self._groups.get(node, NO_GROUP)

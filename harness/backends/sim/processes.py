@@ -1,9 +1,9 @@
-"""The lives of simulated nodes: steps, effects, timers, disks, crashes.
+"""Runs simulated nodes: steps, effects, timers, disk syncs and crashes.
 
-The rules are those of the process runtime (`systems/runtime/driver.py`), with the sync of a disk
-taking time instead of blocking the turn. What waits for the disk is ordered by the same code
-(`systems/outbox.py`). One sync is under way at a time and covers what was written before it began. A node
-that was stopped takes what waited for it before its timers.
+The rules are those of the process runtime (`systems/runtime/driver.py`), except that a sync takes virtual
+time instead of blocking. Effects that wait for the disk are ordered by the same code (`systems/outbox.py`).
+One sync runs at a time and covers the writes made before it began. A resumed node handles its queued input
+before its timers.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from .overrides import CrashPoint
 
 SPIN = 20_000
-"""Steps of a whole cluster that no honest one takes within one nanosecond."""
+"""A cluster that takes this many steps within one nanosecond is considered to be spinning."""
 
 ADDRESS = re.compile(r" at 0x[0-9a-f]{6,}")
 
@@ -77,8 +77,8 @@ def _as_it_is(contents: Any) -> Any:
 class Processes:
     """The nodes on their hosts.
 
-    `schedule` says how long a sync takes, `watch` which kinds of notes the runner hears of.
-    `census` is where effects are counted by node and label, if they are: crash points are addressed by that.
+    `schedule` draws sync times, and `watch` lists the kinds of notes that go to the runner. `census`, if
+    given, counts effects by node and label, which is how crash points are addressed.
     """
 
     def __init__(
@@ -100,28 +100,28 @@ class Processes:
         self._watch = frozenset(watch)
         self._crash_points = {(each.node, each.label, each.ordinal): each for each in crash_points}
         self._coarse = {each.label for each in crash_points if is_coarse(each.label)}
-        """The names of crash points that the census doesn't count unasked."""
+        """Crash point labels that the census doesn't count by default."""
         self._census = census
         self._pids = count(1_001)
         self.struck: dict[CrashPoint, int] = {}
-        """When each crash point was met, if it was."""
+        """When each crash point was hit, if it was."""
         self._instant, self._look_at = 0, SPIN
-        """When time was looked at last, and after how many steps it is looked at again: a node may spin."""
+        """For spin detection: the time at the last check, and the step count of the next check."""
         self._turn: Callable[[], None] | None = None
 
     def turn_after(self, step: int, turn: Callable[[], None]) -> None:
-        """Have `turn` called once the cluster has taken so many steps, before anything else happens."""
+        """Call `turn` as soon as the cluster has taken `step` steps, before anything else happens."""
         self._look_at, self._turn = step - 1, turn
 
-    # Lives.
+    # Incarnations.
 
     def start(self, host: Host) -> bool:
-        """Begin a life; tell whether recovery let it."""
+        """Start an incarnation; return whether recovery succeeded."""
         recovered = host.disk.recover()
         host.incarnation += 1
         host.pid = next(self._pids)
         if recovered is None:
-            # The runtime refuses, not the node: nobody promised to live with a disk that rots.
+            # The runtime refuses to start. This is not a crash: nodes need not survive bit rot.
             self._queue.tell("refused", host.name, fields="a record before the last is corrupt")
             return False
         records, torn = recovered
@@ -138,21 +138,21 @@ class Processes:
         return host.node is not None
 
     def return_from(self, host: Host, incarnation: int) -> None:
-        """Start a node again that is down since that life, unless something else was done to it meanwhile."""
+        """Restart a node that has been down since `incarnation`, unless another fault has intervened."""
         if host.returning and host.incarnation == incarnation:
             host.returning = False
             if host.node is None and self.start(host):
                 self._queue.events.append(NodeUp(host.name, host.pid))
 
     def end(self, host: Host, kind: str, status: str | None = None) -> None:
-        """Let a life end; its disk is settled by whoever ended it."""
+        """End an incarnation. The caller updates the disk."""
         self._queue.tell(kind, host.name, fields=status)
         self._queue.events += [ClientDisconnected(client, host.name) for client in host.connections]
         host.die()
         self._network.update()
 
     def _raised(self, host: Host, during: str, error: BaseException) -> None:
-        """The node ended by itself: a crash of it, and no error of the harness."""
+        """Report a node's exception as a crash of the node, not as a harness error."""
         # An address differs from process to process, and would make the crash look like nondeterminism.
         status = ADDRESS.sub("", f"raised {describe_crash(error)}")
         host.disk.kill()
@@ -167,7 +167,7 @@ class Processes:
     # Steps.
 
     def receive(self, source: str, destination: str, body: Any, number: int) -> None:
-        """Take a message of a node where it arrives."""
+        """Handle the arrival of a message from a node."""
         network = self._network
         if network.links.cuts and network.drops(source, destination, number):
             return
@@ -180,7 +180,7 @@ class Processes:
             self._step(host, _new(Received, (source, body)), number)
 
     def deliver(self, host: Host, source: str, body: Any, number: int) -> None:
-        """Hand a node a message, or keep it until the node goes on."""
+        """Pass a message to a node, or queue it until the node resumes."""
         if host.paused or host.blocked:
             host.inbox.append((self.deliver, host, source, body, number))
             return
@@ -204,7 +204,7 @@ class Processes:
             self._raised(host, repr(event), error)
 
     def _look(self) -> None:
-        """Stop a node that sets timers of no delay, or talks to itself, for ever; or take the turn."""
+        """Stop a node that loops on zero-delay timers or messages to itself, or call `turn` if it is due."""
         spins = self._instant == self._queue.time and self._turn is None
         self._instant, self._look_at = self._queue.time, self.steps + SPIN
         if self._turn is not None:
@@ -246,7 +246,7 @@ class Processes:
             self._sync(host)
 
     def _release(self, host: Host, effect: Send | Reply | Note, copy: Callable[[Any], Any]) -> None:
-        """Perform an effect that waits for nothing any more; `copy` makes its contents nobody else's."""
+        """Perform an effect that no longer waits. `copy` unshares its contents."""
         if type(effect) is Note:
             self._note(host, effect, copy(effect.fields))
             if host.armed or self._coarse:
@@ -285,7 +285,7 @@ class Processes:
             self._queue.events.append(NodeNoted(host.name, kind, fields))
 
     def _performed(self, host: Host, effect: Effect) -> None:
-        """Crash or stop the node behind an effect, if a crash point or a trigger says so."""
+        """Crash or stop the node after an effect, if a crash point or trigger matches."""
         if self._census is not None:
             name = label(effect)
             if type(effect) is not Note and self._count(host, name):
@@ -304,7 +304,7 @@ class Processes:
         return any(self._count(host, each) for each in self._coarse if is_named(name, each))
 
     def _count(self, host: Host, name: str) -> bool:
-        """Count an effect by its label; crash the node if a crash point says so, and tell whether it did."""
+        """Count an effect by its label; crash the node if a crash point matches; return whether it did."""
         assert self._census is not None
         ordinal = self._census.get((host.name, name), 0)
         self._census[host.name, name] = ordinal + 1
@@ -344,7 +344,7 @@ class Processes:
             self._durable(host, identity)
 
     def _durable(self, host: Host, identity: int) -> None:
-        """Tell the node what is durable, and release what waited for it."""
+        """Notify the node of a completed sync, and release the effects that waited for it."""
         host.syncing = False
         host.outbox.sync(identity)
         self._queue.tell("synced", host.name, fields=identity)
@@ -357,13 +357,13 @@ class Processes:
             effect = host.outbox.free.popleft()
             try:
                 self._release(host, effect, _as_it_is)  # it was copied when it began to wait
-            except Exception as error:  # noqa: BLE001  it sent what is no JSON
+            except Exception as error:  # noqa: BLE001  it sent a value that is not JSON
                 self._raised(host, repr(effect), error)
 
     # Timers.
 
     def set_clock(self, host: Host, rate: float, offset: int) -> None:
-        """Let a node's clocks go on at another rate; the timers that are set move with them."""
+        """Change the rate and offset of a node's clocks, and reschedule its timers."""
         now, former = self._queue.time, host.clock.rate
         host.clock.set(now, rate, offset)
         if former != rate:
@@ -371,7 +371,7 @@ class Processes:
                 self._set_timer(host, name, now + max(0, int((due - now) * former / rate)))
 
     def _set_timer(self, host: Host, name: str, due: int) -> None:
-        host.timers[name] = due = max(due, self._queue.time)  # what is due in the past would turn time back
+        host.timers[name] = due = max(due, self._queue.time)  # never schedule in the past
         self._queue.at(due, self._fire, host, name, due)
 
     def _fire(self, host: Host, name: str, due: int) -> None:
@@ -383,7 +383,7 @@ class Processes:
     # Stopped nodes.
 
     def go_on(self, host: Host, kind: str) -> None:
-        """Let a node go on where it was, unless something else stops it; `kind` is what ended."""
+        """Resume a node, unless it is also stopped for another reason. `kind` is the stop that ended."""
         self._queue.tell(kind, host.name)
         self._network.update()
         if not host.running:

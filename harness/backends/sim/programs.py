@@ -30,7 +30,7 @@ SOURCE = "@src"
 """The field of a Maelstrom message that has its `src`, where that is not the node that printed it."""
 
 STORM_MESSAGES, STORM_WINDOW_SECONDS, MESSAGES_PER_ANSWER = 5_000, 10, 30
-"""A node may send so many messages in each window, and some more for each answer to a client."""
+"""A node's message limit per window, the window's length, and the extra allowance per reply to a client."""
 
 FREE_STEPS, STEPS_PER_NODE_SECOND = 20_000, 5_000
 """The steps that a run may take: the first number, and the second for each node and simulated second."""
@@ -61,7 +61,7 @@ class ProgramNetwork(Network):
         return source not in self._services and super().drops(source, destination, number)
 
     def _count(self, source: str, kind: str, *, to_client: bool) -> None:
-        """Stop the run if a node has sent far more than its clients gave it reason to."""
+        """Stop the run if a node has sent far more messages than its client traffic explains."""
         now = self._queue.time
         if now >= self._window_ends:
             self._window_ends = now + STORM_WINDOW_SECONDS * SECOND
@@ -98,7 +98,7 @@ class ProgramNetwork(Network):
 
 
 class ProgramProcesses(Processes):
-    """Tells TCP when a process ends, and stops a run that takes too many steps."""
+    """Notifies TCP when a process ends, and stops a run that takes too many steps."""
 
     _network: ProgramNetwork
     _stopped = False

@@ -1,12 +1,12 @@
-"""TCP between simulated programs: the part that their kernels would do.
+"""Simulates the kernel's side of TCP between programs.
 
-Nodes send segments (`systems/service/network.py` has their form). Each one crosses the network like any
-message, so every fault applies to it. The simulator sees which ones arrived, so there are no
-acknowledgements: it repeats the oldest missing segment after a timeout, and delivers all in order.
+Nodes send segments (`systems/service/network.py` has their format). Each crosses the network like any
+message, so every fault applies to it. The simulator sees which segments arrived, so there are no
+acknowledgements: it retransmits the oldest missing segment after a timeout, and delivers all in order.
 
-A kernel outlives its process. It accepts connections while the process is paused, sends what a killed one had
-written and then closes its connections, and answers with a reset where nothing listens. After a power cut
-the machine is silent until it boots, and then it resets.
+A kernel outlives its process. It accepts connections while the process is paused, flushes and closes the
+connections of a killed process, and answers with a reset where nothing listens. After a power cut the machine
+is silent until it boots, and then it sends resets.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ class _End:
     name: str
     port: int
     closed: bool = False
-    """Whether its process has let go of it."""
+    """Whether its process has closed it."""
     sent: int = 0
     delivered: int = 0
     missing: dict[int, Any] = field(default_factory=dict)

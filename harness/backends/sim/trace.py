@@ -1,11 +1,11 @@
-"""Everything that happened in a simulated run, step by step: the trace.
+"""The trace: a step-by-step record of a simulated run.
 
-The trace is what determinism is judged by (two runs of one seed have one trace), what narratives are
-told from, and what the digest of a replay file covers. It costs time and memory,
-so bulk exploration goes without and repeats what it finds.
+The trace defines determinism (two runs of one seed have the same trace), is the source of narratives, and is
+covered by the digest of a replay file. It costs time and memory, so bulk exploration runs without it and
+repeats the failing runs.
 
     kind       node, peer, message, fields
-    start      node, -, -, {"life", "records", "torn"}     a life begins
+    start      node, -, -, {"life", "records", "torn"}     an incarnation begins
     send       node, destination, message, body           reply: a send to a client
     lost       source, destination, message, why          cut, lost, down, refused
     copy       source, destination, message, {"of"}       a second copy of a message
@@ -20,7 +20,7 @@ so bulk exploration goes without and repeats what it finds.
 
 Message numbers are unique in a run.
 
-Of a run that got stuck, `waits` tells from its trace who waits for whom.
+For a stuck run, `waits` reports what each node and client is waiting for.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ class TraceEntry(NamedTuple):
     fields: Any = None
 
     def line(self) -> str:
-        """Return the entry as a line of text; equal entries have equal lines, and only they."""
+        """Return the entry as a line of text. Lines are equal exactly if their entries are."""
         time, kind, node, peer, message, fields = self
         return f"{time} {kind} {node} {peer} {message} {fields!r}"
 
@@ -88,7 +88,6 @@ class Trace:
     def add(  # noqa: PLR0917  the fields of an entry
         self, time: int, kind: str, node: str, peer: str = "", message: int = 0, fields: Any = None
     ) -> None:
-        """Add an entry."""
         entry = _new(TraceEntry, (time, kind, node, peer, message, fields))
         self.entries.append(entry)
         if self._digest is not None:
@@ -126,9 +125,9 @@ def performed(entries: Iterable[TraceEntry], nodes: Collection[str]) -> Iterator
 def waits(
     entries: Sequence[TraceEntry], notes: Mapping[str, Sequence[NodeNote]], roles: Sequence[str]
 ) -> list[str]:
-    """Return a sentence for each node and each client: what it is, and what it asks of whom in vain.
+    """Describe each node and client: its role, and its unanswered requests.
 
-    Only the last second of the run counts. `roles` are the kinds of notes that tell of a role.
+    Only the last second of the run counts. `roles` lists the kinds of notes that announce a role.
     """
     if not entries:
         return []

@@ -1,10 +1,10 @@
-"""Stops a simulation that does not end: a step that loops or blocks, or work that outlasts its time limit.
+"""Stops a simulation that does not end: a step that loops or blocks, or work that exceeds its time limit.
 
 A step is a plain call, so only a signal can interrupt it. A timer ticks ten times a second, and each tick
-looks at the stack: if it finds the same call of a node for `STEP_SECONDS`, the run is abandoned. Steps pay
-nothing for this. Time in which the machine gave this process no core is not counted, where Linux tells it.
+inspects the stack. If it finds the same call of a node for `STEP_SECONDS`, the run is abandoned. This adds no
+cost to a step. Time spent waiting for a CPU core is not counted, where Linux reports it.
 
-A slow step can't be told from an endless one, so this is never a violation: the run is undecided.
+A slow step can't be distinguished from an endless one, so the run is undecided, never a violation.
 
 Signals reach only the main thread, so a simulation in another thread is not watched.
 """
@@ -48,13 +48,13 @@ _watchers: list[Callable[[list[FrameType]], None]] = []
 
 
 class StuckError(HarnessError):
-    """A simulation was abandoned because it took too long. The sentence says where it was."""
+    """A simulation was abandoned because it took too long. The message has the location."""
 
     exit_code = UNKNOWN
 
 
 class _Stop(BaseException):
-    """Unwinds the stack. It is no `Exception`, so that it is not taken for a crash of the node."""
+    """Unwinds the stack. It is not an `Exception`, so it is not mistaken for a crash of the node."""
 
     def __init__(self, watcher: object, sentence: str) -> None:
         super().__init__(sentence)
@@ -128,10 +128,10 @@ def watching_steps() -> Iterator[None]:
 
 @contextmanager
 def time_limit(is_over: Callable[[], bool], sentence: str) -> Iterator[None]:
-    """Abandon the block as soon as `is_over` says so, whatever it is doing.
+    """Interrupt the block as soon as `is_over` returns true.
 
     Raises:
-        StuckError: it was abandoned; `sentence` is followed by where a node was at that moment.
+        StuckError: it was interrupted. The message is `sentence` followed by the running node's location.
     """
     again = 0.0
 
@@ -149,7 +149,7 @@ def time_limit(is_over: Callable[[], bool], sentence: str) -> Iterator[None]:
 
 
 def after(seconds: float) -> Callable[[], bool]:
-    """Return a test of whether so many seconds have passed, not counting those spent waiting for a core."""
+    """Return a predicate that is true after `seconds`, not counting time spent waiting for a core."""
     end = _available_time() + seconds
     return lambda: _available_time() >= end
 
@@ -174,7 +174,7 @@ def _watching(watcher: Callable[[list[FrameType]], None]) -> Iterator[None]:
 
 @contextmanager
 def _ticking() -> Iterator[None]:
-    """Run the timer, unless it runs already. Whoever had it before, such as pytest-timeout, still rings."""
+    """Start the timer unless it is running. An earlier timer, such as pytest-timeout's, still fires."""
     if _watchers:
         yield
         return
