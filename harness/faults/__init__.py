@@ -1,4 +1,4 @@
-"""Faults, schedules of faults, and the nemesis that carries a plan out."""
+"""Faults, fault plans, and the nemesis that executes them."""
 
 from ..backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
 from .base import Draw, Fault, Injection

@@ -1,14 +1,12 @@
-"""Performs actions on a backend, and puts requests to a cluster until they are answered.
+"""Performs fault actions on a backend, and retries administrative requests until they are answered.
 
-Actions on one node are performed in order, the others at once, each with a bound. A restart takes its
-time; a kill that is decided meanwhile must not overtake it. So an action on a node waits until the one
-before it on that node is complete.
+Actions on one node run in order, and all others run at once, each with a timeout. A restart takes time, and a
+kill issued meanwhile must not overtake it. So an action on a node waits for the previous one on that node.
 
-Some requests have to be answered for certain. An administrator who removes a server asks the leader. That
-one may be gone by then, know a better one (error 11 with its name), have another change under way (any
-other error), or say nothing at all. None of that is an answer, so the request is repeated, elsewhere too;
-whoever takes it must therefore take it twice without harm. Like the nemesis, whose part this is, it is
-sans-IO.
+Some requests need a definite answer. An administrator who removes a server asks the leader, which may be gone
+by then, redirect (error 11 with a node's name), have another change in progress (any other error), or stay
+silent. In each case the request is retried, on other nodes too, so it must be idempotent. Like the rest of
+the nemesis, this module is sans-IO.
 """
 
 from __future__ import annotations
@@ -27,7 +25,7 @@ if TYPE_CHECKING:
     from ..backends.base import Action, ActionDone, Backend
 
 LIMIT = 30 * SECOND
-"""An action that is not complete after this long is given up, with an error."""
+"""The timeout of an action, after which it fails with an error."""
 
 UNORDERED = (Probe, LinkCounters, Request, Harass, Maintain)
 """Actions that change no node, so that none has to wait for them."""
@@ -36,13 +34,13 @@ Done: TypeAlias = Callable[[Mapping[str, Any], str | None, int], None]
 """Called with the outcome, the error and the time once an action is complete."""
 
 RETRY = SECOND // 20
-"""From an answer that was none to the next attempt, in nanoseconds."""
+"""The delay before retrying a request, in nanoseconds."""
 
 WITHIN = 1.0
 """Seconds that one node is given to answer."""
 
 SOONEST = 0.05
-"""Seconds that a node is given even where the time is up."""
+"""The minimum timeout of an attempt in seconds, even past the deadline."""
 
 UNAVAILABLE: Final = 11
 """The error of a node that can't answer now; it may name a `leader` that can."""
@@ -57,7 +55,7 @@ class _Ordered:
 
 
 class Performer:
-    """Hands actions to a backend and their outcomes to whoever asked for them."""
+    """Passes actions to a backend, and their outcomes to the callers' callbacks."""
 
     def __init__(self, backend: Backend) -> None:
         self._backend = backend
@@ -71,7 +69,7 @@ class Performer:
         return not self._open
 
     def next_wake(self) -> int | None:
-        """Return when the first open action is to be given up: all have the same time, so the oldest one."""
+        """Return the earliest timeout. All actions have the same limit, so it is that of the oldest."""
         return next(iter(self._open.values())).give_up if self._open else None
 
     def submit(self, action: Action, done: Done, now: int) -> None:
@@ -86,15 +84,15 @@ class Performer:
         self._perform(ordered, now)
 
     def deliver(self, event: ActionDone, now: int) -> None:
-        """Pass an outcome on; that of an action which was given up is dropped."""
+        """Pass an outcome to its callback, unless the action has timed out."""
         ordered = self._open.pop(event.ticket, None)
         if ordered is not None:
             self._complete(ordered, event.outcome, event.error, now)
 
     def advance(self, now: int) -> None:
-        """Give up what took too long, when it was late already at the last look at the backend.
+        """Time out the actions that were already overdue at the previous poll.
 
-        After the controller itself stood still everything is late, but the answers lie waiting.
+        If the controller itself stalled, every action looks overdue although its answer is waiting.
         """
         overdue = {ticket for ticket, ordered in self._open.items() if ordered.give_up <= now}
         late = sorted(overdue & self._late)
@@ -121,10 +119,10 @@ class Performer:
 
 @dataclass(frozen=True)
 class Ask:
-    """An entry of an `Injection`, beside actions: have the cluster do something for certain.
+    """An entry of an `Injection`: a request that is retried until the cluster confirms it.
 
-    The node that plays `role` is asked first. It is done once a node answers with the type `answered`.
-    Outcome: {"answer": the last body or null, "node": who gave it, "attempts": n}.
+    The node with `role` is asked first. The request is done once a node replies with the type `answered`.
+    Outcome: {"answer": the last body or null, "node": its sender, "attempts": n}.
     """
 
     role: str
@@ -137,7 +135,7 @@ Candidates: TypeAlias = Callable[[str], Sequence[str]]
 
 
 class Inquiry:
-    """One `Ask` on its way. `until` is when it is given up; None is never. Times are nanoseconds."""
+    """One `Ask` in progress. `until` is its deadline, or None for no deadline. Times are nanoseconds."""
 
     def __init__(
         self,
@@ -179,7 +177,7 @@ class Inquiry:
         self._performer.submit(request, partial(self._heard, node), now)
 
     def _next(self) -> str | None:
-        """Return whom to ask: the one that was named, else whoever was not asked in this round."""
+        """Return the next node to ask: the redirect target, or else one not yet asked in this round."""
         candidates = self._candidates(self._ask.role)
         hint, self._hint = self._hint, None
         if hint in candidates:

@@ -1,11 +1,10 @@
-"""What a fault is: a small class that turns an entry of a plan into actions and evidence.
+"""The `Fault` base class, which turns an entry of a plan into actions and evidence.
 
-This is an extension point: a subclass of `Fault` in a file of one's own is used as
-`--faults ./mine.py:Class`. Ours are registered in the same way, as entry points of the group
-`splitbrain.faults`. A fault does nothing itself: `begin` returns data, which the nemesis carries out, so
-that every fault can be ended by the same code whatever went wrong.
+This is an extension point: a subclass of `Fault` in your own file is used as `--faults ./mine.py:Class`.
+Built-in faults are registered as entry points of the group `splitbrain.faults`. A fault performs no actions
+itself. `begin` returns data that the nemesis executes, so the same code can end every fault after any error.
 
-Its parameters are the fields of a dataclass, each with a default:
+Parameters are the fields of a dataclass, each with a default:
 
     @dataclass(frozen=True)
     class Slow(Fault):
@@ -13,7 +12,7 @@ Its parameters are the fields of a dataclass, each with a default:
         summary = "delay messages"
         delay: Annotated[float, Meta(gt=0)] = 0.1
 
-What a plan gives for them is checked against their types, and `splitbrain faults` lists them.
+A plan's values are checked against the field types, and `splitbrain faults` lists the parameters.
 """
 
 from __future__ import annotations
@@ -42,13 +41,13 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Injection:
-    """One occurrence of a fault, ready to be carried out.
+    """One occurrence of a fault, ready to be executed.
 
-    `nodes` are those it touches. Whom the system has to do without while it lasts follows from the actions;
-    `lost` adds those whom it costs in another way. A kill, power cut or pause holds its node until a later
-    `Restart` or `Resume` lets it go. An `Ask` is put to the cluster until it is answered for certain. What
-    sets clocks and disks adds up over faults; `end` sets them back to what changes nothing. `took_effect`
-    and `has_ended` say how each is seen.
+    `nodes` are the affected nodes. The actions determine which nodes are unavailable during the fault; `lost`
+    adds any that are unavailable for another reason. A kill, power cut or pause holds its node until a later
+    `Restart` or `Resume` releases it. An `Ask` is retried until the cluster confirms it. Clock and disk
+    settings of several faults add up; `end` resets this fault's share to neutral values. `took_effect` and
+    `has_ended` describe the evidence for the start and the end.
     """
 
     nodes: tuple[str, ...]
@@ -60,12 +59,12 @@ class Injection:
 
 
 class Room(NamedTuple):
-    """What a random plan has room for.
+    """The limits within which a fault draws its target and parameters for a random plan.
 
-    `aim` is the role that it is the turn of, "" where there is only one, and `nodes` are its members. At most
+    `aim` is the role to target this time ("" if there is only one), and `nodes` are its members. At most
     `spare` of them may be lost while the system is expected to serve; a `wild` occurrence may take more.
     `turn` counts the occurrences of this fault in the plan, so that targets can alternate. `clock_bound`
-    is the drift that the system tolerates, as a share.
+    is the drift that the system tolerates, as a fraction.
     """
 
     cluster: Cluster
@@ -77,7 +76,7 @@ class Room(NamedTuple):
     wild: bool = False
 
     def target(self, quantity: str) -> str:
-        """Return the target that means so many nodes ("one", "all") of the role whose turn it is."""
+        """Return the target for a quantity ("one", "all") of nodes in the role `aim`."""
         return f"{quantity} of {self.aim}" if self.aim else quantity
 
 
@@ -99,7 +98,7 @@ class Fault(ABC):
     overlaps: ClassVar[bool] = True
     """Whether random schedules let other faults overlap it: one that stops its nodes may hide it."""
     asks: ClassVar[tuple[str, ...]] = ()
-    """What a backend must be able to do for it, in the words of `backends/abilities.py`."""
+    """The capabilities that it requires of a backend (`backends/capabilities.py`)."""
     needs: ClassVar[str | None] = None
     """An attribute of `System` that has to be true, such as "membership"."""
 
@@ -108,7 +107,7 @@ class Fault(ABC):
         """Draw target and parameters for a random plan, which loses at most `room.spare` nodes if it can."""
 
     def capabilities(self) -> tuple[str, ...]:
-        """Return what a backend must be able to do, where that depends on the parameters."""
+        """Return the required backend capabilities. Override this if they depend on the parameters."""
         return self.asks
 
     def with_parameters(self, entry: PlannedFault) -> Self:
@@ -125,27 +124,23 @@ class Fault(ABC):
         return from_json(type(self), entry.parameters, entry.id) if known else self
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:  # noqa: B027  most have nothing to add
-        """Check more of a planned entry than the types of its parameters, before anything is deployed.
+        """Validate a planned entry beyond the types of its parameters, before anything is deployed.
 
         Raises:
-            UsageError: the entry makes no sense, or the cluster can't have this fault.
+            UsageError: the entry is invalid, or the cluster does not support this fault.
         """
 
     @abstractmethod
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Resolve the target of a checked entry and return what is to be done.
+        """Resolve the target of a checked entry and return the actions to perform.
 
         Raises:
-            UnresolvedTargetError: nobody leads whom the target aims at.
+            UnresolvedTargetError: the target is a leader, and there is none at the moment.
         """
 
 
 def check_usable(name: str, fault: Fault, backend: str, system: type[System]) -> None:
-    """Check that a backend and a system can have a fault at all.
-
-    Raises:
-        UsageError: one of them can't.
-    """
+    """Raise `UsageError` unless both the backend and the system support a fault."""
     able = backends_with(fault.capabilities())
     if backend not in able:
         raise UsageError(f"The fault {name} can't be done on {backend}; use --on {' or --on '.join(able)}.")
@@ -158,14 +153,14 @@ def check_usable(name: str, fault: Fault, backend: str, system: type[System]) ->
 
 
 def capabilities_for(plan: Plan, faults: Mapping[str, Fault]) -> frozenset[str]:
-    """Return what a plan asks of a backend."""
+    """Return the backend capabilities that a plan requires."""
     asked = [faults[entry.fault].with_parameters(entry).capabilities() for entry in plan.faults]
     asked += [("disks",) for entry in plan.faults if entry.when is not None and entry.when.on_disk]
     return frozenset().union(*asked)
 
 
 BY_ALL = ("hostile-clients", "upgrade")
-"""Faults that every system promises to survive, without saying so."""
+"""Faults that every system implicitly promises to survive."""
 
 
 def not_promised(system: type[System], faults: Collection[str]) -> str:
@@ -180,5 +175,5 @@ def not_promised(system: type[System], faults: Collection[str]) -> str:
 
 
 def parameters(fault: type[Any]) -> dict[str, Any]:
-    """Return the names and defaults of what a plan can set of a fault; None is "left to the fault"."""
+    """Return the names and defaults of a fault's parameters. None lets the fault choose."""
     return {each.name: each.default for each in fields(fault)} if is_dataclass(fault) else {}

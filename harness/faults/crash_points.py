@@ -1,9 +1,9 @@
-"""Faults that strike again and again at a server's crash points.
+"""Series of faults that strike repeatedly at a server's crash points.
 
-An entry of a plan whose trigger has `until` is a *series*. Its strikes are occurrences of their own, named
+A plan entry whose trigger has `until` is a *series*. Its strikes are separate occurrences, named
 `power-cut-1.1`, `power-cut-1.2` and so on. The next strike is armed as soon as clients are served again, so
-their number follows how fast the server restarts. Some strikes hit the recovery from the previous one, and
-some come at a blind time. The disk picks the points (`agent/disk/crash_points.py`).
+their number depends on how fast the server restarts. Some strikes hit the recovery from the previous one, and
+some are *blind*: they wait for no crash point. The disk picks the points (`agent/disk/crash_points.py`).
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ if TYPE_CHECKING:
     from .targets import Cluster
 
 POLL_INTERVAL = SECOND // 50
-"""How often a series looks whether clients are served again."""
+"""How often a series checks whether clients are served again."""
 RECOVERY_PERIOD = 3
-"""Of so many strikes, one hits the recovery from the one before."""
+"""One in this many strikes hits the recovery from the previous one."""
 BLIND_SHARE, AFTER_SHARE = 0.1, 0.25
-"""The shares of strikes that come at a blind time, and that come after their call."""
+"""The fractions of strikes that are blind, and that come after their call."""
 SHORTEST_SHARE = 0.04
 """A strike lasts between this share of the entry's `for` and all of it."""
 DOWN_SECONDS, FAILING_SECONDS = 0.1, 0.5
@@ -101,7 +101,7 @@ def at_one_point(entry: PlannedFault, triggered_by: Mapping[str, Any]) -> Planne
 
 
 class Series:
-    """Decides when the strikes of one entry are due, and what they are. Times are nanoseconds.
+    """Schedules and builds the strikes of one entry. Times are nanoseconds.
 
     `last` is the occurrence of the latest strike, which the nemesis sets.
     """
@@ -126,7 +126,7 @@ class Series:
         return 0 if self._wake is not None and self._recovery_is_due() else self._wake
 
     def close(self) -> None:
-        """Strike no more."""
+        """End the series."""
         self._wake = None
 
     @property
@@ -154,7 +154,7 @@ class Series:
         return None
 
     def _is_served(self, served: int) -> bool:
-        """Tell whether a few operations have succeeded since this was first asked after the last strike."""
+        """Return whether a few operations have succeeded since the first call after the last strike."""
         if self._served_goal is None:
             self._served_goal = served + self._random.randint(2, 8)
         return served >= self._served_goal

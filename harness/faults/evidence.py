@@ -1,8 +1,8 @@
-"""What shows that a fault takes effect, and that it has ended: judged from observations, never from intent.
+"""Decides from observations whether a fault took effect, and whether it has ended.
 
-A fault names links to probe and counters to read; the nemesis gathers the observations, and a
-judge, a pure function over all observations of one occurrence, says True (seen), False (refuted)
-or None (not decided yet: go on looking). Nothing here knows a clock or a backend.
+A fault names links to probe and counters to read, and the nemesis gathers the observations. A *judge* is a
+pure function over all observations of one occurrence. It returns True (confirmed), False (refuted) or None
+(undecided: keep observing). This module uses no clock or backend.
 """
 
 from __future__ import annotations
@@ -34,11 +34,13 @@ Link: TypeAlias = tuple[str, str]
 """A directed link: (source, destination)."""
 
 LEAST_WITHIN = 0.04
-"""Seconds that a probe must be given for its silence to mean anything: on a busy machine a sound link may
-need a good part of them."""
+"""The minimum probe timeout, in seconds, at which a lost probe counts as evidence.
+
+On a busy machine a healthy link may need much of this time.
+"""
 
 Stage: TypeAlias = Literal["begin", "on", "end", "off"]
-"""Actions that begin a fault, looks at it while it is on, actions that end it, looks afterwards."""
+"""In order: the starting actions, observations during the fault, the ending actions, later observations."""
 
 
 class Observation(NamedTuple):
@@ -58,7 +60,7 @@ Judge: TypeAlias = Callable[[Sequence[Observation]], bool | None]
 
 @dataclass(frozen=True)
 class Evidence:
-    """How to see one thing. `links` are candidates for probes, in order of preference.
+    """How to observe a fault's start or end. `links` are candidates for probes, in order of preference.
 
     Each probe is given `within` seconds. With `counters` the link counters are read as well.
     """
@@ -69,15 +71,15 @@ class Evidence:
     counters: bool = False
 
     def judged(self, observations: Sequence[Observation]) -> bool | None:
-        """Judge what was seen. A mistake in anyone's own judge is no evidence, and takes no run along."""
+        """Apply the judge. An exception in a custom judge counts as no evidence, and does not end the run."""
         try:
             return self.judge(observations)
-        except Exception:  # noqa: BLE001  as the docstring says
+        except Exception:  # noqa: BLE001  user code
             return None
 
 
 def actions_succeeded(stage: Stage) -> Judge:
-    """Return a judge that is content when every action of `stage` was reported without an error."""
+    """Return a judge that confirms when every action of `stage` succeeded."""
 
     def judge(observations: Sequence[Observation]) -> bool | None:
         errors = [observation.error for observation in observations if observation.stage == stage]
@@ -138,7 +140,7 @@ def processes_run(observations: Sequence[Observation]) -> bool | None:
 
 
 def links_silent(observations: Sequence[Observation]) -> bool | None:
-    """Judge a cut: no probe over a cut link arrived while it was on, though it had the time to."""
+    """Judge a cut: no probe over a cut link arrived during the fault, despite a sufficient timeout."""
     probes = _probes(observations, "on")
     if any(probe.outcome["arrived"] for probe in probes):
         return False
@@ -192,14 +194,14 @@ def counter_rose(name: str) -> Judge:
 def packets_hit(observations: Sequence[Observation]) -> bool:
     """Judge a fault of a server's links: it is refuted if it hit none of the server's own packets.
 
-    Probes show only that a rule works. Where no such packets are counted, there is nothing against it.
+    Probes show only that a rule works. If such packets are not counted, the fault is not refuted.
     """
     lifted = [each.outcome for each in observations if isinstance(each.action, ClearLinks)]
     return all(each.get(kind) != 0 for each in lifted for kind in ("server_packets", "client_packets"))
 
 
 def every(*judges: Judge) -> Judge:
-    """Return a judge that asks several: refuted by any, and content when all are."""
+    """Combine judges: refuted if any refutes, and confirmed if all confirm."""
 
     def judge(observations: Sequence[Observation]) -> bool | None:
         verdicts = [each(observations) for each in judges]
@@ -262,7 +264,7 @@ def records_spoiled(observations: Sequence[Observation]) -> bool | None:
 
 
 def answered(stage: Stage) -> Judge:
-    """Return a judge of requests to the cluster: each was answered with what was asked for."""
+    """Return a judge of requests to the cluster: each got the expected reply."""
 
     def judge(observations: Sequence[Observation]) -> bool | None:
         seen = [each for each in observations if each.stage == stage and isinstance(each.action, Ask)]
@@ -272,7 +274,7 @@ def answered(stage: Stage) -> Judge:
 
 
 def hostility_refused(observations: Sequence[Observation]) -> bool | None:
-    """Judge hostile clients by what they met with: nodes refused what could be refused."""
+    """Judge hostile clients: the nodes refused their attempts."""
     seen = [each for each in observations if each.stage == "end" and isinstance(each.action, Harass)]
     if not any(each.outcome.get("tried") for each in seen):
         return None
@@ -280,7 +282,7 @@ def hostility_refused(observations: Sequence[Observation]) -> bool | None:
 
 
 def action_to_json(action: Action | Ask) -> dict[str, Any]:
-    """Return an action as it stands in `faults.jsonl`, with the fields that say something."""
+    """Return an action's form in `faults.jsonl`, without empty fields."""
     name = type(action).__name__
     if isinstance(action, SetLinks):
         policies = set(action.links.values())
@@ -289,13 +291,13 @@ def action_to_json(action: Action | Ask) -> dict[str, Any]:
             "links": sorted(list(link) for link in action.links),
             "policies": [{k: v for k, v in asdict(policy).items() if v} for policy in policies],
         }
-    if isinstance(action, Harass):  # what they say follows from the seed
+    if isinstance(action, Harass):  # its messages follow from the seed
         return {"action": name, "node": action.node, "bodies": len(action.bodies)}
     return {"action": name} | {k: v for k, v in vars(action).items() if v not in (None, {}, 0)}
 
 
 def observation_to_json(observation: Observation) -> dict[str, Any]:
-    """Return an observation as it stands in `faults.jsonl`."""
+    """Return an observation's form in `faults.jsonl`."""
     line: dict[str, Any] = {"stage": observation.stage, **action_to_json(observation.action)}
     line["outcome"] = dict(observation.outcome)
     if observation.error is not None:
@@ -321,9 +323,10 @@ def _probes(observations: Sequence[Observation], stage: Stage) -> list[Observati
 
 
 def _delayed(observations: Sequence[Observation], stage: Stage, delay: float) -> list[bool]:
-    """Tell for each probe that arrived whether it took `delay` seconds, as far as it can be measured.
+    """Return, for each probe that arrived, whether it took `delay` seconds within the measurement error.
 
-    Its margin excuses at most half of the delay, or far from the controller every link would pass for slow.
+    The margin counts for at most half the delay. Otherwise every link far from the controller would look
+    slow.
     """
     arrivals = [probe.outcome for probe in _probes(observations, stage) if probe.outcome["arrived"]]
     return [each["seconds"] >= delay - min(each.get("margin", 0), delay / 2) for each in arrivals]

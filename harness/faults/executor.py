@@ -1,8 +1,8 @@
-"""Carries out what faults want done, where several of them may act on the same nodes.
+"""Executes the actions of faults, merging those of overlapping faults on the same node.
 
-A node that several faults hold comes back when the last of them ends, and what they set on its clock and its
-disk adds up (`node_state`). So an action of a fault may lead to another one, to none, or to one that is
-performed much later. Whoever asked for it hears once what was done in the end.
+A node that several faults hold comes back when the last of them ends, and their clock and disk settings add
+up (`node_state`). A fault's action may therefore be replaced, skipped or deferred. Its callback is called
+exactly once, with the action that was finally performed.
 """
 
 from __future__ import annotations
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
     from .node_state import Nodes
 
 ANSWER = 15 * SECOND
-"""How long what ends faults is still asked for at the end of a run."""
+"""How long requests that end faults are still retried at the end of a run."""
 
 Acted: TypeAlias = Callable[[Observation, int], None]
-"""Called with what became of an action, and the time."""
+"""Called with the outcome of an action, and the time."""
 
 
 class Executor:
@@ -44,13 +44,13 @@ class Executor:
         return min((each.wake for each in self._inquiries if each.wake is not None), default=None)
 
     def advance(self, now: int) -> None:
-        """Go on asking."""
+        """Retry pending requests."""
         for inquiry in tuple(self._inquiries):
             inquiry.advance(now)
         self._inquiries = [inquiry for inquiry in self._inquiries if not inquiry.over]
 
     def close(self, now: int) -> None:
-        """Ask no more for what would begin a fault, and for what ends one only some time longer."""
+        """Cancel requests that begin a fault, and set a deadline for those that end one."""
         if not self._closing:
             for inquiry in self._inquiries:
                 inquiry.until = now if inquiry.until is not None else now + ANSWER
@@ -59,9 +59,10 @@ class Executor:
     def act(
         self, fault: str, stage: Stage, action: Action | Ask, acted: Acted, now: int, *, until: int
     ) -> None:
-        """Do what a fault wants done.
+        """Execute one action of a fault.
 
-        What begins a fault and has to be asked for is given up at `until`; what ends one has to be done.
+        A request that begins a fault is abandoned at `until`. One that ends a fault is retried until it
+        succeeds.
         """
         done = _observing(stage, action, acted)
         if isinstance(action, Ask):
@@ -70,7 +71,7 @@ class Executor:
             self._inquiries.append(inquiry)
             inquiry.advance(now)
         elif isinstance(action, Restart | Resume):
-            # Another fault may hold the node still: then this one is over when that one is.
+            # If another fault still holds the node, this one ends together with that one.
             self._returning[action.node].append((stage, acted))
             back = self._nodes.let_go(action.node, fault)
             if back is not None:

@@ -1,4 +1,4 @@
-"""Finds a fault by name: among those that a system brings with it, or else in the registry."""
+"""Finds a fault by name, first among the system's own faults and then in the registry."""
 
 from __future__ import annotations
 

@@ -1,18 +1,17 @@
-"""Carries a fault plan out on a backend, and keeps what was seen of each fault.
+"""The nemesis: executes a fault plan on a backend, and records the evidence of each fault.
 
-Like the interpreter it is sans-IO: `advance`, `deliver` and `next_wake` are all the loop needs, and it
-never waits. Each planned fault goes through the phases of `occurrence.Phase`:
+Like the interpreter it is sans-IO: the loop calls `advance`, `deliver` and `next_wake`, and none of them
+blocks. Each planned fault goes through the phases of `occurrence.Phase`:
 
     waiting -> beginning -> on -> ending -> ended -> over          (at its time)
     waiting -> armed -> beginning -> ...                           (when its trigger fires)
 
-Three rules make it safe. What is about to be done stands in the journal before it is done. A fault whose
-beginning failed, in part or altogether, is ended like any other. And `end_all` ends everything,
-whatever state it is in, so that the cluster is whole when it has settled.
+Three rules make it safe. Every action is journaled before it is performed. A fault that failed to begin, in
+part or altogether, is ended like any other. `end_all` ends every fault in any phase, so the cluster is intact
+once the nemesis has settled.
 
-Evidence is gathered while a fault is on and after it was ended (`observation.Watch`). Whether it took effect
-is judged once more at the very end, since some of it shows only then: a killed process proves it by its
-new pid.
+Evidence is gathered during a fault and after its end (`observation.Watch`). Whether it took effect is judged
+once more at the very end, since some evidence appears only then, such as the new pid of a killed process.
 """
 
 from __future__ import annotations
@@ -74,13 +73,13 @@ NEVER = 1 << 63
 class Nemesis:
     """Runs one plan.
 
-    `faults` maps the names that the plan uses to faults. `journal` appends a line to `faults.jsonl`,
-    `record(f, value, now)` one to the history. `clock_bound` is the drift that the system tolerates, as
-    a share. `served` counts the operations that have succeeded, by which series of strikes are paced. Times
-    are nanoseconds since the run began.
+    `faults` maps the plan's names to faults. `journal` appends a line to `faults.jsonl`, and `record(f,
+    value, now)` appends one to the history. `clock_bound` is the drift that the system tolerates, as a
+    fraction. `served` counts successful operations, and paces series of strikes. Times are nanoseconds since
+    the run began.
 
-    It is polled at each of the thousands of events of a simulated run and has something to do at a few
-    dozen of them, so `next_wake` and `settled` are worked out when its state changes (`_refresh`).
+    A simulated run polls the nemesis thousands of times, but it has work only a few dozen times. So
+    `next_wake` and `settled` are cached, and recomputed when its state changes (`_refresh`).
     """
 
     def __init__(
@@ -123,7 +122,7 @@ class Nemesis:
         self._occurrences[entry.id] = Occurrence(entry, fault, round(entry.instant * SECOND), series=series)
         return self._occurrences[entry.id]
 
-    # What the loop and the live line ask.
+    # Queries from the loop and the progress line.
 
     @property
     def active(self) -> list[str]:
@@ -132,11 +131,11 @@ class Nemesis:
 
     @property
     def records(self) -> list[FaultRecord]:
-        """What became of each planned fault, in the order of the plan; then the strikes of its series."""
+        """The record of each planned fault in plan order, followed by the strikes of series."""
         return [each.record() for each in self._occurrences.values()]
 
     def next_wake(self) -> int | None:
-        """Return when `advance` has something to do; None if only an event can give it something."""
+        """Return when `advance` next has work, or None if it is only waiting for events."""
         return None if self._wake == NEVER else self._wake
 
     def _refresh(self) -> None:
@@ -147,10 +146,10 @@ class Nemesis:
         self._wake = min((wake for wake in wakes if wake is not None), default=NEVER)
         self.settled = self._performer.idle and all(each.phase in IDLE for each in self._occurrences.values())
 
-    # What the loop tells.
+    # Input from the loop.
 
     def advance(self, now: int) -> None:
-        """Do whatever is due: begin, arm, end, look, ask."""
+        """Do whatever is due: begin, arm or end faults, observe them, and retry requests."""
         if now < self._wake:
             return
         self._performer.advance(now)
@@ -171,7 +170,7 @@ class Nemesis:
         self._refresh()
 
     def deliver(self, event: BackendEvent, now: int) -> None:
-        """Take in what the backend reported; events of clients mean nothing here."""
+        """Handle a backend event. Client events are ignored."""
         if isinstance(event, NodeNoted):
             self._nodes.noted(event)
             return
@@ -197,7 +196,7 @@ class Nemesis:
             each.lasting |= node in each.damaged
 
     def end_all(self, now: int) -> None:
-        """End every fault and begin no more. Idempotent; the cluster is whole once `settled`."""
+        """End every fault and begin no more. Idempotent; the cluster is intact once `settled`."""
         self._executor.close(now)
         self._closing = True
         for series in self._series:
@@ -263,7 +262,7 @@ class Nemesis:
             self._submit(Release(node), now)
 
     def _fired(self, event: Triggered, now: int) -> None:
-        """Let the first node that fits set its fault off; any other one goes on at once."""
+        """Begin the fault for the first matching node. Any other node is released at once."""
         self._nodes.stopped(event.node)
         each = self._occurrences.get(event.trigger)
         if each is None or each.phase is not Phase.ARMED or each.entry.when is None:
@@ -305,7 +304,7 @@ class Nemesis:
                 return
             self._abandon(each, f"It could not begin: {error}.", now)
             return
-        except Exception as error:  # noqa: BLE001  anyone's fault: a mistake in it must not take the run along
+        except Exception as error:  # noqa: BLE001  an error in a custom fault must not end the run
             self._abandon(each, f"It could not begin: {type(error).__name__}: {error}.", now)
             return
         each.injection, each.phase = injection, Phase.BEGINNING
@@ -314,7 +313,7 @@ class Nemesis:
         self._carry_out(each, "begin", injection.begin, now)
 
     def _on(self, each: Occurrence, now: int) -> None:
-        """It is wholly on: let a node that was stopped go on into it, and look for evidence."""
+        """Handle a fully injected fault: release the node stopped at its trigger, and start observing."""
         assert each.injection is not None
         each.phase, each.began = Phase.ON, now
         each.due = now if self._closing else max(now, each.ends(now))
@@ -370,7 +369,7 @@ class Nemesis:
     # Acting.
 
     def _carry_out(self, each: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int) -> None:
-        """Do what a fault wants done; `_acted` hears of each action once."""
+        """Execute a fault's actions. `_acted` is called once for each."""
         each.pending = len(actions)
         for action in actions:
             self._executor.act(
@@ -380,7 +379,7 @@ class Nemesis:
             self._next(each, stage, now)
 
     def _acted(self, each: Occurrence, seen: Observation, now: int) -> None:
-        """Take in what became of an action, and go on to the next phase after the last one."""
+        """Record an action's outcome, and enter the next phase after the last one."""
         if isinstance(seen.action, Kill | PowerCut):
             # Notes may have come between the order and the death.
             self._nodes.forget(seen.action.node)
@@ -394,7 +393,7 @@ class Nemesis:
         (self._on if stage == "begin" else self._off)(each, now)
 
     def _submit(self, action: Action, now: int) -> None:
-        """Perform what needs no outcome: a node that dies meanwhile is none the worse."""
+        """Perform an action whose outcome is not needed. It is harmless if the node dies meanwhile."""
         self._performer.submit(action, lambda _outcome, _error, _now: None, now)
 
     # Helpers.

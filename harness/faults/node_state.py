@@ -1,18 +1,18 @@
-"""What the nemesis knows of the nodes: who runs, who leads, and how clocks and disks are set.
+"""The nemesis's view of the nodes: process state, leadership, and clock and disk settings.
 
-*Down and paused.* A fault holds a node down (kill, power cut) or paused, and it comes back when the last
-fault that holds it ends. Down is stronger: a fault that pauses a node which is down only prolongs its
-absence, and a paused node that is killed is down until both have ended. Between the order to restart a node
-and its being ready it is "returning": it may be killed again, and must be, if another fault takes hold of it
-then, because the restart is on its way.
+*Down and paused.* A fault holds a node down (kill, power cut) or paused, and the node comes back when the
+last fault that holds it ends. Down is stronger: pausing a node that is down only prolongs its absence, and a
+paused node that is killed is down until both faults have ended. Between the restart order and being ready, a
+node is "returning". If another fault takes hold of it then, it must be killed again, because the restart is
+in flight.
 
-*Clocks and disks.* Several faults on one node add up, as policies on links do. Rates multiply, offsets
-and delays add, and a disk loses syncs while any fault has it do so. A fault that is over sets its share back
-to what changes nothing, and the shares of the others stay.
+*Clocks and disks.* Several faults on one node add up, as policies on links do. Rates multiply, offsets and
+delays add, and a disk loses syncs while any fault requires it. A fault that ends resets its own share to
+neutral values, and the other shares stay.
 
-*Leaders.* A node's newest note of a leader's kind says whether it leads its group, and of several claimants
-the highest rank wins (a term, say): a leader that was cut off still claims, and so does one that is
-stopped. A life's notes end with it. A node that is down or paused leads nobody, whatever it last said.
+*Leaders.* A node's newest note of a leader kind states whether it leads its group. Among several claimants
+the highest rank (such as a term) wins, since a partitioned or stopped leader still claims to lead. Notes
+expire with their incarnation. A node that is down or paused never counts as leader.
 """
 
 from __future__ import annotations
@@ -39,14 +39,14 @@ class _Node:
     """One node. `clocks` and `disks` hold the share of each fault in its settings."""
 
     group: tuple[str, str]
-    """Its role and group: those among whom one leads."""
+    """Its role and group, within which one node leads."""
     incarnation: Incarnation = "up"
     held_by: set[str] = field(default_factory=set)
     stops: int = 0
-    """At how many triggers it stands."""
+    """The number of triggers at which it is stopped."""
     changes: int = 0
     notes: dict[str, tuple[int, Mapping[str, Any]]] = field(default_factory=dict)
-    """Its newest note of each kind that tells of leaders, with its number among all of them."""
+    """Its newest note of each leader kind, with a sequence number over all nodes."""
     clocks: dict[str, SetClock] = field(default_factory=dict)
     disks: dict[str, SetDisk] = field(default_factory=dict)
 
@@ -65,7 +65,7 @@ class Nodes:
         self._told = {leader.kind for leader in leaders.values()}
         self._count = 0
 
-    # What is known.
+    # Queries.
 
     @property
     def down(self) -> frozenset[str]:
@@ -87,11 +87,11 @@ class Nodes:
         return frozenset(name for name, node in self._nodes.items() if node.incarnation != "up" or node.stops)
 
     def changes(self, node: str) -> int:
-        """Count the changes of a node's state: an observation over which it moved proves nothing."""
+        """Count the changes of a node's state. An observation that spans a change proves nothing."""
         return self._nodes[node].changes
 
     def leading(self) -> dict[str, tuple[str, ...]]:
-        """Return who leads, by the kind of leader, one a group."""
+        """Return the leaders by kind, one per group."""
         return {name: self._leading(leader) for name, leader in self._leaders.items()}
 
     def _leading(self, leader: Leader) -> tuple[str, ...]:
@@ -104,16 +104,16 @@ class Nodes:
         return tuple(claims[group][2] for group in sorted(claims))
 
     def askable(self, kind: str) -> list[str]:
-        """Return the nodes that run, those first that lead."""
+        """Return the running nodes, leaders first."""
         silent, leading = self.silent, self.leading().get(kind, ())
         return sorted(
             (name for name in self._nodes if name not in silent), key=lambda name: name not in leading
         )
 
-    # What faults do.
+    # Changes made by faults.
 
     def hold(self, fault: str, action: Kill | PowerCut | Pause) -> bool:
-        """Let a fault take hold of a node; tell whether the action has to be performed."""
+        """Register a fault's hold on a node; return whether the action has to be performed."""
         node = self._nodes[action.node]
         node.held_by.add(fault)
         if node.incarnation == "down":
@@ -127,7 +127,7 @@ class Nodes:
         return True
 
     def let_go(self, name: str, fault: str) -> Restart | Resume | None:
-        """Let a fault let go of a node; return what brings it back, None if another one holds it."""
+        """Release a fault's hold; return the action that revives the node, or None if it is still held."""
         node = self._nodes[name]
         node.held_by.discard(fault)
         if node.held_by:
@@ -140,7 +140,7 @@ class Nodes:
         return Resume(name)
 
     def set(self, fault: str, action: SetClock | SetDisk) -> SetClock | SetDisk:
-        """Let an action be the share of a fault; return what sets the sum of all shares."""
+        """Record an action as a fault's share; return the action that sets the sum of all shares."""
         node = self._nodes[action.node]
         if isinstance(action, SetClock):
             node.clocks[fault] = action
@@ -157,43 +157,43 @@ class Nodes:
             any(each.full for each in disks),
         )
 
-    # What is heard of them.
+    # Events from the nodes.
 
     def returned(self, name: str) -> None:
-        """The restart or resumption that was under way is complete."""
+        """Record that a restart or resume has completed."""
         if self._nodes[name].incarnation in ("returning", "resuming"):
             self._nodes[name].become("up")
 
     def came_up(self, name: str) -> None:
-        """It was started by something else than a fault's end, such as the end of a crash between effects."""
+        """Record a start that no fault ordered, such as the restart after a crash point."""
         node = self._nodes[name]
         if node.incarnation == "down" and not node.held_by:
             node.become("up")
 
     def failed(self, name: str) -> None:
-        """Its process ended by itself, or would not start."""
+        """Record that a node exited by itself, or failed to start."""
         self._nodes[name].become("down")
         self.forget(name)
 
     def forget(self, name: str) -> None:
-        """Its process ended, and with it what it said and at what triggers it stood."""
+        """Discard the notes and trigger stops of a node whose process ended."""
         node = self._nodes[name]
         node.notes.clear()
         node.stops = 0
 
     def noted(self, event: NodeNoted) -> None:
-        """Take in a note; kinds that tell of no leader are passed over."""
+        """Record a note, if it is of a leader kind."""
         if event.kind in self._told:
             self._count += 1
             self._nodes[event.node].notes[event.kind] = (self._count, event.fields)
 
     def stopped(self, name: str) -> None:
-        """It stopped at a trigger."""
+        """Record that a node stopped at a trigger."""
         self._nodes[name].stops += 1
         self._nodes[name].changes += 1
 
     def goes_on(self, name: str) -> bool:
-        """Let it go on from a trigger; tell whether it stood at one: a process that was killed does not."""
+        """Release a node from a trigger; return whether it was stopped at one. A killed node is not."""
         node = self._nodes[name]
         stood = node.stops > 0
         node.stops -= stood

@@ -1,4 +1,4 @@
-"""Looks for evidence of one fault until its judge decides or time is up."""
+"""Gathers evidence of one fault until its judge decides or time is up."""
 
 from __future__ import annotations
 
@@ -19,18 +19,18 @@ if TYPE_CHECKING:
     from .occurrence import Occurrence
 
 INTERVAL = SECOND // 10
-"""From one round of looks to the next."""
+"""The time between two rounds of observations."""
 
 SAMPLE = 6
-"""Probes a round."""
+"""Probes per round."""
 
 
 class Sight(NamedTuple):
-    """What of the cluster can be probed at the moment.
+    """The part of the cluster that can be probed at the moment.
 
-    `links` filters candidates, best first. `state` maps a link to a value that changes when anything
-    happens to its ends: a probe over a change is dropped. `others` tells whether other faults, which may
-    hide the links, are under way.
+    `links` filters candidates, best first. `state` maps a link to a value that changes when anything happens
+    to its ends; a probe that spans a change is discarded. `others` reports whether other faults, which may
+    mask the links, are active.
     """
 
     links: Callable[[Sequence[Link]], Sequence[Link]]
@@ -39,9 +39,9 @@ class Sight(NamedTuple):
 
 
 def sight_over(nodes: Nodes, others: Callable[[], Sequence[Occurrence]], *, ended: bool) -> Sight:
-    """Return what one fault may probe, with `others` under way.
+    """Return what one fault may probe while `others` are active.
 
-    Once it has ended, a link that others disturb says nothing of it.
+    After the fault has ended, links that other faults disturb give no evidence about it.
     """
 
     def disturbed(link: Link) -> bool:
@@ -93,12 +93,12 @@ class Watch:
         return None if self.decided or self._outstanding else self._next
 
     def stop(self) -> None:
-        """Look no further: what is still under way comes too late to be evidence."""
+        """Stop observing. Outcomes that are still pending are too late to count."""
         self.verdict = self._evidence.judged(self._observations)
         self.decided = True
 
     def advance(self, now: int) -> None:
-        """Judge what there is, and look again if that does not decide it."""
+        """Judge the observations so far, and observe again if they are inconclusive."""
         if self.decided or self._outstanding or now < self._next:
             return
         verdict = self._evidence.judged(self._observations)

@@ -1,4 +1,4 @@
-"""One planned fault on its way from waiting to over, and the record of what became of it."""
+"""The state of one planned fault during a run, and its final record."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ if TYPE_CHECKING:
 
 
 class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):
-    """One planned fault after the run. Times are nanoseconds since the run began, None = never.
+    """One planned fault after the run. Times are nanoseconds since the run began; None means never.
 
-    `began` and `ended` bound the time in which it was wholly on; `cleared` is when everything it did was
-    undone. While it was on the nodes in `silent` didn't run as they should, and the links in `impaired`
-    lost, held or slowed messages; those in `strained` delivered some, or late. `took_effect` and
-    `has_ended` are what was observed, None where nothing could be. `evidence` holds the observations,
-    `triggered_by` the node and the effect that set a triggered fault off, with `where` at a crash point.
-    `series` is the id of the plan's entry if this is one of its repeated strikes.
+    `began` and `ended` bound the time in which it was fully active; `cleared` is when all its changes were
+    undone. While it was active, the nodes in `silent` didn't run normally, and the links in `impaired` lost,
+    held or slowed messages; those in `strained` still delivered some, or late. `took_effect` and `has_ended`
+    are the observed results, or None if unobservable. `evidence` holds the observations. `triggered_by` has
+    the node and effect that fired its trigger, with `where` for a crash point. `series` is the id of the plan
+    entry if this is one of its repeated strikes.
     """
 
     id: str
@@ -51,7 +51,7 @@ class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Phase(Enum):
-    """Where it stands. Once ended, everything it did is undone, and only the evidence of that is missing."""
+    """The phase of a fault. In `ENDED` its changes are undone, but that is not yet confirmed."""
 
     WAITING = "waiting"
     ARMED = "armed"
@@ -71,7 +71,7 @@ IDLE = (Phase.WAITING, Phase.ARMED, Phase.OVER)
 
 @dataclass
 class Occurrence:
-    """One entry of the plan. `wake` is when it next has to be looked at, `due` when it has to end."""
+    """One entry of the plan. `wake` is when it next needs attention, and `due` when it has to end."""
 
     entry: PlannedFault
     fault: Fault
@@ -115,7 +115,7 @@ class Occurrence:
         return round(self.entry.lasts * SECOND)
 
     def ends(self, now: int) -> int:
-        """Return when it is planned to end; a triggered one, which begins now, as much later as it lasts."""
+        """Return its planned end. A triggered fault begins now, so it ends `lasts` from now."""
         return (now if self.entry.at is None else round(self.entry.at * SECOND)) + self.lasts
 
     @property
@@ -125,7 +125,7 @@ class Occurrence:
 
     @property
     def links(self) -> frozenset[Link]:
-        """The links on which it lays a policy."""
+        """The links to which it applies a policy."""
         begin = self.injection.begin if self.injection is not None else ()
         return frozenset(link for action in begin if isinstance(action, SetLinks) for link in action.links)
 
@@ -141,7 +141,7 @@ class Occurrence:
         return min((time for time in times if time is not None), default=None)
 
     def record(self) -> FaultRecord:
-        """Return what became of it so far; of repeated looks at one thing the last one counts."""
+        """Return its record so far. Of repeated observations of one thing, the last one counts."""
         last = {repr((each.stage, each.action)): each for each in self.observations}
         return FaultRecord(
             id=self.entry.id,
@@ -162,7 +162,7 @@ class Occurrence:
 
 
 def disturbance(injection: Injection | None) -> dict[str, Any]:
-    """Return what a fault takes from the system, by its actions: `silent`, `impaired`, `strained`."""
+    """Derive the `silent`, `impaired` and `strained` sets from a fault's actions."""
     if injection is None:
         return {}
     silent = dict.fromkeys(injection.lost)

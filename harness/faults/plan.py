@@ -1,4 +1,4 @@
-"""A fault plan: what breaks, whom it hits, when and for how long. Plain data, one JSON file.
+"""Fault plans: the faults of a run with their targets, times and durations, stored as one JSON file.
 
     {"version": 2, "seed": 7, "duration": 20.0, "recovery": 3.0,
      "faults": [
@@ -7,10 +7,10 @@
        {"id": "power-cut-1", "fault": "power-cut", "when": {"effect": "send vote", "where": {"granted": true},
         "node": "any", "skip": 0, "after": 1.0}, "for": 0.5, "target": "triggered", "parameters": {}}]}
 
-A fault begins `at` seconds into the run, or `when` a node has done something (watched for from `after`
-seconds on), and lasts `for` seconds. What a node does is named as in `systems/outbox.py`: `send vote`,
-`answer write`, `persist commit`. The node stops right behind it, so a power cut then hits a window one
-message wide. `target` is null for the fault's own choice, or what `targets.py` lists.
+A fault begins `at` seconds into the run, or `when` a node performs an effect (watched for from `after`
+seconds on), and lasts `for` seconds. Effects are named as in `systems/outbox.py`: `send vote`, `answer
+write`, `persist commit`. The node stops right after the effect, so a power cut can hit a window one message
+wide. `target` is one of the forms in `targets.py`, or null to let the fault choose.
 
 A server's triggers wait for calls on its disk instead, such as `fsync wal/*.log` (`crash_points.py`).
 
@@ -120,11 +120,10 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 def read_plan(path: Path, system: str = "") -> Plan:
-    """Read a plan file, of any version. One of version 1 may name notes that only its `system` had.
+    """Read a plan file of any version. Version 1 may name notes that are specific to its `system`.
 
     Raises:
-        UsageError: the file can't be read, is not JSON, or breaks the format; the sentence names
-            the file and the field.
+        UsageError: the file is unreadable or invalid. The message names the file and the field.
     """
     document = load_json(path, "The fault plan")
     check_values(document, f"The fault plan {path}")
@@ -132,11 +131,7 @@ def read_plan(path: Path, system: str = "") -> Plan:
 
 
 def validate_plan(plan: Plan, faults: Mapping[str, Fault], cluster: Cluster) -> None:
-    """Check that a plan can be carried out on this cluster.
-
-    Raises:
-        UsageError: an entry asks for what there is not; the sentence names it.
-    """
+    """Raise `UsageError`, naming the entry, unless the plan can run on this cluster."""
     for entry in plan.faults:
         fault = faults.get(entry.fault)
         if fault is None:

@@ -1,17 +1,17 @@
-"""Random fault plans from a seed, shaped so that they can show something.
+"""Generates random fault plans from a seed, with timing that lets availability and recovery be tested.
 
-A plan is a row of slots with quiet gaps between them. A slot holds one fault, or two that overlap:
+A plan is a sequence of slots with quiet gaps between them. A slot holds one fault, or two that overlap:
 
     quiet | AAAAAA | gap | BBBBBBBB     | gap | DDDDD | ... recovery
                              CCCCCCCC
 
-A system claims to serve again within `recovery` seconds of each change. So a window or gap is *long*
-when it leaves room for that claim and some more: only then can the claim be tested. Each fault is
-placed at least twice, in rounds, so that its two occurrences lie apart. If not everything can be long,
-the first window of each fault is made long first, then the gaps, then the other windows, and what time is
-left is spread at random. While availability is to be claimed, the faults of a slot together take no more
-nodes than the system can spare; a later occurrence may be wild and take a majority. Occurrences take turns
-over the roles of the system, so that each of them is hit.
+A system claims to serve again within `recovery` seconds of each change. A window or gap is *long* if it
+exceeds that time by some slack; only then can the claim be tested. Each fault is placed at least twice, in
+rounds, so that its occurrences lie apart. If not everything can be long, the first window of each fault is
+made long first, then the gaps, then the other windows, and the remaining time is spread at random. While
+availability is expected, the faults of a slot together take no more nodes than the system can spare; a later
+occurrence may be *wild* and take a majority. Occurrences rotate through the system's roles, so that each is
+hit.
 """
 
 from __future__ import annotations
@@ -43,19 +43,19 @@ SHORT_WINDOW, SHORT_GAP = 1.0, 0.6
 """The shortest window and gap that are drawn, in seconds."""
 
 SLACK_WINDOW, SLACK_GAP = 0.5, 1.0
-"""What a long window and gap have beyond the recovery claim; a node takes a while to start."""
+"""Seconds by which a long window and gap exceed the recovery claim; a node takes a while to start."""
 
 STAGGER = 0.6
 """How much later the second fault of a slot begins and ends: by then the first was seen to take effect."""
 
 WILD = 0.3
-"""How often an occurrence after the first may take more nodes than the system can spare."""
+"""The probability that an occurrence after the first may take more nodes than the system can spare."""
 
 MOST_LOSSES = 1_000
-"""Combinations of lost nodes that a system is asked about, for each number of them."""
+"""The maximum number of sets of lost nodes, per set size, for which `serves` is called."""
 
 MOST = 400
-"""More occurrences than this are not drawn, however long the run."""
+"""The maximum number of occurrences in a plan."""
 
 
 class _Planned(NamedTuple):
@@ -68,7 +68,7 @@ class _Planned(NamedTuple):
 
 @dataclass
 class _Slot:
-    """One or two faults. `window` is for how long all of them are on."""
+    """One or two faults. `window` is the time for which all of them are active."""
 
     members: tuple[_Planned, ...]
     window: float = SHORT_WINDOW
@@ -131,7 +131,7 @@ def draw_plan(
 
 
 def rooms_of(cluster: Cluster, serves: Callable[[Up], bool], clock_bound: float) -> list[Room]:
-    """Return what there is room for, role by role."""
+    """Return the `Room` of each role."""
     roles = dict.fromkeys(each.role for each in cluster.members)
     rooms = []
     for role in roles:
@@ -205,12 +205,12 @@ def _pair(order: Sequence[_Planned], pairs: int) -> list[tuple[_Planned, ...]]:
 
 
 def _total(slots: Sequence[_Slot]) -> float:
-    """Return the seconds that the slots take; the recovery phase is the last one's gap."""
+    """Return the total seconds of the slots. The recovery phase serves as the last slot's gap."""
     return QUIET_START + sum(slot.length + slot.gap for slot in slots) - slots[-1].gap
 
 
 def _lengthen(slots: list[_Slot], duration: float, window: float, gap: float) -> bool:
-    """Make windows and gaps long while they fit, in order of importance; tell whether all did."""
+    """Make windows and gaps long while they fit, in order of importance; return whether all did."""
     first = [slot for slot in slots if any(member.turn == 0 for member in slot.members)]
     wishes = [
         *((slot, "window", window) for slot in first),
@@ -228,7 +228,7 @@ def _lengthen(slots: list[_Slot], duration: float, window: float, gap: float) ->
 
 
 def _spread(slots: Sequence[_Slot], seconds: float, random: Random) -> float:
-    """Give the time that is left to windows and gaps at random; return what comes before the first."""
+    """Distribute the remaining time randomly over windows and gaps; return the extra time at the start."""
     shares = [random.random() for _ in range(2 * len(slots) + 1)]
     unit = max(0.0, seconds) / sum(shares)
     for number, slot in enumerate(slots):
@@ -244,7 +244,7 @@ def _fill(slot: _Slot, start: float, random: Random, room: Room) -> list[Planned
     if len(slot.members) == 2:
         one = random.randint(1, room.spare - 1)
         shares = [one, room.spare - one]
-    # A fault that stops nodes goes wild only alone: under it, its neighbour could not be observed.
+    # A fault that stops nodes may be wild only when alone, since it would hide its neighbour's effect.
     tame = len(slot.members) > 1
     wild = [
         member.turn > 0 and random.random() < WILD and not (tame and member.fault.stops_nodes)
@@ -252,7 +252,7 @@ def _fill(slot: _Slot, start: float, random: Random, room: Room) -> list[Planned
     ]
     entries = []
     for number, member in enumerate(slot.members):
-        # A later wild neighbour would leave the first without its claim; one a slot is enough.
+        # At most one wild fault per slot: a later wild neighbour would void the first one's claim.
         free = wild[number] and not any(wild[:number])
         share = len(room.nodes) if free else max(1, shares[number])
         drawn = member.fault.draw(random, room._replace(spare=share, turn=member.turn, wild=free))

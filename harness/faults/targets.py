@@ -1,11 +1,11 @@
-"""Whom a fault hits: the words of a plan, resolved against the cluster as it is.
+"""Parses the targets of faults, and resolves them against the current state of the cluster.
 
 "one", "minority", "majority", "all"            of all members
 "one of participant", "majority of shard2"      of a role, or of a group
 "participant", "participant2"                   one of that role; that member
-"leader", "leader of shard2"                    who leads (`System.leaders`), by the nodes' notes
+"leader", "leader of shard2"                    the leader (`System.leaders`), by the nodes' notes
 "triggered"                                     the node at which the trigger fired
-"others"                                        everyone but that node, or but the leader
+"others"                                        all nodes but that one, or all but the leader
 ["n1", "n3"]                                    these members
 """
 
@@ -30,7 +30,7 @@ TRIGGERED, OTHERS = "triggered", "others"
 
 
 class UnresolvedTargetError(Exception):
-    """Nobody leads at the moment; the nemesis waits for somebody who does, within bounds."""
+    """There is no leader at the moment. The nemesis retries for a limited time."""
 
 
 def minority(size: int) -> int:
@@ -44,7 +44,7 @@ def majority(size: int) -> int:
 
 
 class MessageSamples(NamedTuple):
-    """What is said in a system, by example: by its clients, by its members and by its administrators."""
+    """Sample messages of a system's clients, members and administrators."""
 
     requests: tuple[Mapping[str, Any], ...] = ()
     messages: tuple[Mapping[str, Any], ...] = ()
@@ -53,9 +53,9 @@ class MessageSamples(NamedTuple):
 
 @dataclass(frozen=True)
 class Cluster:
-    """Who can be aimed at: the members, and the kinds of leaders that the system has.
+    """The possible targets: the members, and the system's kinds of leaders.
 
-    `message_samples` returns what is said there, which takes a while to find out.
+    `message_samples` is a function because the samples are slow to compute.
     """
 
     members: tuple[Member, ...]
@@ -79,7 +79,7 @@ class Cluster:
 
 
 class Aim(NamedTuple):
-    """A target that is a word: how many, of which members; or the leader of a `kind` among them."""
+    """A parsed target: a quantity of some members, or the leader of a `kind` among them."""
 
     quantity: str
     names: tuple[str, ...]
@@ -87,7 +87,7 @@ class Aim(NamedTuple):
 
 
 def read_aim(word: str, cluster: Cluster) -> Aim | None:
-    """Return what a word aims at, or None if it names nothing that there is."""
+    """Parse a target string; return None if it names nothing in the cluster."""
     first, _, rest = word.partition(" of ")
     sets = cluster.sets
     if first in cluster.leaders and (not rest or rest in sets):
@@ -108,11 +108,7 @@ def watched(when: Trigger, cluster: Cluster) -> tuple[str, ...]:
 
 
 def check_target(entry: PlannedFault, cluster: Cluster) -> None:
-    """Check that a target can be resolved at all on this cluster.
-
-    Raises:
-        UsageError: it names nobody, or makes no sense here.
-    """
+    """Raise `UsageError` if a target matches no node, or is invalid for this entry and cluster."""
     target = entry.target
     if isinstance(target, tuple):
         _check_listed(entry, target, cluster.nodes)
@@ -182,7 +178,7 @@ def resolve(entry: PlannedFault, view: ClusterView, random: Random, *, default: 
     """Return the nodes that a checked target means now; null means a choice of `default` nodes.
 
     Raises:
-        UnresolvedTargetError: nobody leads whom it aims at.
+        UnresolvedTargetError: the target is a leader, and there is none at the moment.
     """
     target = entry.target
     if isinstance(target, tuple):
@@ -206,10 +202,10 @@ def resolve(entry: PlannedFault, view: ClusterView, random: Random, *, default: 
 def leader(
     view: ClusterView, random: Random, kind: str | None = None, among: Collection[str] | None = None
 ) -> str:
-    """Return who leads; of several groups' leaders a seeded one.
+    """Return the leader, chosen at random if several groups have one.
 
     Raises:
-        UnresolvedTargetError: nobody does.
+        UnresolvedTargetError: there is no leader.
     """
     kind = kind or next(iter(view.cluster.leaders), "leader")
     found = [node for node in view.leading.get(kind, ()) if among is None or node in among]
@@ -219,7 +215,7 @@ def leader(
 
 
 def draw_target(random: Random, room: Room) -> str:
-    """Draw a target among the nodes whose turn it is: all where no service is expected, else a minority."""
+    """Draw a target among `room.nodes`: all if no service is expected, or else a minority."""
     size = len(room.nodes)
     if room.wild or minority(size) == 0:
         return room.target("all" if room.wild or size == 1 else "one")
@@ -231,7 +227,7 @@ def draw_target(random: Random, room: Room) -> str:
 def choose(
     view: ClusterView, random: Random, count: int, among: Sequence[str] | None = None
 ) -> tuple[str, ...]:
-    """Choose nodes at random, those first that no fault under way touches, then those that run."""
+    """Choose nodes at random, preferring those that no active fault affects, and then running ones."""
     order = random.sample(among or view.nodes, len(among or view.nodes))
     order.sort(key=lambda node: (node in view.down, node in view.paused, node in view.hit))
     return tuple(sorted(order[:count], key=view.nodes.index))

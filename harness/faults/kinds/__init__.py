@@ -1,1 +1,1 @@
-"""The faults that there are, one subject a module."""
+"""The built-in faults, one module per subject."""

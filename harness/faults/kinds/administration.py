@@ -1,4 +1,4 @@
-"""Faults that an adapter of servers brings with it: its maintenance tasks, and membership changes."""
+"""Faults that a server adapter defines: maintenance tasks and membership changes."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""Clocks that go wrong: too fast, too slow, ahead or behind.
+"""Clock faults: drift, skew and jumps.
 
-A node has two clocks: a steady one for time-outs and a wall clock. Both drift with the rate; a step moves
-the wall clock alone. Members with the setting `true_clock` follow a reference of their own, such as a
-receiver of satellites' time, so no fault aims at them.
+A node has a monotonic clock for timeouts, and a wall clock. Both drift with the rate; a step moves only the
+wall clock. Members with the setting `true_clock` follow their own reference, such as a GPS receiver, so clock
+faults never target them.
 """
 
 from __future__ import annotations
@@ -29,30 +29,30 @@ if TYPE_CHECKING:
 
 SLOWEST = -0.9
 Drift = Annotated[float, Meta(ge=SLOWEST, le=9)]
-"""A share, from ten times slower to ten times faster."""
+"""A fraction, from ten times slower to ten times faster."""
 
 Offset = Annotated[float, Meta(ge=-1e9, le=1e9)]
 """How far off a wall clock is, in seconds: some thirty years at most."""
 
 JUMP_MAGNITUDES = ((1, 4.3), (-3, 1))
 SKEW_MAGNITUDES = ((0, 1), (-3, 1))
-"""Ranges of drawn offsets, as powers of ten of seconds, by turn. So each run has a large one."""
+"""Ranges of drawn offsets, as powers of ten of seconds. They alternate, so each run has a large offset."""
 
 MIN_STEP_SECONDS = 0.125
-"""NTP never steps a clock by less (RFC 5905, STEPT). A real server that survives less has shown nothing."""
+"""NTP never steps a clock by less (RFC 5905, STEPT), so smaller steps prove nothing about a real server."""
 
 
 class _ClockFault(Fault):
-    """What both have in common: clocks are set, and set right at the end."""
+    """The base of clock faults: sets clocks, and resets them at the end."""
 
     asks = ("clocks",)
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
-        """Check that the target has a clock that can go wrong."""
+        """Check that the target includes a node without `true_clock`."""
         check_target(entry, _fallible(cluster))
 
     def _target(self, random: Random, room: Room) -> Target:
-        """Draw a target, another role's if all clocks are true in the one whose turn it is."""
+        """Draw a target. Use another role if all members of the current one have `true_clock`."""
         free = _fallible(room.cluster).nodes
         if set(room.nodes).issubset(free):
             return draw_target(random, room)
@@ -108,7 +108,7 @@ class ClockSkew(_ClockFault):
         return Draw(target, parameters)
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
-        """Check that it does anything."""
+        """Reject parameters that have no effect."""
         super().check(entry, cluster)
         if self._skew == (0, 0):
             raise UsageError(f"{entry.id}: `drift` or `offset` must be other than 0, or no clock is skewed.")
@@ -136,7 +136,7 @@ class ClockJump(_ClockFault):
         return Draw(target, {"by": _drawn_offset(random, room, JUMP_MAGNITUDES)})
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
-        """Check that it does anything."""
+        """Reject a jump of zero."""
         super().check(entry, cluster)
         if self.by == 0:
             raise UsageError(f"{entry.id}: `by` must be other than 0, or no clock jumps.")
@@ -148,7 +148,7 @@ class ClockJump(_ClockFault):
 
 
 def too_small(records: Sequence[FaultRecord]) -> dict[str, str]:
-    """Say of each clock fault, by id, that it is no evidence, if none of its kind moved a clock by much."""
+    """Return a reason, by id, for each clock fault whose kind never moved a clock enough to count."""
     found: dict[str, str] = {}
     for kind in (ClockJump.name, ClockSkew.name):
         own = [each for each in records if each.fault == kind and each.took_effect]
@@ -159,7 +159,7 @@ def too_small(records: Sequence[FaultRecord]) -> dict[str, str]:
 
 
 def _fallible(cluster: Cluster) -> Cluster:
-    """Return a cluster without those whose clocks are true."""
+    """Return the cluster without the members that have `true_clock`."""
     members = tuple(each for each in cluster.members if not each.settings.get("true_clock"))
     return Cluster(members, cluster.leaders)
 

@@ -142,10 +142,10 @@ class LostSync(ProcessFault):
 
 
 class _SpoiledDisk(ProcessFault):
-    """Kill nodes, spoil their disks while they are down, and start them again at the end."""
+    """Kill nodes, damage their disks while they are down, and start them again at the end."""
 
     how: ClassVar[str]
-    """How, in the words of `SpoilDisk`."""
+    """The value of `SpoilDisk.how`."""
     file: str | None = None
     """A glob pattern for the file to damage, relative to the data folder."""
 
@@ -154,7 +154,7 @@ class _SpoiledDisk(ProcessFault):
         return self.asks if self.file is None else ("files",)
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Kill the target, a random node by default, and spoil each disk by a seed of its own."""
+        """Kill the target, a random node by default, and damage each disk with its own seed."""
         nodes = resolve(entry, view, random, default=1)
         begins = [
             (Kill(node), SpoilDisk(node, self.how, random.getrandbits(32), self.file)) for node in nodes

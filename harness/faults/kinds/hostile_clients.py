@@ -1,20 +1,19 @@
-"""Clients that mean harm, beside the honest ones.
+"""The `hostile-clients` fault: malformed and unauthorized requests alongside normal traffic.
 
-They know how the system talks, and have a name and a token of their own, but no right to anything. So all
-that they say is to be refused, counted and logged, and nobody else may notice. What they say is made of
-what honest clients and members say:
+Hostile clients know the protocol and have their own name and token, but no permissions. Nodes must refuse,
+count and log all their messages, without affecting other clients. The messages are derived from those of
+normal clients and members:
 
     incomplete   a request without one of its fields
-    mistyped     a request or a message with something else in a field, or deep inside of it
-    posing       a message that only members send each other, as a request, and as a message
-    presumptuous what only an administrator may ask for
-    unknown      a type that nobody knows; an answer that nobody waits for
+    mistyped     a request or message with a wrong value in a field, at any depth
+    posing       a message between members, sent both as a request and as a message
+    presumptuous a request that only administrators may send
+    unknown      an unknown type, or an unsolicited reply
 
-Their sessions say everything twice, so that half of it is replayed, and comes in a wrong order.
-Where nodes have ports they also try what strangers can do there (`agent/hostile.py`).
+Each session sends everything twice, so half of the traffic is replayed and out of order. If nodes have ports,
+the clients also misuse those (`agent/hostile.py`).
 
-A request that happens to be a good one must harm nobody either: whatever has a key is about a key that no
-honest client uses.
+A request that happens to be valid must be harmless too, so all keys are ones that no normal client uses.
 """
 
 from __future__ import annotations
@@ -51,23 +50,23 @@ GARBAGE: Sequence[Any] = (
     {"": {}},
 )
 MOST = 80
-"""Bodies that one session sends: more would be a load, and no other test."""
+"""The maximum number of bodies per session. More would only add load."""
 
 
 @dataclass(frozen=True)
 class HostileClients(Fault):
-    """Let hostile clients loose on the target, all nodes by default."""
+    """Run hostile clients against the target, all nodes by default."""
 
     name = "hostile-clients"
     summary = "clients that send garbage, forgeries, replays and floods, all of which is to be refused"
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Hit all nodes: none of them may be lost by it."""
+        """Target all nodes, since this fault must not make any unavailable."""
         del random, room
         return Draw("all", {})
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Let them loose; what they met with tells whether it took effect."""
+        """Start the clients. Refused attempts are the evidence that the fault took effect."""
         nodes = resolve(entry, view, random, default=len(view.nodes))
         every = list(hostile_bodies(view.cluster.message_samples(), random))
         chosen = random.sample(every, min(MOST, len(every)))
@@ -83,7 +82,7 @@ class HostileClients(Fault):
 
 
 def hostile_bodies(message_samples: MessageSamples, random: Random) -> Iterator[dict[str, Any]]:
-    """Yield what is to be refused; what has no `msg_id` poses as a message between members."""
+    """Yield messages that nodes must refuse. Those without `msg_id` pose as messages between members."""
     for request in message_samples.requests:
         honest = {**request, **({"key": KEY} if "key" in request else {})}
         for name in sorted(honest.keys() - {"type", "msg_id"}):

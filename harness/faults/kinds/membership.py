@@ -1,4 +1,4 @@
-"""Membership: a server is taken out of the cluster by its own means, and brought back at the end."""
+"""The `membership` fault: removes a server through the system's own protocol, and adds it back at the end."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ GROUP_TARGETS = ("all", "majority", "minority", "others")
 class Membership(Fault):
     """Remove one server from the cluster, and add it again at the end.
 
-    Its process runs on meanwhile, which is part of the test: it may go on calling elections. Whoever
-    leads is asked, again and elsewhere until it is done; a request that was taken but not answered
-    is taken twice. So both requests must be harmless when what they ask for is so already.
+    Its process keeps running, which is part of the test: it may go on calling elections. The request goes to
+    the leader and is retried, on other nodes too, until it succeeds. A request that was executed but not
+    answered is executed twice, so both requests must be idempotent.
     """
 
     name = "membership"
@@ -40,7 +40,7 @@ class Membership(Fault):
         return Draw(room.cluster.leaders[0] if room.turn % 2 == 0 and room.cluster.leaders else "one", {})
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
-        """Check that there is one target, and whom to ask."""
+        """Check that there is one target, and a leader role to send the requests to."""
         check_one_target(entry)
         if not cluster.leaders:
             raise UsageError(f"{entry.id}: membership asks the leader, and the system has none.")

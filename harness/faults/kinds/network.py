@@ -1,6 +1,6 @@
-"""Links that work badly: slow, lossy, duplicating, reordering. Each acts on whole protocol lines.
+"""Link faults: delay, loss, duplication and reordering of whole protocol lines.
 
-The target names nodes: the links to and from them are hit. Without a target all links are.
+The target names nodes, and the links to and from them are affected. Without a target, all links are.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ PROBE_SLACK = 0.5
 """Seconds that a probe over a slow link may take on top of the delay."""
 
 LONGEST_DELAY = 0.5
-"""Seconds by which a network may delay packets: nodes give up a connection that is silent for one second."""
+"""The maximum packet delay in seconds. Nodes close a connection that is silent for one second."""
 
 
 class _BadLinks(Fault):
-    """What they have in common."""
+    """The base of link faults."""
 
     minimum_nodes = 2
 
@@ -49,14 +49,14 @@ class _BadLinks(Fault):
         policy: LinkPolicy,
         evidence: tuple[Evidence, Evidence],
     ) -> Injection:
-        """Lay the policy; `evidence` lacks the links, which are filled in here."""
+        """Apply the policy. `evidence` lacks the links, which are filled in here."""
         nodes = self._hit(entry, view, random)
         links = sorted(links_of(nodes, view.nodes))
         candidates = tuple(random.sample(links, len(links)))
         took_effect, has_ended = (
             Evidence(each.judge, candidates, each.within, each.counters) for each in evidence
         )
-        # The counters are read before the policy is laid: what rises from there is this fault's.
+        # Read the counters before applying the policy, so that any increase is due to this fault.
         counters = (LinkCounters(),) if took_effect.counters else ()
         return Injection(
             nodes=nodes,
@@ -81,7 +81,7 @@ class Slow(_BadLinks):
     """Bytes a second that each link carries at most."""
 
     def capabilities(self) -> tuple[str, ...]:
-        """Return how messages are delayed: by the network, or by somebody who keeps them."""
+        """Return the required kind of delay: in the network, or by buffering messages."""
         return self.asks if self.delay + self.jitter <= LONGEST_DELAY else ("hold",)
 
     def draw(self, random: Random, room: Room) -> Draw:
@@ -91,7 +91,7 @@ class Slow(_BadLinks):
         return Draw(target, {"delay": delay, "jitter": round(delay * random.uniform(0, 0.5), 3)})
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Delay the links; probes over them tell by how much."""
+        """Delay the links. Probes measure the effect."""
         within = self.delay + self.jitter + PROBE_SLACK
         evidence = (
             Evidence(every(slower_than(self.delay), packets_hit), within=within),
@@ -116,16 +116,16 @@ class Lossy(_BadLinks):
         return Draw(target, {"loss": round(random.uniform(0.1, 0.5), 2)})
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Lose lines on the links; the counters tell that some were lost."""
+        """Drop lines on the links. The counters confirm the loss."""
         evidence = Evidence(counter_rose("lost"), counters=True), Evidence(links_alive)
         return self._injection(entry, view, random, LinkPolicy(loss=self.loss), evidence)
 
 
 @dataclass(frozen=True)
 class _Tolerable(_BadLinks):
-    """What a system on an asynchronous network has to tolerate without losing anything, so it costs none.
+    """The base of faults that any system on an asynchronous network must tolerate without losing a node.
 
-    Each line on the links is hit with probability `probability`.
+    Each line on the links is affected with probability `probability`.
     """
 
     counter: ClassVar[str]
@@ -134,7 +134,7 @@ class _Tolerable(_BadLinks):
 
     @abstractmethod
     def policy(self) -> LinkPolicy:
-        """Return what is laid on the links."""
+        """Return the policy for the links."""
 
     def draw(self, random: Random, room: Room) -> Draw:
         """Draw a probability; every link is hit."""
@@ -142,7 +142,7 @@ class _Tolerable(_BadLinks):
         return Draw("all", {"probability": round(random.uniform(0.1, 0.9), 2)})
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Lay the policy on the links; the counters tell that some lines were hit."""
+        """Apply the policy to the links. The counters confirm its effect."""
         evidence = Evidence(counter_rose(self.counter), counters=True), Evidence(links_alive)
         return self._injection(entry, view, random, self.policy(), evidence)
 

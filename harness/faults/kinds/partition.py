@@ -1,7 +1,7 @@
-"""Partitions: the network falls apart, both ways or one way, cleanly or not.
+"""Network partitions: symmetric or one-way, complete or partial.
 
-The ways to cut a network are pure functions from nodes to the set of directed links that are cut. A node
-that sends to itself uses no link, so "sees a majority" counts the node itself.
+Each shape is a pure function from nodes to the set of directed links that are cut. A node that sends to
+itself uses no link, so "sees a majority" counts the node itself.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ SHAPES = {
     "bridge": 3,
     "majorities-ring": 4,
 }
-"""The shapes, each with the fewest nodes that have it."""
+"""The shapes, each with its minimum number of nodes."""
 
 HALVES = "halves"
-"""The usual shape."""
+"""The default shape."""
 
 UNTARGETED = ("leader-alone", "bridge", "majorities-ring")
 
@@ -47,7 +47,7 @@ class Partition(Fault):
     Parameters: `shape`, one of
         one-node         a node (the target, or a random one) apart from the rest
         halves           the target, or a random minority, apart from the rest (the default)
-        leader-alone     whoever leads apart from the rest
+        leader-alone     the leader apart from the rest
         majorities-ring  each node sees a majority, no two the same one
         bridge           two halves that meet in one node alone
         one-way          what goes into ("direction": "in") or out of ("out") the target is lost
@@ -68,7 +68,7 @@ class Partition(Fault):
     hold: bool = False
 
     def capabilities(self) -> tuple[str, ...]:
-        """Return how messages are kept away."""
+        """Return the capability for dropping or holding messages."""
         return ("hold",) if self.hold else self.asks
 
     def draw(self, random: Random, room: Room) -> Draw:
@@ -102,18 +102,18 @@ class Partition(Fault):
             raise UsageError(f"{entry.id}: `clients` needs two sides; list the links to {CLIENTS!r} instead.")
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Lay the cut over its links, to be lifted under the entry's id."""
+        """Cut the links under the entry's id, by which the cut is later removed."""
         cut = self.cut(entry, view, random)
         smaller = outside(cut, view.nodes)
         if self.clients:
             cut |= {link for node in smaller for link in ((CLIENTS, node), (node, CLIENTS))}
         policy = LinkPolicy(hold=True) if self.hold else LinkPolicy(cut=True)
-        # The links between nodes carry probes. Shuffled, so that a sample says something of each side.
+        # Probe the links between nodes. Shuffle them so that a sample covers each side.
         probed = sorted(link for link in cut if CLIENTS not in link)
         candidates = tuple(random.sample(probed, len(probed)))
         seen = (Evidence(every(links_silent, packets_hit), candidates), Evidence(links_alive, candidates))
         if not probed:
-            # Clients carry no probes: that the policy was laid and lifted is all there is to see.
+            # Client links can't be probed, so the only evidence is that the policy was applied and removed.
             seen = (
                 Evidence(every(actions_succeeded("begin"), packets_hit)),
                 Evidence(actions_succeeded("end")),
@@ -130,7 +130,7 @@ class Partition(Fault):
         """Return the directed links that a checked entry cuts now.
 
         Raises:
-            UnresolvedTargetError: nobody leads whom it needs.
+            UnresolvedTargetError: it needs a leader, and there is none at the moment.
         """
         nodes, shape = view.nodes, self.shape or HALVES
         if self.links is not None:

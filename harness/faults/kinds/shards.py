@@ -1,4 +1,4 @@
-"""Shards that move: a group leaves the shard map, and joins it again at the end."""
+"""The `move-shards` fault: a group leaves the shard map, and joins it again at the end."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 class MoveShards(Fault):
     """Have one group leave the shard map, so that its shards move to the others, and join again at the end.
 
-    Nothing breaks: shards move while clients use them. Both requests must be harmless when what they ask
-    for is so already, since they are repeated until they are answered.
+    Nothing breaks: shards move while clients use them. Both requests must be idempotent, since they are
+    repeated until they are answered.
     """
 
     name = "move-shards"
