@@ -1,1 +1,1 @@
-"""One run: operations, faults, recording, gates and the verdict."""
+"""Executes one run: operations, faults, recording, sanity checks and the verdict."""

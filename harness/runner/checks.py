@@ -1,7 +1,7 @@
-"""Every check of a run, real or simulated: what its clients saw, what its nodes noted, who died, who waited.
+"""Runs the checks of a real or simulated run: client history, node notes, crashes and liveness.
 
-The same function decides over the files of a run directory and over what a simulated run left in memory, so
-what exploration calls valid is what a real run of the same kind would be judged by.
+The same function checks the files of a run directory and the in-memory results of a simulated run, so
+exploration and real runs use the same criteria.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Remains:
-    """What a run left behind. `reach` says who could reach whom, if `certain` for certain: in simulation."""
+    """The results of a run. `reach` is the reachability over time, which is `certain` only in simulation."""
 
     history: History
     members: Sequence[Member]
@@ -46,15 +46,15 @@ class Remains:
     reach: Sequence[Reach]
     certain: bool = False
     waits: Sequence[str] = ()
-    """Who waited for whom at the end, in sentences."""
+    """Descriptions of what each node and client was waiting for at the end."""
     epoch: int | None = None
     """True time when the run began, if that is known."""
     margins: Mapping[str, int] = field(default_factory=dict)
-    """How far off the times of a node's notes may be, in nanoseconds, where it was on another host."""
+    """The error bound of note times in nanoseconds, for each node on another host."""
     quick: bool = True
-    """Whether nothing but faults can have made the nodes slow."""
+    """Whether only faults can have slowed the nodes."""
     settled: int | None = None
-    """If something else can: from when on it could not any more, if ever."""
+    """If not `quick`, the time from which only faults could slow them, if any."""
     excused: Sequence[NodeGaveUp] = ()
 
     @property
@@ -129,13 +129,13 @@ def _promise(promise: Promise, run: Run, *, certain: bool) -> CheckResult:
     result = _guarded(type(promise), promise.name, lambda: decide(promise, run))
     if certain or result.valid is not False or any(each.kind != "LIVE" for each in result.violations):
         return result
-    # Nobody knows for certain that nothing else kept real nodes from going on.
+    # On real nodes, something outside the test may have prevented progress.
     reason = f"{result.reason} On real nodes that proves nothing; a simulated run could."
     return replace(result, valid="unknown", reason=reason, violations=(), certificate=None)
 
 
 def _guarded(owner: type, name: str, check: Callable[[], CheckResult]) -> CheckResult:
-    """Run a check by anyone's own class: if it fails it has decided nothing, and takes no other one along."""
+    """Run a check that may be user code. An exception makes it undecided, without affecting the others."""
     try:
         with registry.answering_for(owner):
             return check()
@@ -144,7 +144,7 @@ def _guarded(owner: type, name: str, check: Callable[[], CheckResult]) -> CheckR
 
 
 def _crashes(exits: Sequence[NodeExited], excused: Sequence[NodeGaveUp]) -> CheckResult:
-    """A node whose process ended by itself, outside any fault, broke its promise to serve."""
+    """Report each node that exited without a fault causing it as a violation."""
     violations = [
         Violation(
             "CRASH",

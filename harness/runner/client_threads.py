@@ -1,4 +1,4 @@
-"""The interpreter's threads: which process and which client session each of them is at the moment."""
+"""The interpreter's logical threads, each with its current process number and client session."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class Session:
 
 
 class ClientThreads:
-    """All threads. Thread i is process i at first and prefers node i mod n for good.
+    """All threads. Thread i starts as process i, and always prefers node i mod n.
 
     Raises:
         UsageError: there are no threads.
@@ -61,7 +61,7 @@ class ClientThreads:
 
     @property
     def open(self) -> tuple[Session, ...]:
-        """Those with an operation open, by thread."""
+        """The sessions with an open operation, in thread order."""
         return tuple(session for session in self._threads if session.invocation is not None)
 
     def replace(self, session: Session) -> None:

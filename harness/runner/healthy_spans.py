@@ -1,22 +1,22 @@
-"""When could the system have served? From who could reach whom to the spans in which it had no excuse.
+"""Derives from node reachability the time spans in which a system was required to serve.
 
-Some members are *healthy* together while each of them is up and running, they all reach each other, clients
-reach those that serve them, and all that without loss or delay. If the system claims to serve with just
-these (`System.serves`), it has no excuse. What about the others? A system that tolerates outsiders serves
-although they still reach in. Of any other one it is asked that each outsider is either fully linked with
-the healthy ones or cut off from them in both directions.
+A set of members is *healthy* while all are running, they all reach each other, and clients reach those that
+serve them, without loss or delay. If the system claims to serve with just these (`System.serves`), it must.
+The other members are *outsiders*. A system that tolerates outsiders must serve however they are linked. Any
+other system must serve only if each outsider is either fully linked with the healthy members or cut off from
+them in both directions.
 
-Whether a set of members serves need not be asked of every subset. Sets of healthy members are closed under
-taking away, and `serves` is monotone, so the largest ones decide: with outsiders tolerated the maximal
-cliques of the graph of links, otherwise the classes of members that have the same neighbours.
+Not every subset needs testing. Healthy sets are closed under removal, and `serves` is monotone, so the
+largest sets decide: the maximal cliques of the link graph if outsiders are tolerated, and otherwise the
+classes of members with the same neighbours.
 
-An outsider that is heard, but late or in part (over *strained* links), is an excuse in a conviction: whoever
-leads from there is not deposed, since it is heard, and serves as slowly as its links are. (A leader whose
-messages took a sixth of a second each way, one entry at a time, kept its office and let every request run
-into its deadline.)
+An outsider whose messages arrive late or in part (over *strained* links) rules out a liveness violation. A
+leader in that position is not deposed, since it is still heard, and serves as slowly as its links allow. For
+example, with a sixth of a second each way and one entry at a time, it stays leader while all requests time
+out.
 
-Only simulation knows all of this for certain, which is why a missing answer convicts there and nowhere
-else. On real nodes the same spans follow from the faults, and a missing answer makes the run inconclusive.
+Only simulation knows reachability for certain, so only there is a missing answer a violation. On real nodes
+the spans are derived from the faults, and a missing answer makes the run inconclusive.
 """
 
 from __future__ import annotations
@@ -57,13 +57,14 @@ class Reach(NamedTuple):
 def patience(system: type[System]) -> int:
     """Return the nanoseconds within which a healthy system has to serve: three times its own claim.
 
-    Split votes and the like are luck. An honest Raft misses its claim of 3 s once in some ten thousand runs.
+    Split votes and the like happen by chance. A correct Raft misses its claim of 3 s about once in 10,000
+    runs.
     """
     return round(3 * system.recovery * SECOND)
 
 
 class Serving:
-    """With which members a system claims to serve. It is asked about each set of members once."""
+    """Finds the sets of members with which a system claims to serve. Answers of `serves` are cached."""
 
     def __init__(self, members: Sequence[Member], system: type[System]) -> None:
         self._members = members
@@ -73,7 +74,7 @@ class Serving:
         self._sets: dict[object, list[frozenset[str]]] = {}
 
     def claims(self, names: frozenset[str]) -> bool:
-        """Tell whether the system claims to serve while just these members are up."""
+        """Return whether the system claims to serve while just these members are up."""
         if names not in self._claims:
             self._claims[names] = bool(names) and bool(self._system.serves(Up(self._members, names)))
         return self._claims[names]
@@ -81,7 +82,7 @@ class Serving:
     def sets(self, reach: Reach, *, certain: bool = True) -> list[frozenset[str]]:
         """Return the largest sets of healthy members with which the system claims to serve.
 
-        With `certain` a member whose links to others are strained counts for nothing: see above.
+        With `certain`, a member with strained links to others does not count (see the module docstring).
         """
         state = (frozenset(reach.silent), frozenset(reach.impaired), frozenset(reach.strained), certain)
         if state not in self._sets:
@@ -142,8 +143,8 @@ def healthy_spans(
 ) -> list[HealthySpan]:
     """Return the spans of at least `least` nanoseconds in which members that serve were healthy throughout.
 
-    `membership` are the spans in which the cluster was not all of its nodes: who is enough then can't be told
-    from outside.
+    `membership` are the spans in which some nodes were removed from the cluster. The quorum during those
+    can't be determined from outside.
     """
     if ended < least:
         return []
@@ -162,7 +163,7 @@ def _stretches(
 ) -> Iterator[tuple[int, int, frozenset[str]]]:
     """Yield the maximal stretches in which some set of members serves, each with that set.
 
-    A set goes on as long as what is left of it, when somebody falls out, still serves.
+    When a member drops out, the stretch continues if the remaining members still serve.
     """
     running: dict[frozenset[str], int] = {}
     for reach in reaches:

@@ -1,18 +1,17 @@
-"""Runs a generator against clients and records what happened: no sockets, no clock, no threads.
+"""Runs a generator against clients and records the history, without sockets, clocks or threads.
 
-Whoever drives it tells it the time and what arrived; it returns what to send. A process cluster and
-a simulated one are driven by the same code. The rules that make the recorded history mean something:
+The caller supplies the time and incoming events, and gets back the messages to send. The same code drives
+real and simulated clusters. These rules make the recorded history sound:
 
-1. The invocation's line is in the journal before its request is handed out, and the completion's
-   line is written after the reply came in. So the interval between the two lines contains the
-   operation's effect, and two operations whose lines don't overlap really happened in that order.
-2. Thread i is process i at first and prefers node i mod n. An operation that ends as info may
-   still take effect, so its process never invokes again: the thread goes on as process +
-   concurrency, with a new client session under a new name, and nothing that still arrives for the
-   old name is listened to.
-3. What isn't understood is info, never fail: a client that raises, an outcome that is no outcome,
-   an operation still open at its deadline after its client had the chance to end it.
-4. A session hears of the world only while its operation is open; its timers end with it.
+1. An invocation is journaled before its request is handed out, and a completion after its reply has
+   arrived. So the interval between the two lines contains the operation's effect, and two operations
+   whose lines don't overlap really happened in that order.
+2. Thread i starts as process i and prefers node i mod n. An operation that ends as info may still take
+   effect, so its process never invokes again. The thread continues as process + concurrency, with a new
+   client session under a new name, and anything that arrives for the old name is ignored.
+3. An unclear outcome is info, never fail: a client that raises, an invalid outcome, or an operation that is
+   still open at its deadline after its client had the chance to end it.
+4. A session receives events only while its operation is open, and its timers end with the operation.
 """
 
 from __future__ import annotations
@@ -44,7 +43,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import Client, ClientEvent
 
 NEMESIS = "nemesis"
-"""The process of the lines that tell of faults."""
+"""The process name of history lines that record faults."""
 
 OUTCOMES = frozenset({"ok", "fail", "info"})
 
@@ -66,7 +65,7 @@ class SendRequest(NamedTuple):
 
 
 class Retire(NamedTuple):
-    """The session of that name will not be heard of again: close its connections."""
+    """The named session has ended: close its connections."""
 
     client: str
 
@@ -102,7 +101,7 @@ class Interpreter:
         self.concurrency = concurrency
         self.timeout = timeout
         self.remarks: list[str] = []
-        """What went wrong in the harness itself or in a client's code: sentences."""
+        """Messages about errors in the harness or in a client's code."""
         self.discarded = 0
         """Replies and broken connections that arrived when no operation was waiting for them."""
         self.counts: dict[str, dict[str, int]] = {}
@@ -117,7 +116,7 @@ class Interpreter:
         self._ask_at = 0
         self._timer_at = NEVER  # never later than the first timer or deadline; it may be earlier
 
-    # What has happened so far.
+    # State and counters.
 
     @property
     def ok(self) -> int:
@@ -145,16 +144,16 @@ class Interpreter:
         return self._exhausted and self._free == self._everyone
 
     def next_wake(self, now: int) -> int | None:
-        """Return when `advance` is wanted again, if nothing arrives; None is never.
+        """Return when to call `advance` again if nothing arrives, or None for never.
 
-        Never later than there is something to do; it may be earlier, by a timer that is gone.
+        The time is never too late, but a cancelled timer may make it too early.
         """
         wake = self._timer_at
         if self._free and not self._exhausted and self._ask_at < wake:
             wake = self._ask_at
         return None if wake == NEVER else max(now, wake)
 
-    # What a driver calls.
+    # Entry points for the driver.
 
     def advance(self, now: int) -> list[Action]:
         """Fire what is due and begin what the generator wants now.
@@ -178,7 +177,7 @@ class Interpreter:
         return actions
 
     def deliver(self, event: ClientNews, now: int) -> list[Action]:
-        """Pass on what arrived for a client session; `advance` comes next.
+        """Pass an event to its client session. Call `advance` afterwards.
 
         Raises:
             OSError: the journal can't be written.
@@ -204,7 +203,7 @@ class Interpreter:
         self._exhausted = True
 
     def go_on(self, generator: Liftable) -> None:
-        """Begin operations again, from another generator: the workload's last words, say."""
+        """Resume with another generator, such as the workload's final reads."""
         self._generator = lift(generator)
         self._exhausted = False
         self._ask_at = 0
@@ -222,7 +221,7 @@ class Interpreter:
         return actions
 
     def record_nemesis(self, f: str, value: Any, now: int) -> int:
-        """Journal a line that tells of a fault, and return its position.
+        """Journal a line about a fault, and return its position.
 
         Raises:
             OSError: the journal can't be written.
@@ -237,7 +236,7 @@ class Interpreter:
     # From the generator to the client.
 
     def _ask(self, now: int, actions: list[Action]) -> None:
-        """Ask the generator once and begin what it answers."""
+        """Poll the generator once, and begin the operation that it returns."""
         self._stream = advance(self._stream)
         context = Context(now, self._free, self._everyone, self._sessions.processes, draw(self._stream))
         try:
@@ -278,7 +277,7 @@ class Interpreter:
         self._step(session, Invoke(invocation.f, invocation.key, invocation.value, deadline), now, actions)
 
     def _tell(self, event: Invocation | Completion, now: int) -> None:
-        """Tell the generator what happened; it may know more to do now."""
+        """Pass an event to the generator, which may then have more operations."""
         context = Context(now, self._free, self._everyone, self._sessions.processes)
         try:
             self._generator = self._generator.update(context, event)
@@ -289,13 +288,13 @@ class Interpreter:
     # From the client to the outside.
 
     def _step(self, session: Session, event: ClientEvent, now: int, actions: list[Action]) -> None:
-        """Have a client take an event, and carry out what it wants, in order."""
+        """Pass an event to a client, and perform its effects in order."""
         try:
             returned = session.client.step(event, now)
             if returned is None:
                 raise returned_nothing(session.client)  # noqa: TRY301  as below
             effects: tuple[object, ...] = tuple(returned)
-        except Exception as error:  # noqa: BLE001  anyone's client: whatever it raises leaves the operation in doubt
+        except Exception as error:  # noqa: BLE001  user code: any exception makes the outcome unknown
             sentence = f"the client raised {describe_crash(error)}"
             self.remarks.append(f"Session {session.name}: {sentence}.")
             self._complete(session, Complete("info", error=sentence), now, actions)
@@ -367,7 +366,7 @@ class Interpreter:
 
 
 def _line(invocation: Invocation, kind: str, value: Any, now: int) -> dict[str, Any]:
-    """Return a history line in the field's words; an operation without a key has no `key`."""
+    """Return a history line in Jepsen's terms. An operation without a key has no `key`."""
     if invocation.key is None:
         return {"time": now, "process": invocation.process, "type": kind, "f": invocation.f, "value": value}
     return {

@@ -1,7 +1,7 @@
-"""From a run directory to a verdict: every check, the gates, the measurements.
+"""Computes the verdict of a run directory: checks, sanity checks and measurements.
 
-It reads files only, so the same function judges a run that just ended, one that was cut short, and
-one from last night or from another machine.
+It reads only files, so the same function judges a run that just ended, one that was interrupted, and an old
+one from another machine.
 """
 
 from __future__ import annotations
@@ -199,7 +199,7 @@ def _last_time(history: History) -> int:
 def _sensitivity(
     history: History, resolved: Resolved, results: Sequence[CheckResult], seed: int
 ) -> dict[str, Any] | None:
-    """Ask of a valid history how much it would have caught."""
+    """Measure how many simulated bugs a valid history would have caught."""
     result, model = results[0], resolved.model
     if model is None or result.checker not in LINEARIZABLE:
         return None
@@ -209,7 +209,7 @@ def _sensitivity(
         with registry.answering_for(type(model)):
             return measure_sensitivity(history, model, result.certificate, Random(seed)).to_json()
     except (UsageError, ModelError, ModelMismatch):
-        # A model of anyone's own that fails on answers which it never saw: the verdict stands without.
+        # A custom model may raise on answers that it has never seen. The verdict does not depend on this.
         return None
 
 
@@ -222,12 +222,12 @@ def _measured(resolved: Resolved, remains: Remains) -> dict[str, float]:
             with registry.answering_for(type(promise)):
                 measured.update(promise.measure(readable(promise, run)))
         except (UsageError, UnreadableError):
-            continue  # its check has failed as well, and says so
+            continue  # its check has failed too, and reports the error
     return measured
 
 
 def _void(result: CheckResult, edited: str) -> CheckResult:
-    """What an edited file shows is no violation of the run."""
+    """Void a violation whose evidence is in an edited file."""
     if result.valid is not False:
         return result
     reason = f"{edited} was changed after the run, so what it shows proves nothing."
@@ -235,7 +235,7 @@ def _void(result: CheckResult, edited: str) -> CheckResult:
 
 
 def _seeded(bugs: Sequence[str], results: Sequence[CheckResult]) -> list[Gate]:
-    """A run that was to find a seeded bug and did not must not pass for a valid one."""
+    """Fail a sanity check if the run missed its seeded bug, so that it is not reported as valid."""
     if not bugs:
         return []
     found = any(each.valid is False for each in results)
@@ -246,7 +246,7 @@ def _seeded(bugs: Sequence[str], results: Sequence[CheckResult]) -> list[Gate]:
 
 
 def _hints(history: History, notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
-    """Say what an author wants to know: messages that no handler took, and why nothing succeeded."""
+    """Return hints for the system's author: unhandled messages, and why no operation succeeded."""
     hints = [
         f"{each.node} dropped {each.fields['message']!r} from {each.fields['src']}: {each.fields['why']}."
         for own in notes.values()
@@ -273,7 +273,7 @@ def _hints(history: History, notes: Mapping[str, Sequence[NodeNote]]) -> list[st
 
 
 def _stopped_serving(history: History, gates: Sequence[Gate]) -> list[str]:
-    """Say when the last operation succeeded, if the system failed a check for never serving again."""
+    """Report when the last operation succeeded, if a check failed because service never resumed."""
     if all(each.held for each in gates if each.gate.startswith("served-")):
         return []
     last = max((each.end_time or 0 for each in history if each.status == "ok"), default=None)
@@ -286,7 +286,7 @@ def _stopped_serving(history: History, gates: Sequence[Gate]) -> list[str]:
 
 
 def _never_ok(history: History, resolved: Resolved) -> list[str]:
-    """Say why one method of a server's adapter never or seldom succeeded, although others did."""
+    """Explain why one method of a server's adapter never or seldom succeeded, although others did."""
     if not issubclass(resolved.system, Servers):
         return []
     errors: dict[str, Counter[str]] = defaultdict(Counter)
@@ -309,7 +309,7 @@ def _never_ok(history: History, resolved: Resolved) -> list[str]:
 
 
 def _repetition(outcome: Outcome) -> list[Gate]:
-    """A simulated run was repeated in another process: what a seed doesn't decide can't be trusted."""
+    """Check that repeating a simulated run in another process gave the same trace."""
     if outcome.trace is None or outcome.interrupted:
         return []
     divergence = outcome.divergence
@@ -317,7 +317,7 @@ def _repetition(outcome: Outcome) -> list[Gate]:
 
 
 def _complete(directory: RunDirectory, record: RunRecord) -> Gate:
-    """Compare what a run recorded with what is there; of one without an end nothing is known."""
+    """Check the run's files against its record. An unfinished run can't be checked."""
     damaged = damage(directory, record)
     files = len(record.outcome.files) if record.outcome else 0
     return Gate("files-complete", held=not damaged, observed=damaged or f"{files} files")
@@ -331,7 +331,7 @@ def _requirements(text: str | None, measurements: Mapping[str, Any]) -> list[Req
 
 
 def _how_it_ended(outcome: Outcome, results: Sequence[CheckResult]) -> str:
-    """Say why a run did not go to its end; nothing if it did."""
+    """Return why a run ended early, or "" if it did not."""
     if outcome.lost:
         return outcome.lost
     if outcome.stopped and not any(each.violations for each in results):

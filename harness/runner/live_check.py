@@ -1,14 +1,14 @@
-"""Checks a real run while it goes, in a process of its own, for `--fail-fast`.
+"""Checks a real run in a separate process while it is running, for `--fail-fast`.
 
-The controller's thread has requests to send, so the lookout reads what the run writes down anyway: its
-history and its nodes' notes, line by line as they are appended. It looks again when three times as long
-has passed as the last look took, so it takes a quarter of a core at most.
+The controller's thread is busy sending requests, so the `Lookout` process follows the files that the run
+writes anyway: the history and the nodes' notes. After each check it waits three times as long as the check
+took, so it uses at most a quarter of a core.
 
-What convicts a prefix convicts the whole (`splitbrain.checkers.linearizability.online`, and
-`Promise.check_so_far`), so the run is stopped at what it finds: the verdict on what was recorded until then,
-by the checks of any run, is the same.
+A violation in a prefix is a violation in the whole history (`splitbrain.checkers.linearizability.online`, and
+`Promise.check_so_far`). The run can therefore be stopped at the first one, and the regular checks reach the
+same verdict on the recorded part.
 
-A lookout that fails or is killed stops nothing and hides nothing: the run goes on and is judged at its end.
+If the process fails or is killed, the run continues and is judged at its end as usual.
 """
 
 from __future__ import annotations
@@ -47,25 +47,25 @@ if TYPE_CHECKING:
     from .resolve import Resolved
 
 SHORTEST_WAIT = 0.25
-"""Seconds between two looks at least."""
+"""The minimum time between two checks, in seconds."""
 
 SHARE = 3
-"""A look is followed by a wait that is this many times longer."""
+"""The wait after a check, as a multiple of its duration."""
 
 LONGEST_LOOK = 5.0
 """Seconds that deciding one object may take; one that takes longer is left to the check afterwards."""
 
 DRIFT = 500_000
-"""Nanoseconds by which a host's clock may stray in a second: the most that NTP corrects."""
+"""The maximum drift of a host's clock in nanoseconds per second, which is NTP's slew limit."""
 
 
 class Lookout:
-    """A process that watches a run directory; `violation` says what it found, if anything.
+    """A process that watches a run directory. `violation` returns what it found, if anything.
 
     Args:
         directory: where the run writes.
-        origin: what this machine's steady clock said when the run began.
-        clocks: those of other hosts at that time.
+        origin: this machine's monotonic time when the run began.
+        clocks: the clocks of other hosts at that time.
     """
 
     def __init__(self, directory: RunDirectory, origin: int, clocks: Sequence[HostClock]) -> None:
@@ -98,7 +98,7 @@ class Lookout:
 
 
 def _watch(pipe: Connection, directory: Path, origin: int, clocks: Sequence[HostClock]) -> None:
-    """Look until something is found or the parent goes away; interrupts are its business."""
+    """Keep checking until a violation is found or the parent is gone. The parent handles interrupts."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     look = watcher(directory, origin, clocks)
@@ -115,7 +115,7 @@ def _watch(pipe: Connection, directory: Path, origin: int, clocks: Sequence[Host
 
 
 def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callable[[], str | None]:
-    """Return a function that reads what was appended since its last call and tells the first violation."""
+    """Return a function that reads the newly appended lines and returns the first violation."""
     spec = read_record(RunDirectory(directory)).spec
     resolved, began = resolve(spec), monotonic()
     examiner = Examiner(resolved, resolved.members(spec), timeout=LONGEST_LOOK)
@@ -132,7 +132,7 @@ def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callab
 
 
 def _appended(path: Path) -> Iterator[Sequence[dict[str, Any]]]:
-    """Yield, again and again, the whole lines that were appended to a file since the last time."""
+    """Repeatedly yield the complete lines appended to a file since the previous yield."""
     rest = b""
     with path.open("rb") as file:
         while True:
@@ -141,7 +141,7 @@ def _appended(path: Path) -> Iterator[Sequence[dict[str, Any]]]:
 
 
 class Examiner:
-    """Takes a history line by line, and looks at what there is of it and of the nodes' notes.
+    """Checks a growing history and the nodes' notes.
 
     Args:
         resolved: the run's data type and promises.
@@ -157,7 +157,7 @@ class Examiner:
             if resolved.model is not None and set(resolved.of_history) & set(LINEARIZABLE)
             else None
         )
-        # Isolation levels have no incremental check: each look decides the history so far.
+        # Isolation levels have no incremental check, so the whole prefix is checked each time.
         weaker = self._stream is None and resolved.model is not None and resolved.model.dependencies
         self._levels = [each for each in resolved.of_history if weaker and each in CONSISTENCY]
         self._model = resolved.model
@@ -168,7 +168,7 @@ class Examiner:
         self._members, self._timeout = members, timeout
 
     def add(self, lines: Sequence[Mapping[str, Any]]) -> None:
-        """Take the lines that the history has grown by."""
+        """Append new history lines."""
         if self._promises or self._levels:
             self._lines += lines
         if self._stream is not None:
@@ -205,7 +205,7 @@ class Examiner:
                     for broken in promise.check_so_far(readable(promise, run)) or ():
                         return broken.sentence
             except UnreadableError:
-                continue  # the verdict tells it, unless notes to come show that this was another protocol's
-            except UsageError as error:  # in anyone's own promise, which the verdict then tells
+                continue  # left to the verdict: later notes may show that another protocol wrote this
+            except UsageError as error:  # in a custom promise; the verdict reports it
                 return str(error)
         return None

@@ -1,13 +1,12 @@
-"""Drives one run: polls a backend and feeds the interpreter and the nemesis, phase by phase.
+"""The main loop of a run: polls a backend and feeds the interpreter and the nemesis, phase by phase.
 
     main       operations and planned faults, for the plan's duration
     heal       every fault is ended; operations go on
-    recovery   operations go on without faults, so that the return of the system can be seen
+    recovery   operations go on without faults, to observe the system's recovery
     drain      no new operations; the open ones run to their deadlines
-    final      what the workload does once all is quiet, such as last reads
+    final      the workload's final operations, such as last reads
 
-It knows neither processes nor clocks: a backend's `now` and `poll` are all it waits with, so the
-same loop will drive a simulated cluster.
+The loop waits only through the backend's `now` and `poll`, so it drives real and simulated clusters alike.
 """
 
 from __future__ import annotations
@@ -37,7 +36,7 @@ if TYPE_CHECKING:
     from .interpreter import Action, Interpreter
 
 PROGRESS_INTERVAL = SECOND // 5
-"""How often the watcher of a run is told how it goes, in nanoseconds."""
+"""The interval between progress callbacks, in nanoseconds."""
 
 LONGEST_HEAL = 20 * SECOND
 """How long the faults may take to end, all at once; one that takes longer is reported."""
@@ -46,8 +45,11 @@ LONGEST_FINAL = 30 * SECOND
 """How long a workload's final operations may go on."""
 
 LONGEST_SLEEP = SECOND // 20
-"""The longest wait in one poll: an interrupt is noticed within it. A backend whose time is not real says so
-by an attribute `longest_sleep` of its own: nanoseconds, or None for no bound."""
+"""The longest wait in one poll, which bounds the delay in noticing an interrupt.
+
+A backend with virtual time overrides it with its attribute `longest_sleep`: nanoseconds, or None for no
+bound.
+"""
 
 NEVER = 1 << 63
 
@@ -55,7 +57,7 @@ CLIENT_NEWS = (ClientMessage, ClientUnreachable, ClientDisconnected)
 
 
 class Watcher(Protocol):
-    """Whoever wants to see how a run goes; called a few times a second."""
+    """A progress callback, called a few times a second."""
 
     def __call__(self, phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
         """Take note of the run's state."""
@@ -89,10 +91,10 @@ def drive(
     served: Callable[[int], bool] | None = None,
     fail_fast: bool = False,
 ) -> Course:
-    """Run all phases (durations in nanoseconds) and return how it went. The backend stays open.
+    """Run all phases (durations in nanoseconds) and return the result. The backend stays open.
 
-    With `served` the recovery phase goes on until that says that the system serves again, but no
-    longer than `patience`. With `fail_fast` a node that ends by itself ends the run as an interrupt does.
+    With `served`, the recovery phase continues until that callback reports that the system serves again, for
+    at most `patience`. With `fail_fast`, a node that exits by itself ends the run as an interrupt does.
     """
     run = _Run(backend, interpreter, nemesis, interrupted, watch, fail_fast=fail_fast)
     run.phase("main", lambda now: now >= duration, by=(duration,))
@@ -187,7 +189,7 @@ class _Run:
                 self.backend.retire(action.client)
 
     def _wake(self, now: int, by: Sequence[int]) -> int:
-        """Return until when to wait at most: something is due, or the phase over, or the longest sleep."""
+        """Return the poll's deadline: the next due event, the end of the phase, or the longest sleep."""
         wake = now + self.longest_sleep
         for time in (self.interpreter.next_wake(now), self.nemesis.next_wake()):
             if time is not None and time < wake:

@@ -1,15 +1,14 @@
-"""What a run measured: rates, latencies, availability, outages, recovery; and what a caller requires of it.
+"""Measures throughput, latency, availability, outages and recovery, and evaluates `--require`.
 
-Times in a history are for display, and so are these figures: real-time order comes from line
-positions alone. An *outage* is a stretch of the run with no ok completion, its two ends counted
-from the first and to the last line that has a time; so a system that never answered was out all
-along. *Recovery* is how long after a fault began, and after it ended, the next ok operation that
-was invoked after that instant completed: an operation that was already under way proves nothing
-about the time after.
+Times in a history, and these figures, are only for display: real-time order comes from line positions alone.
+An *outage* is a period with no ok completion. The first and last timed lines bound the run, so a system that
+never answered has one outage over the whole run. *Recovery* is the time from a fault's start, or its end, to
+the next ok completion of an operation invoked after that instant. An operation that was already open proves
+nothing about the time after.
 
-Measurements decide nothing but what `--require "availability>=0.99,p99<=50ms"` asks for. A run that misses a
-requirement ends with an exit code of its own: it is no violation, since a measurement on one machine proves
-nothing about another.
+Measurements matter only for requirements such as `--require "availability>=0.99,p99<=50ms"`. A missed
+requirement has its own exit code. It is not a violation, since a measurement on one machine proves nothing
+about another.
 """
 
 from __future__ import annotations
@@ -155,7 +154,7 @@ def _outcomes(history: History) -> dict[str, dict[str, int]]:
 
 
 def _aborted(history: History) -> int:
-    """Count the operations that the system decided against: that is an answer, and no outage."""
+    """Count the operations that the system aborted. An abort is an answer, not an outage."""
     return sum(
         history.status[index] == FAIL and was_decided(error) for index, error in history.errors.items()
     )
@@ -212,7 +211,7 @@ def _recoveries(
 def _unrecovered(
     recoveries: Sequence[Mapping[str, float | None]], windows: Sequence[tuple[int, int | None]]
 ) -> bool:
-    """Tell whether nothing succeeded any more after some fault had ended."""
+    """Return whether nothing succeeded any more after some fault had ended."""
     return any(
         end is not None and recovery["end"] is None
         for recovery, (_, end) in zip(recoveries, windows, strict=True)
@@ -229,7 +228,7 @@ class Requirement:
     bound: float
 
     def held(self, measurements: Mapping[str, Any]) -> bool:
-        """Tell whether the measurements keep it; one that could not be measured does not."""
+        """Return whether the measurements meet the bound. A missing measurement does not."""
         value = measurements.get(self.measurement.replace("-", "_"))
         return value is not None and bool(COMPARISONS[self.comparison](value, self.bound))
 
@@ -238,11 +237,11 @@ def parse_requirements(text: str | None) -> tuple[Requirement, ...]:
     """Read a comma-separated list of requirements.
 
     Raises:
-        UsageError: one of them can't be read; the sentence shows the form and the measurements.
+        UsageError: one of them can't be read; the message shows the form and the measurements.
     """
     if text is None:
         return ()
-    # An empty text is an unset variable in a script, and must not pass for a bound that was kept.
+    # Reject an empty text: it is probably an unset variable in a script, and must not count as met.
     return tuple(_parse_requirement(part) for part in text.split(","))
 
 

@@ -1,4 +1,4 @@
-"""The members of a cluster as the caller asks for them: how many of each role, and with which settings."""
+"""Parses the requested cluster sizes and settings, and builds the members."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ SORTS = {
     tuple: "a JSON list",
     dict: "a JSON object",
 }
-"""What a setting takes, by the type of its default."""
+"""The values that a setting accepts, by the type of its default."""
 
 
 def read_members(system: type[System], sizes: str) -> tuple[Member, ...]:
@@ -69,12 +69,12 @@ def read_sizes(system: type[System], text: str) -> dict[str, int]:
 
 
 def read_settings(system: type[System], words: Iterable[str], sizes: str) -> dict[str, Any]:
-    """Return settings from words such as "policy=random" and "election=[0.2, 0.4]".
+    """Parse settings such as "policy=random" and "election=[0.2, 0.4]".
 
-    Only those that the system declares can be set: a misspelt one would leave a run to test the default.
+    Only declared settings are accepted, since a misspelt one would silently test the default.
 
     Raises:
-        UsageError: the system has no such setting, its default is of another sort, or it can't work with it.
+        UsageError: the setting is unknown, has the wrong type, or is rejected by the system.
     """
     defaults, settings = system.settings, {}
     for word in words:
@@ -104,7 +104,7 @@ def as_typed(settings: Mapping[str, Any]) -> str:
 
 
 def _try_out(system: type[System], settings: Mapping[str, Any], usual: Sequence[Member]) -> None:
-    """Build all nodes, and ask whether they would serve: only the system knows which values make sense."""
+    """Validate settings by building all nodes and calling `serves`: only the system knows their ranges."""
     members = [each._replace(settings={**each.settings, **settings}) for each in usual]
     names, refusal = [each.name for each in usual], f"{system.name} can't work with {as_typed(settings)}"
     try:
@@ -114,12 +114,12 @@ def _try_out(system: type[System], settings: Mapping[str, Any], usual: Sequence[
     except Exception as error:
         raise UsageError(f"{refusal}: {str(error).removesuffix('.')}.") from error
     if not serves and system.serves(Up(usual, names)):
-        # Such a run would be held to no progress at all.
+        # Such a run would never be required to make progress.
         raise UsageError(f"{refusal}: it would not serve though all of {', '.join(names)} are up.")
 
 
 def _value(name: str, text: str, default: Any) -> Any:
-    """Read a text as JSON, unless the default is a text. Where the default is null, anything goes."""
+    """Parse a value as JSON, unless the default is a string. A null default accepts any value."""
     if isinstance(default, str):
         return text
     try:

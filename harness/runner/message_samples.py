@@ -1,4 +1,4 @@
-"""What is said in a system, an example of each kind: hostile clients make theirs of it."""
+"""Sample messages of each type, from which hostile clients derive malformed requests."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ..workloads.base import Workload
 
 SAMPLE = 50
-"""Operations that are looked at: enough to see each kind."""
+"""The number of operations sampled, enough to see each kind."""
 
 VALUES: Mapping[str, Sequence[Any]] = {
     "bool": (True, False),
@@ -39,7 +39,7 @@ def sample_messages(
     workload: type[Workload],
     members: Sequence[Member],
 ) -> MessageSamples:
-    """Return a request for each kind of operation, and some messages for each handler of a peer's."""
+    """Return a request for each kind of operation, and some messages for each peer message handler."""
     made, random = workload(), Random("speech")
     operations = {
         event.f: event
@@ -65,7 +65,7 @@ def sample_messages(
 def _administration(
     classes: Mapping[str, type[BaseNode]], members: Sequence[Member], random: Random
 ) -> Iterator[dict[str, Any]]:
-    """Yield what administrators may ask for; where no handler says what it needs, a group will do."""
+    """Yield administrative requests. If no handler declares the fields, a group is used."""
     names = [each.name for each in members]
     for node in dict.fromkeys(classes.values()):
         served = handlers_of(node)["serve_"]
@@ -77,7 +77,7 @@ def _administration(
 
 
 def _value(text: str, names: Sequence[str], random: Random) -> Any:
-    """Return a value of a type, as JSON has it."""
+    """Return a JSON value of the given type."""
     return _of(ast.parse(text, mode="eval").body, names, random)
 
 

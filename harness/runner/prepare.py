@@ -1,8 +1,8 @@
-"""From what the caller asked for to a run that can begin.
+"""Validates the options of a run, and resolves them into a specification and a fault plan.
 
-Everything that can be wrong with a request is found here, before the run directory is made and long
-before a process is started. What is used late in a run or after it (a workload's last operations, a client, a
-model, a promise) is built once here, which costs microseconds, so that a mistake in it is a sentence at once.
+All usage errors are found here, before the run directory is created or a process is started. Objects that are
+needed only late in a run or after it (final operations, a client, a model, a promise) are built once here.
+That costs microseconds, and reports a mistake in them at once.
 """
 
 from __future__ import annotations
@@ -50,17 +50,20 @@ if TYPE_CHECKING:
     from ..faults.base import Fault
 
 USUAL_FAULTS = ("move-shards", "partition", "kill", "pause")
-"""What a run suffers when nothing is said, as far as the system tolerates it and has enough nodes."""
+"""The default faults, as far as the system tolerates them and has enough nodes."""
 
 MOST_KINDS = 3
-"""The first so many of these: two occurrences of each have room in ten seconds."""
+"""The maximum number of default faults. Two occurrences of each fit into ten seconds."""
 
 DEFAULT_TIME_LIMIT = 30.0
-"""Seconds under faults when nothing is said."""
+"""The default duration of the fault phase, in seconds."""
 
 DEFAULT_RATE = 300.0
-"""Operations a second when nothing is said: enough to see a window of a few milliseconds, and little enough
-that five nodes, their clients and the checker share two cores without missing heartbeats."""
+"""The default number of operations per second.
+
+It is high enough to hit a window of a few milliseconds, and low enough that five nodes, their clients and the
+checker can share two cores without missing heartbeats.
+"""
 
 
 @dataclass(frozen=True)
@@ -109,7 +112,7 @@ def prepare(options: RunOptions) -> Prepared:
     system: type[System] = found.value
     check_system(system)
     bugs = named_bugs(system, options.bugs)
-    # The plan that exposes a bug does so under these conditions, and so they are those of its control.
+    # A bug's plan exposes it under the bug's own conditions, so a control run uses them too.
     whose = (options.plan or "").partition("bug:")[2]
     of_bugs = _bug_defaults(bugs or named_bugs(system, [whose] if whose else []))
     defaults = {**system.defaults, **of_bugs}
@@ -183,10 +186,10 @@ def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:
 
 
 def _rehearse(resolved: Resolved, spec: RunSpec) -> str:
-    """Build all that a run will need; return the reference under which the workload's model is found.
+    """Build everything that a run will need; return the reference to the workload's model.
 
     Raises:
-        UsageError: something can't be built, or builds what can't be used.
+        UsageError: something can't be built, or is unusable.
     """
     system, workload = resolved.system, resolved.workload
     generated = registry.made(workload)
@@ -220,7 +223,7 @@ def _rehearse(resolved: Resolved, spec: RunSpec) -> str:
 
 
 def find_promises(names: Sequence[str]) -> tuple[str, ...]:
-    """Return the names under which promises that the caller asked for are found again from anywhere.
+    """Return location-independent references to the requested promises.
 
     Raises:
         UsageError: there is no such promise.
@@ -233,12 +236,12 @@ def find_promises(names: Sequence[str]) -> tuple[str, ...]:
 
 
 def _workload(system: type[System], asked: str | None) -> str:
-    """Return the name that finds the workload again from anywhere."""
-    # The system's own choice may be a file beside its own; what the caller types is not.
+    """Return a location-independent reference to the workload."""
+    # The system's own workloads may be files beside it. Other names are not looked up there.
     beside = system if asked is None or asked in system.workloads else None
     name = system.workloads[0] if asked is None else asked
     found = registry.find("workloads", name, beside=beside)
-    # Whether a system speaks a workload of anyone's own, only its client can tell.
+    # For a custom workload, only its client knows whether the system supports it.
     if is_ours(found.value) and name not in system.workloads:
         spoken = ", ".join(system.workloads)
         who = f"The adapter of {system.name}" if issubclass(system, Servers) else system.name
@@ -248,7 +251,7 @@ def _workload(system: type[System], asked: str | None) -> str:
 
 @contextlib.contextmanager
 def _own(faults: Mapping[str, Fault]) -> Iterator[None]:
-    """Answer for what faults of anyone's own may raise."""
+    """Attribute exceptions in the block to custom faults."""
     with contextlib.ExitStack() as stack:
         for fault in faults.values():
             stack.enter_context(registry.answering_for(type(fault)))
@@ -276,7 +279,7 @@ def _bug(system: type[System], name: str) -> Bug:
     """Return a seeded bug of a system.
 
     Raises:
-        UsageError: it has none of that name or number; the sentence says which it has, and whose this one is.
+        UsageError: it has no such bug. The message lists its bugs, and names the system that has this one.
     """
     try:
         return find_bug(system, name)
@@ -290,7 +293,7 @@ def _has_bug(system: str, name: str) -> bool:
     try:
         return any(name in (bug.name, bug.number) for bug in registry.find("systems", system).value.bugs)
     except UsageError:
-        return False  # somebody's installed system that can't be loaded is not what was asked about
+        return False  # an unrelated installed system that fails to load
 
 
 def _bug_defaults(bugs: Sequence[Bug]) -> dict[str, Any]:
@@ -301,10 +304,10 @@ def _bug_defaults(bugs: Sequence[Bug]) -> dict[str, Any]:
 
 
 def _faults(options: RunOptions, system: type[System], on: str, nodes: int) -> dict[str, Fault]:
-    """Return the faults asked for, under names by which a plan finds them again from anywhere.
+    """Return the requested faults, by location-independent reference.
 
-    When nothing is said they are the usual ones that the system tolerates, or, if it tolerates none of
-    those, whatever it does tolerate.
+    The default is those `USUAL_FAULTS` that the system tolerates or, if there are none, any that it
+    tolerates.
     """
     if options.faults is not None:
         return _named(system, options.faults)
@@ -376,7 +379,7 @@ def _plan(
 
 
 def _check_fits(plan: Plan, bug: Bug, spec: RunSpec) -> None:
-    """Check that a bug's plan suits the size that the caller chose, who has never seen that plan."""
+    """Check that a bug's plan fits the cluster size chosen by the user, who has not seen the plan."""
     planned = replace(spec, plan=plan)
     resolved = resolve(planned)
     try:
@@ -389,7 +392,7 @@ def _check_fits(plan: Plan, bug: Bug, spec: RunSpec) -> None:
 
 
 def _read_plan(path: Path, system: type[System]) -> Plan:
-    """Read a plan, or that of a run, with its faults under names by which it finds them from anywhere."""
+    """Read a plan file or a run's plan, and make its fault references location-independent."""
     if is_run(path):
         return read_record(RunDirectory(path)).spec.plan
     plan = read_plan(path, system.name)

@@ -1,4 +1,4 @@
-"""Runs whose nodes are programs that speak Maelstrom's protocol: what they can have, and where they run."""
+"""Validation and backend selection for runs whose nodes are Maelstrom programs."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ OF_THE_SUPERVISOR = ("args", "latency", "latency_dist", "init_timeout")
 
 
 def runs_directly(spec: RunSpec, resolved: Resolved) -> bool:
-    """Tell whether the supervisor runs the nodes directly, with Maelstrom's network and services."""
+    """Return whether the supervisor runs the nodes directly, with Maelstrom's network and services."""
     return not why_not_direct(spec.on, resolved.classes.values(), spec.faults)
 
 
 def check_programs(spec: RunSpec, resolved: Resolved) -> None:
-    """Check what a run asks of programs and of Maelstrom's workloads.
+    """Validate a run that uses programs or Maelstrom's workloads.
 
     Raises:
-        UsageError: it can't be done, or the executable was never allowed.
+        UsageError: the run is unsupported, or the user has not allowed the executable.
     """
     system, workload = resolved.system, resolved.workload
     if issubclass(system, Executable):
@@ -66,7 +66,7 @@ def program_cluster(spec: RunSpec, resolved: Resolved, *, needs: frozenset[str],
         resolved.members(spec),
         workload=resolved.workload,
         workload_options=resolved.workload().settle(spec.workload_options),
-        # A system of one's own may use these names for something else.
+        # A custom system may use these names for something else.
         settings={**system.settings, **spec.settings} if issubclass(system, ProgramSystem) else {},
         # A program writes ordinary files, so only our file system can lose what it has not synced.
         needs=needs | {"disks"} if issubclass(system, Executable) and cuts_power else needs,

@@ -1,11 +1,10 @@
-"""The record of a run, `run.json`: what was run, and what became of it.
+"""Reads and writes `run.json`, the record of a run's specification and outcome.
 
-It is written before anything is deployed, and once more when the run is over. Whatever judges, repeats or
-reports a run reads this one file, so a run directory can be copied to another machine and judged there.
+It is written before anything is deployed, and again when the run is over. Judging, repeating and reporting
+all read this one file, so a run directory can be copied to another machine and judged there.
 
-For each file that the run left it holds the number of lines and a digest. So a history that lost its end,
-or a node's notes that were not copied, don't pass for a quiet run: what was recorded is not what is there.
-The record has a digest of its own, since everything else rests on it: an edited one is refused.
+It holds the line count and digest of each file of the run, so a truncated history or missing notes are not
+mistaken for a quiet run. The record has a digest of its own, and an edited record is refused.
 """
 
 from __future__ import annotations
@@ -44,7 +43,7 @@ RUN = "run.json"
 
 
 class FileRecord(Struct, frozen=True, forbid_unknown_fields=True):
-    """What a file held when the run was over."""
+    """The line count and digest of a file at the end of the run."""
 
     lines: Count
     sha256: str
@@ -64,13 +63,13 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     excused: tuple[NodeGaveUp, ...] = ()
     """The exits that are no crashes, because the node stopped deliberately on a bad disk."""
     crash_points: tuple[DiskPoint, ...] = ()
-    """Those that the faulty disks of real nodes saw."""
+    """The crash points that the faulty disks of real nodes saw."""
     crashes: tuple[tuple[CrashPoint, int], ...] = ()
     """The crash points of a simulation that were hit, each with its time."""
     remarks: tuple[str, ...] = ()
-    """What went wrong in the harness itself, or on the machine."""
+    """Errors in the harness or on the machine."""
     clock: int = 0
-    """What the steady clock of this machine said when the run began, and so those of nodes on it."""
+    """This machine's monotonic time when the run began. Local nodes share this clock."""
     wall_clock: float | None = None
     """The Unix time at which a real run began, to find its moments in the servers' logs."""
     hosts: tuple[HostClock, ...] = ()
@@ -78,23 +77,23 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     programs: tuple[ServerProgram, ...] = ()
     """What real servers ran. A node that was upgraded has two."""
     reach: tuple[Reach, ...] | None = None
-    """Who could reach whom, where that is known for certain: in simulation."""
+    """Reachability over time. Only simulation knows it for certain."""
     waits: tuple[str, ...] = ()
     trace: str | None = None
     divergence: str | None = None
     """How a repetition of a simulated run differed from it."""
     needs: str = ""
-    """Only 01f1afb wrote this: the kinds of faults that a simulated failure needed."""
+    """Obsolete, kept to read old records: the kinds of faults that a simulated failure needed."""
     files: Mapping[str, FileRecord] = {}
 
     @property
     def origins(self) -> Mapping[str, int]:
-        """What the steady clocks of nodes on other hosts said when the run began."""
+        """The monotonic time of each node on another host when the run began."""
         return {node: host.origin for host in self.hosts for node in host.nodes}
 
     @property
     def margins(self) -> Mapping[str, int]:
-        """How wrong each of these may be, in nanoseconds."""
+        """The error bound of each of the `origins`, in nanoseconds."""
         return {node: host.margin for host in self.hosts for node in host.nodes}
 
     @property
@@ -117,12 +116,12 @@ class RunRecord(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     initial: object = None
     require: str | None = None
     code: tuple[SourceFile, ...] = ()
-    """The files of code that aren't ours (`run_code`)."""
+    """The user's source files (`run_code`)."""
     revision: str = ""
     """The commit of the system's source, if it is under version control."""
     outcome: Outcome | None = None
     digest: str = ""
-    """Of all the rest; computed when it is written."""
+    """The digest of all other fields, computed on writing."""
 
 
 def write_record(directory: RunDirectory, record: RunRecord) -> None:
@@ -132,10 +131,10 @@ def write_record(directory: RunDirectory, record: RunRecord) -> None:
 
 
 def read_record(directory: RunDirectory) -> RunRecord:
-    """Read a run's record. Classes in files are those of today; where one is gone, the run's own copy.
+    """Read a run's record. Classes come from the current source files, or the run's copies if those are gone.
 
     Raises:
-        UsageError: it is missing, damaged, edited or of another version; the sentence names the field.
+        UsageError: it is missing, damaged, edited or of another version. The message names the field.
     """
     path = directory.path / RUN
     if is_old_run(directory.path):
@@ -195,7 +194,7 @@ def describe(path: Path) -> FileRecord:
 
 
 def altered(directory: RunDirectory, record: RunRecord) -> str:
-    """Name a file that was edited after the run, if one was. One that lost its end still proves things."""
+    """Return a file that was edited after the run, if any. A merely truncated file is still evidence."""
     for name, recorded in (record.outcome.files if record.outcome else {}).items():
         path = directory.path / name
         if not path.exists():
@@ -208,7 +207,7 @@ def altered(directory: RunDirectory, record: RunRecord) -> str:
 
 
 def _is_beginning(history: Path) -> bool:
-    """Tell whether the lines of a history are numbered without a gap."""
+    """Return whether the lines of a history are numbered without a gap."""
     *lines, _torn = history.read_bytes().split(b"\n")
     try:
         return all(json.loads(line).get("index", number) == number for number, line in enumerate(lines))
@@ -217,7 +216,7 @@ def _is_beginning(history: Path) -> bool:
 
 
 def damage(directory: RunDirectory, record: RunRecord) -> list[str]:
-    """Say of each file that is not what it was when the run was over what is wrong with it."""
+    """Describe each file that has changed since the end of the run."""
     found = []
     for name, recorded in (record.outcome.files if record.outcome else {}).items():
         path = directory.path / name

@@ -1,4 +1,4 @@
-"""What the names in a run stand for: system, workload, model, faults and promises are found here alone."""
+"""Resolves the names in a run to its system, workload, model, faults and promises."""
 
 from __future__ import annotations
 
@@ -35,13 +35,13 @@ CONSISTENCY = tuple(dict.fromkeys((*LINEARIZABLE, SEQUENTIAL, *LEVELS)))
 """Promises that the workload's model decides over the clients' history."""
 
 TIME_SCALE = "time_scale"
-"""The setting that says how much slower than usual a program's timers are (`search/generate/programs.py`)."""
+"""The setting by which a program's timers are slowed down (`search/generate/programs.py`)."""
 RECOVERY_SECONDS_PER_SCALE = 3.0
 
 
 @dataclass(frozen=True)
 class Resolved:
-    """The classes behind a run's names. Resolving costs more than a simulated run, so such runs share it."""
+    """The classes behind a run's names. Simulated runs share it, since resolving costs more than a run."""
 
     system: type[System]
     classes: Mapping[str, type[BaseNode]]
@@ -56,7 +56,7 @@ class Resolved:
     """The promises that the model decides."""
 
     def cluster(self, spec: RunSpec) -> Cluster:
-        """Return whom the faults of a run can aim at."""
+        """Return the possible targets of a run's faults."""
         members = self.members(spec)
         return Cluster(
             members,
@@ -77,16 +77,12 @@ class Resolved:
 
     @property
     def leader_notes(self) -> tuple[str, ...]:
-        """The kinds of notes that tell who leads."""
+        """The kinds of notes that identify leaders."""
         return tuple(dict.fromkeys(leader.kind for leader in self.system.leaders.values()))
 
 
 def resolve(spec: RunSpec) -> Resolved:
-    """Find what a run names.
-
-    Raises:
-        UsageError: something of it does not exist, or can't be built.
-    """
+    """Resolve the names in a run. Raises UsageError if one does not exist or can't be built."""
     system: type[System] = registry.find("systems", spec.system).value
     # A run may name any workload; only the system's own come with it.
     own = spec.workload in registry.references(system, system.workloads)
@@ -121,10 +117,10 @@ def resolve_parts(
     *,
     settings: Mapping[str, Any] | None = None,
 ) -> Resolved:
-    """Find what a system and a workload name in turn; `asked` are promises beyond the system's own.
+    """Resolve a system, a workload and their dependencies. `asked` are promises beyond the system's own.
 
     Raises:
-        UsageError: something of it does not exist, or can't be built; or two bugs can't be combined.
+        UsageError: a part does not exist or can't be built, or two bugs can't be combined.
     """
     try:
         classes = node_classes(system, bugs)
@@ -154,7 +150,7 @@ def resolve_parts(
 
 
 def _check_levels(model: Model, workload: type[Workload], levels: Sequence[str]) -> None:
-    """Refuse a level that the model doesn't have now, instead of after the run."""
+    """Reject a level that the model doesn't support, before the run instead of after it."""
     for level in levels:
         if level not in LINEARIZABLE:
             try:

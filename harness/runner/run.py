@@ -162,7 +162,7 @@ def _perform(
 
 
 def _nothing() -> None:
-    """Nobody is on the lookout."""
+    """Stand in for the live check when it is off."""
 
 
 def _first_crash(course: Course, *, fail_fast: bool) -> str | None:
@@ -234,7 +234,7 @@ class _Interrupts:
         self.seen = 0
 
     def __call__(self) -> bool:
-        """Tell whether the run was asked to end."""
+        """Return whether the run was asked to end."""
         return self.seen > 0
 
     def handle(self, _signal: int, _frame: Any) -> None:
@@ -246,9 +246,9 @@ class _Interrupts:
 
 @contextlib.contextmanager
 def interrupts() -> Iterator[Callable[[], bool]]:
-    """Yield what tells whether SIGINT or SIGTERM asked the run to end; restore the handlers after.
+    """Yield a predicate for whether SIGINT or SIGTERM arrived; restore the handlers afterwards.
 
-    A signal that is ignored stays so: a script's background job must survive Ctrl-C in front of it.
+    An ignored signal stays ignored, so that a script's background job survives Ctrl-C in the foreground.
     """
     seen = _Interrupts()
     heard = [

@@ -1,8 +1,8 @@
-"""The code of a run that isn't ours: copied into the run directory, so that the run can be judged anywhere.
+"""Copies the user's code into the run directory, so that the run can be judged anywhere.
 
-The copies lie in the folder `code`, as they lay to each other where they came from: a class may name another
-by its place beside itself. A run is judged by the code that it ran with, and repeated with the code of today;
-where that is gone, as on another machine, with the copies.
+The copies in the folder `code` keep their relative layout, since a class may refer to another by a relative
+path. A run is judged with the code that it ran with, and repeated with the current code. If that is gone, as
+on another machine, the copies are used.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 CODE = "code"
 LARGEST_PROGRAM = 32 << 20
-"""Bytes of a program that is still copied. A campaign keeps up to a hundred runs of each finding."""
+"""The size limit of a copied program, in bytes. A campaign keeps up to a hundred runs of each finding."""
 
 
 class SourceFile(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -38,7 +38,7 @@ class SourceFile(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=
     original: str
     sha256: str
     program: bool = False
-    """Whether only servers use it, so that the run can be judged whatever became of it."""
+    """Whether only servers use it, so that the run can be judged without it."""
 
 
 def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()) -> tuple[SourceFile, ...]:
@@ -72,7 +72,7 @@ def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()
 
 
 def _may_be_copied(program: Path, adapter: Path) -> bool:
-    """Runs are passed around, so a file that fewer may read than the adapter, such as a key, stays out."""
+    """Exclude files with stricter permissions than the adapter, such as keys, because runs get shared."""
     status = program.stat()
     private = adapter.is_file() and adapter.stat().st_mode & ~status.st_mode & stat.S_IROTH
     return status.st_size <= LARGEST_PROGRAM and not private
@@ -81,9 +81,9 @@ def _may_be_copied(program: Path, adapter: Path) -> bool:
 def find_code(
     spec: RunSpec, code: Sequence[SourceFile], directory: Path, *, as_it_was: bool = False
 ) -> RunSpec:
-    """Return a run whose names of classes in files lead to files that are there.
+    """Return the specification with its file references redirected to files that exist.
 
-    `as_it_was` takes the copies where an original was changed since.
+    With `as_it_was`, the copy is also used if the original has changed.
     """
     if all(_is_there(each, as_it_was=as_it_was) for each in code):
         return spec
@@ -109,7 +109,7 @@ def find_code(
 
 
 def changed_code(code: Sequence[SourceFile], directory: Path) -> list[str]:
-    """Say which copies are missing or are not what they were."""
+    """Report the copies that are missing or modified."""
     found = []
     for each in code:
         copy = directory / CODE / each.path
@@ -121,7 +121,7 @@ def changed_code(code: Sequence[SourceFile], directory: Path) -> list[str]:
 
 
 def changed_modules(spec: RunSpec, code: Sequence[SourceFile]) -> list[str]:
-    """Say which modules changed since the run. One that is found by its name has no copy in its place."""
+    """Report the modules that changed since the run. Copies never replace a module imported by name."""
     names = (spec.system, spec.workload, *(each.fault for each in spec.plan.faults))
     places = [name.rpartition(":")[0] for name in names]
     if not any(place and not place.endswith(".py") and "/" not in place for place in places):
@@ -138,7 +138,7 @@ def _is_there(each: SourceFile, *, as_it_was: bool) -> bool:
     try:
         return original.is_file() and (each.program or not as_it_was or digest(original) == each.sha256)
     except OSError:
-        return False  # it may be in somebody else's home
+        return False  # it may be in another user's home
 
 
 def _module_copy(module: str, copies: dict[str, Path]) -> Path | None:

@@ -1,29 +1,29 @@
-"""The gates: what must have happened in a run before "valid" may be said of it.
+"""Sanity checks: what must have happened in a run before it may be called valid.
 
-A verdict says that no violation was found; the gates say that there was something to find. Each is
-named, held or not, and carries what was observed. A failed gate turns valid into unknown and
-never hides invalid.
+A valid verdict means that no violation was found; the sanity checks show that the run could have found one.
+Each has a name, a result and its observations. A failed one turns valid into unknown, and never hides
+invalid.
 
     operations-completed      at least one operation was ok, and one of each kind that was attempted
     operations-overlapped     at least two were under way at once
     protocol-moved            each note that the system names as its progress appeared
     faults-took-effect        each fault began, and was seen to take effect
     faults-ended              each that began was seen to end
-    triggers-fired            for each triggered fault some node did what it waits for
+    triggers-fired            the trigger of each triggered fault fired on some node
     attempted-during-faults   each kind of operation was under way during each fault
-    served-during-faults      each kind was ok while faults were on under which the system claims to serve
+    served-during-faults      each kind was ok during the faults under which the system claims to serve
     served-after-faults       after each fault the system served again within its claim, and each kind was ok
-    served-while-healthy      most operations were served where no fault was on, the claim to recover apart
+    served-while-healthy      most operations were served outside faults and the claimed recovery time
     harness-sound             the harness had no error
-    trace-repeats             a simulated run went the same way in another process (judged beside these)
+    trace-repeats             a simulated run had the same trace in another process (checked in `judge.py`)
 
-"During" needs a definition for faults as short as a message, and for outages in which every client
-waits. Each window has to see some operation under way, and one of at least a second every kind; so do all
-windows of one fault kind together, if together they last a second. "Served" is asked only of stretches
-(`splitbrain.runner.timeline`) that are at least as long as the system's recovery claim: invoked and ok
-within the stretch, an unequal cas too. A kind is excused only where so few operations were counted that
-it may be missing by chance (below one in a hundred), never where none was. `observed` tells how many
-stretches were asked about.
+"During" needs a definition for faults as short as a message, and for outages in which every client waits.
+Each fault window must overlap some operation, and a window of at least a second must overlap every kind. So
+must all windows of one fault kind together, if they total a second. "Served" applies only to stretches
+(`splitbrain.runner.timeline`) at least as long as the system's recovery claim. It means invoked and ok within
+the stretch, and includes a cas whose comparison failed. A kind is excused only if so few operations were
+counted that it may be missing by chance (the threshold is 1%), and never if none was counted. `observed` has
+the number of stretches examined.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ LONG_WINDOW = SECOND
 
 
 class Functions(Protocol):
-    """What the gates need of a workload: the kinds of operations that it attempts."""
+    """The part of a workload that sanity checks need: the kinds of operations that it attempts."""
 
     @property
     def functions(self) -> tuple[str, ...]:
@@ -72,9 +72,9 @@ def evaluate_gates(
     members: Sequence[Member],
     remarks: Sequence[str] = (),
 ) -> list[Gate]:
-    """Return every gate, in the order of the table above.
+    """Return every sanity check, in the order of the table above.
 
-    `notes` are those of each node, `remarks` the harness's own complaints about this run.
+    `notes` has each node's notes, and `remarks` the harness's own errors in this run.
     """
     kinds = attempts(history, workload.functions)
     # Final reads come after a quiet period, in which the system is asked nothing.
@@ -98,7 +98,7 @@ def evaluate_gates(
 def _completed(history: History, kinds: Mapping[str, Attempts]) -> Gate:
     counts = Counter(operation.status for operation in history)
     succeeded = {kind: each.succeeded_during(0, FOREVER) for kind, each in kinds.items()}
-    # Without faults no other gate would tell that nothing was ever written, say.
+    # Without faults, no other check would notice that, for example, no write ever succeeded.
     never = [kind for kind in unseen(kinds, succeeded) if len(kinds[kind])]
     observed: dict[str, Any] = {name: counts[name] for name in ("ok", "fail", "info")}
     if never:
@@ -126,7 +126,7 @@ def _moved(notes: Mapping[str, Sequence[NodeNote]], system: type[System]) -> Gat
 
 
 def _took_effect(records: Sequence[FaultRecord], negligible: Mapping[str, str]) -> Gate:
-    # A trigger that never fired has its own gate; one that fired owes a fault.
+    # Triggers that never fired have their own check. One that fired must lead to a fault.
     expected = [
         record
         for record in records
@@ -212,7 +212,7 @@ def _missing(missing: Mapping[str, Any]) -> dict[str, Any]:
 
 
 class _Claims:
-    """What the system can be held to: stretches that it claims to serve in, long enough to see it."""
+    """Checks availability in the stretches in which the system claims to serve, if they are long enough."""
 
     def __init__(
         self,
@@ -228,10 +228,10 @@ class _Claims:
         ]
 
     def during(self, records: Sequence[FaultRecord]) -> Gate:
-        """Each kind was ok in each such stretch in which a fault was on.
+        """Check that each kind of operation was ok in each such stretch with an active fault.
 
-        A system that claims too little can't be convicted of it, so the faults that it claims to serve under
-        are counted for the reader.
+        A system that claims too little can't fail this check, so the result also reports under how many
+        faults it claims to serve.
         """
         missing: dict[str, list[str]] = {}
         asked, claimed = 0, set()
@@ -254,7 +254,7 @@ class _Claims:
         return Gate("served-during-faults", not missing, counts | _missing(missing))
 
     def after(self, records: Sequence[FaultRecord]) -> Gate:
-        """In the first such stretch after each fault some kind was ok within the claim, and each in all."""
+        """Check the first such stretch after a fault: any kind ok within the claim, and all by its end."""
         missing: dict[str, list[str]] = {}
         asked = 0
         for record in records:
@@ -276,7 +276,7 @@ class _Claims:
     def healthy(self) -> Gate:
         """Most operations were served while no fault was on: a system that hardly serves is hardly tested.
 
-        One that the system aborted was served, if others were ok. A run too short for the claim to recover (a
+        An aborted operation counts as served if others were ok. A run too short for the claim to recover (a
         cluster has to elect a leader first) is asked as a whole.
         """
         quiet = [stretch for stretch in self._every if not stretch.active]
@@ -294,7 +294,7 @@ class _Claims:
 
 
 def _sound(records: Sequence[FaultRecord], remarks: Sequence[str]) -> Gate:
-    # What kept a fault from beginning at all (no leader, a trigger) is not the harness's error.
+    # A fault that never began (no leader, or no trigger) is not an error of the harness.
     errors = [
         f"{record.id}: {record.error}" for record in records if record.error and record.began is not None
     ]

@@ -1,4 +1,4 @@
-"""What a run of unmodified servers (`splitbrain.servers`) needs beyond a run of our own nodes."""
+"""Validation, builds and backend selection for runs of unmodified servers (`splitbrain.servers`)."""
 
 from __future__ import annotations
 
@@ -71,8 +71,8 @@ def check_servers(resolved: Resolved, spec: RunSpec) -> tuple[Path, ...]:
     """Check a run of servers, and return the files beside the adapter that it uses. Other runs pass.
 
     Raises:
-        UsageError: the adapter has a mistake, nobody allowed one of those files, or the run asks for what
-            servers can't have.
+        UsageError: the adapter is invalid, the user has not allowed one of those files, or the run uses a
+            feature that servers don't support.
     """
     system, workload = resolved.system, resolved.workload
     if not issubclass(system, Servers):

@@ -1,10 +1,10 @@
-"""All that decides a run, as plain data: one description for real and for simulated runs.
+"""`RunSpec`: the full description of a real or simulated run, as plain data.
 
-It stands in `run.json` and in replay files. On real processes the same description leads to a run of the same
-kind. In simulation it decides everything: equal descriptions have equal traces.
+It is stored in `run.json` and in replay files. On real processes, equal specifications give similar runs. In
+simulation they give equal traces.
 
-A drawn run gets its operations from the workload's generator and its latencies from the environment. A
-shrunk one spells both out: a list of operations, and the deviations from `EVEN` that matter.
+A generated run gets its operations from the workload's generator and its latencies from the environment. A
+shrunk run lists both explicitly: its operations, and the overrides of `EVEN` that matter.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ if TYPE_CHECKING:
 
 
 QUICK = 20_000_000
-"""Nanoseconds that a message or a sync may take before its slowness is an excuse."""
+"""The longest message or sync latency, in nanoseconds, that does not excuse a lack of progress."""
 
 FASTEST = 100_000
-"""Operations a second that no run reaches, whatever its rate allows."""
+"""An upper bound on the operations per second of any run, whatever its rate."""
 
 
 class Place(NamedTuple):
@@ -79,9 +79,9 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     patience: Annotated[float, Meta(ge=0, le=3600)] = 9.0
     seed: Count = 0
     promises: tuple[str, ...] = ()
-    """What it is held to beyond the system's own promises."""
+    """Promises to check in addition to the system's own."""
     hosts: tuple[NamedHost, ...] = ()
-    """Where its nodes live, if not here."""
+    """The hosts of its nodes, if they are not local."""
     operations: tuple[Operation, ...] | None = None
     plan: Plan
     crash_points: tuple[CrashPoint, ...] = ()
@@ -103,7 +103,7 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
     @property
     def faults(self) -> frozenset[str]:
-        """The faults that the run has, under the names of a plan: planned, as a crash, or of its network."""
+        """The names of the run's faults, including those implied by crash points and network settings."""
         network = self.environment.network
         shares = {"lossy": network.loss, "duplicate": network.duplicate, "reorder": network.reorder}
         rules = network.adversary.rules if network.adversary else ()
@@ -144,7 +144,7 @@ def check_limits(spec: RunSpec, duration: float | None = None) -> None:
 
 
 def is_quick(case: RunSpec) -> bool:
-    """Tell whether nothing but planned faults and crash points can have kept a system from serving."""
+    """Return whether nothing but planned faults and crash points can have kept a system from serving."""
     network, disk = case.environment.network, case.environment.disk
     slowest = max(network.latency + network.spread + network.tail_latency, disk.sync + disk.spread)
     return slowest <= QUICK and not network.loss and not network.adversary and not _has_slow_overrides(case)

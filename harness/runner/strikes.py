@@ -1,4 +1,4 @@
-"""What a verdict says about disk faults: the crash points hit, the strike behind a failure, excused exits."""
+"""Remarks on disk faults for a verdict: crash points hit, the strike behind a failure, and excused exits."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""The time axis of a run: which faults were on when, and what operations were tried meanwhile.
+"""The timeline of a run: when faults were active, and which operations ran meanwhile.
 
-Between two changes (a fault began, ended, or was cleared) lies a stretch in which the same nodes and links
-are disturbed. A system that claims to recover within some seconds of each change can be held to it in a
-stretch that is at least as long, if it claims to serve with what is left at all.
+A *stretch* is the time between two changes (a fault began, ended, or was cleared), so the same nodes and
+links are disturbed throughout. A system claims to recover within some seconds of each change. That claim is
+checked in stretches that are at least as long, if the system claims to serve with the remaining nodes.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ if TYPE_CHECKING:
 
 FOREVER = 2**63 - 1
 CHANCE = 0.01
-"""What is less probable than this is not put down to chance."""
+"""Outcomes less probable than this are not attributed to chance."""
 
 
 class Stretch(NamedTuple):
-    """From `start` to `end` (nanoseconds) the faults `active` are on; does the system claim to serve then?"""
+    """A period from `start` to `end` (nanoseconds), its `active` faults, and whether service is claimed."""
 
     start: int
     end: int
@@ -61,7 +61,7 @@ def stretches(
 
 
 def disturbed_by(records: Iterable[FaultRecord], time: int) -> Reach:
-    """Return who can reach whom under these faults, as far as their actions tell."""
+    """Return the reachability under these faults, as derived from their actions."""
     silent: set[str] = set()
     impaired: set[tuple[str, str]] = set()
     strained: set[tuple[str, str]] = set()
@@ -73,7 +73,7 @@ def disturbed_by(records: Iterable[FaultRecord], time: int) -> Reach:
 
 
 def disturbances(records: Sequence[FaultRecord]) -> list[Reach]:
-    """Return who could reach whom over the whole run, as far as the faults' actions tell."""
+    """Return the reachability over the whole run, as derived from the faults' actions."""
     times = {0}
     for record in records:
         times.update(time for time in (record.began, record.cleared) if time is not None)
@@ -93,12 +93,12 @@ def disturbances(records: Sequence[FaultRecord]) -> list[Reach]:
 
 
 class Attempts:
-    """The operations of one kind, ready to be asked about a span of time."""
+    """The operations of one kind, indexed for queries by time span."""
 
     def __init__(self, spans: Iterable[tuple[int, int, bool]], aborted: Iterable[int] = ()) -> None:
         """Take (invoked, completed or `FOREVER`, ok) of each operation, in nanoseconds.
 
-        `aborted` is when those of them were invoked that the system decided against.
+        `aborted` has the invocation times of the operations that the system aborted.
         """
         ordered = sorted(spans)
         self._invoked = [invoked for invoked, _, _ in ordered]
