@@ -1,5 +1,6 @@
-"""What runs beside the nodes on their host: the supervisor, and what it needs.
+"""The agent: the supervisor and the fault injection that run beside the nodes on each host.
 
-Standard library only, and shipped in one archive with the systems (`archive.py`), so that a host needs
-nothing but Python 3.11. The controller's side of it is a backend, such as `splitbrain.backends.local`.
+It uses only the standard library and is shipped in one archive with the systems (`archive.py`), so a host
+needs nothing but Python 3.11. Its counterpart on the controller is a backend, such as
+`splitbrain.backends.local`.
 """

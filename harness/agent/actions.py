@@ -1,8 +1,8 @@
-"""What the supervisor does to nodes and links, each action idempotent.
+"""The supervisor's implementation of actions on nodes and links. Each action is idempotent.
 
-An action that must wait (for a process to be reaped, seen stopped, or ready) leaves its ticket
-with the node and is completed by what happens there. Whatever happens to a node answers everyone who
-waits for something that can't happen any more, so that every ticket is completed exactly once.
+An action that must wait (for a process to be reaped, stopped or ready) leaves its ticket with the node, and
+is completed by a later event. Each event also completes the tickets whose condition has become impossible, so
+every ticket is completed exactly once.
 """
 
 from __future__ import annotations
@@ -30,8 +30,10 @@ class Actions:
         self._deaths: dict[str, list[int]] = defaultdict(list)
         self._starts: dict[str, list[int]] = defaultdict(list)
         self._stops: dict[str, deque[tuple[int, bool]]] = defaultdict(deque)
-        """Pauses (true) and resumes in the order asked for. One is under way at a time, until it is seen: a
-        SIGCONT discards a SIGSTOP that was not yet taken, so that nothing would be left to see."""
+        """Queued pauses (true) and resumes. Each waits until the previous one is observed.
+
+        Otherwise a SIGCONT could discard a pending SIGSTOP, which would never be observed.
+        """
         self._hostile: dict[str, HostileClient] = {}
         self.clocks = ClockReadings(supervisor.loop, self._done)
 
@@ -70,7 +72,7 @@ class Actions:
         node.signal(signal.SIGKILL)
 
     def died(self, node: NodeProcess, incarnation: Incarnation) -> None:
-        """A life was reaped: settle what its disk holds, then answer whoever waited."""
+        """Handle a reaped incarnation: update its disk, then complete the waiting tickets."""
         outcome: dict[str, Any] = {"pid": incarnation.pid, **node.evidence()}
         error = None
         try:
@@ -82,7 +84,7 @@ class Actions:
         self.clocks.died(node)
         self.stop_or_go(node)
         if self._starts.get(node.name) and incarnation.ending in ("kill", "power-cut"):
-            self._supervisor.start(node)  # a restart that was asked for before the old life was reaped
+            self._supervisor.start(node)  # the restart was requested before the old incarnation was reaped
 
     def _Restart(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
         node = self._node(command)
@@ -123,7 +125,7 @@ class Actions:
             self.stop_or_go(node)
 
     def stop_or_go(self, node: NodeProcess) -> None:
-        """Answer the pauses and resumes that what was last seen of the process fulfils; begin the next."""
+        """Complete the pauses and resumes that the last observed state satisfies; begin the next."""
         waiting = self._stops[node.name]
         while waiting:
             ticket, stopped = waiting[0]
@@ -211,7 +213,7 @@ class Actions:
             self._done(ticket, {}, str(error))
 
     def _Harass(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
-        """Let a hostile client loose on a node, or call it off; tell how it fared so far."""
+        """Start or stop a hostile client on a node, and report its counts so far."""
         node, supervisor = self._node(command), self._supervisor
         former = self._hostile.pop(node.name, None)
         if former is not None:

@@ -1,20 +1,19 @@
-"""The archive that is shipped to a host: the supervisor, the systems, and a user's own system.
+"""Builds the archive that is shipped to a host: the supervisor, the systems, and the user's system.
 
     python3 -I -S agent.pyz          the supervisor, with its orders on standard input
     python3 -I -S agent.pyz node     one node, with its configuration there
     python3 -I -S agent.pyz programs      the supervisor of programs that speak on standard input and output
-    python3 -I -S agent.pyz serve DIR     the agent of a host that is not the controller's
-    python3 -I -S agent.pyz clean DIR     undoes what earlier runs left there
-    python3 -I -S agent.pyz examine DIR   tells what there is, and which faults the host can have
+    python3 -I -S agent.pyz serve DIR     the agent of a remote host
+    python3 -I -S agent.pyz clean DIR     removes the leftovers of earlier runs
+    python3 -I -S agent.pyz examine DIR   reports the host's properties and supported faults
 
-Packages keep their import names, so a user's `from splitbrain.systems.node import Node` works on a host
-where nothing is installed. The user's own code stands in a package `extensions`, and that folder comes after
-ours and Python's among the places where modules are looked for: no name in it hides one of those. Equal
-sources give equal bytes: fixed times, fixed modes, sorted names, no compression (whose output depends on the
-library's version).
+Packages keep their import names, so a user's `from splitbrain.systems.node import Node` works on a host where
+nothing is installed. The user's code is in the package `extensions`. That folder comes last on the module
+path, so it can't shadow our modules or Python's. The archive is reproducible: fixed times, fixed modes,
+sorted names, and no compression (whose output depends on the library's version).
 
-Python keeps nothing that it compiles from an archive, and compiling was two thirds of each start of a node.
-So our modules are there compiled as well. A Python of another version takes the source.
+Python does not cache bytecode for archives, and compiling takes two thirds of a node's start time. So our
+modules are also included as bytecode. A different Python version uses the source.
 """
 
 from __future__ import annotations
@@ -140,6 +139,6 @@ def _imports(extra: Path) -> bytes:
 def _compiled(path: Path) -> bytes:
     """Return a module as a .pyc that is not compared with its source (PEP 552)."""
     code = SourceFileLoader(path.stem, str(path)).get_code(path.stem)
-    # What marshal writes depends on who else refers to an object, so it gets a private copy.
+    # Marshal's output depends on reference counts, so it gets a private copy.
     copy = marshal.loads(marshal.dumps(code))  # noqa: S302  what was just written
     return MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8) + marshal.dumps(copy)

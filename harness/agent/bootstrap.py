@@ -1,15 +1,14 @@
-"""Brings the agent's archive onto a host and becomes the agent.
+"""Uploads the agent's archive to a host and executes it.
 
-This module is never imported there: its text is the first line that the host's Python reads from its standard
-input, its orders are the second, and the archive follows if the host says that it has none with that digest:
+This module is never imported there. The host's Python reads its source as the first line of standard input,
+and its orders as the second. The archive follows if the host reports that it has none with that digest:
 
     {"run": name, "mode": "serve", "digest": sha256, "size": bytes, "folder": path or null} -> {"booted":
     {"have": true | false, "python": version}}   or   {"unfit": {"step": "folder", "why": text, "full": bool}}
 
-Everything lies in one folder of the user's own: the archive, which the next run finds there again, and a
-folder for each run. `/var/tmp` is on a disk of the host's own, and stays over a restart, so that nothing is
-forgotten. Runs share that folder, and the last one may delete it: so nothing in it is changed, and nothing
-that was seen in it is relied on, without its lock.
+All files are in one folder owned by the user: the archive, cached for the next run, and a subfolder per run.
+`/var/tmp` is on a local disk and survives a reboot, so leftovers can still be found. Runs share the folder,
+and the last one may delete it. Its lock must therefore be held to change it or to rely on its contents.
 """
 
 from __future__ import annotations
@@ -30,16 +29,16 @@ from pathlib import Path
 from typing import Any
 
 PATIENCE = 10
-"""Seconds after which a bootstrap that hears nothing ends, should the connection have broken unnoticed."""
+"""The timeout in seconds for input from the controller, in case the connection broke unnoticed."""
 
 LEAST_FREE = 100_000_000
 """Bytes that a run may need on a host."""
 
 MARK = "SPLITBRAIN_RUN"
-"""A variable in the environment of every process of a run: by it `leftovers.py` finds them all."""
+"""An environment variable of every process of a run, by which `leftovers.py` finds them."""
 
 RETRIES = 10
-"""How often our folder may vanish while we wait for it, before it counts as one that can't be made."""
+"""How often the folder may vanish during the wait for its lock before that is an error."""
 
 WEEK = 7 * 86_400
 """Seconds after which an archive that no run has used is deleted."""
@@ -51,18 +50,18 @@ LOCK = "splitbrain-lock"
 """A file in our folder that is locked while runs begin or are cleaned up."""
 
 OWNER = "owner"
-"""A file in a run's folder with the mode of its agent. It is locked while the agent or its guard lives."""
+"""A file in a run's folder with the mode of its agent. It is locked while the agent or its guard runs."""
 
 
 def main() -> None:
-    """Read the orders, see to the archive, and become the agent; or leave nothing."""
+    """Read the orders, install the archive and execute the agent. On failure, leave no files behind."""
     signal.signal(signal.SIGALRM, give_up)
     signal.alarm(PATIENCE)
     orders = FileIO(0, closefd=False)  # unbuffered: what follows the archive is the agent's to read
     order = json.loads(orders.readline())
     try:
         folder = Path(order["folder"] or f"/var/tmp/splitbrain-{os.getuid()}")  # noqa: S108  `own` checks it
-        with suppress(FileNotFoundError):  # `enter` tells whether it can't be made or was just cleaned up
+        with suppress(FileNotFoundError):  # `enter` distinguishes a failure from a concurrent clean-up
             own(folder)
         archive = folder / f"{ARCHIVE}{order['digest'][:16]}.pyz"
         content = read(archive, order["digest"])
@@ -76,7 +75,7 @@ def main() -> None:
             archive.write_bytes(content)
         archive.touch()
         for other in folder.glob(f"{ARCHIVE}*"):
-            if other.stat().st_mtime < time.time() - WEEK:  # of a version that nobody uses any more
+            if other.stat().st_mtime < time.time() - WEEK:  # an unused version
                 other.unlink()
         run = folder / f"{RUN}{order['run']}"
         run.mkdir(0o700)
@@ -96,7 +95,7 @@ def main() -> None:
 
 
 def give_up(_signal: int, _frame: object) -> None:
-    """End the wait for a controller that says nothing."""
+    """Time out the wait for the controller."""
     raise TimeoutError(errno.ETIMEDOUT, "nothing came", "the connection")
 
 
@@ -106,7 +105,7 @@ def say(message: dict[str, Any]) -> None:
 
 
 def own(folder: Path) -> None:
-    """Make a folder that nobody else can write to, or see that it is one; and that there is room."""
+    """Create or verify a folder that only this user can write to, and check its free space."""
     try:
         folder.mkdir(0o700)
     except FileExistsError:
@@ -127,11 +126,11 @@ def enter(folder: Path) -> FileIO:
 
 
 def lock(folder: Path) -> FileIO:
-    """Wait until nobody else works in our folder; they wait in turn until the file is closed."""
+    """Take the exclusive lock of our folder. Closing the returned file releases it."""
     while True:
         file = FileIO(folder / LOCK, "a")
         fcntl.flock(file, fcntl.LOCK_EX)
-        if os.fstat(file.fileno()).st_nlink:  # or whoever held it has deleted it, and it keeps nobody out
+        if os.fstat(file.fileno()).st_nlink:  # otherwise its last holder deleted it, and the lock is void
             return file
         file.close()
 

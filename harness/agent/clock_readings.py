@@ -1,4 +1,4 @@
-"""Sees that a node's clocks are as they were set: the node itself is asked for the time, twice."""
+"""Verifies a node's clock settings by asking the node for the time twice."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ READING_INTERVAL_SECONDS = 0.02
 READ_WITHIN = 3.0
 """Seconds within which a running server has to read a clock that was set."""
 EXACT = 0.002
-"""Seconds by which an offset, and share by which a rate may be off beside what reading a clock takes."""
+"""The tolerance beyond the duration of a reading: in seconds for offsets, and as a fraction for rates."""
 
 
 class _Setting(NamedTuple):
@@ -29,7 +29,7 @@ class _Setting(NamedTuple):
 
 
 class ClockReadings:
-    """Settings that are not confirmed yet, by ticket. `done(ticket, outcome)` hears of each once."""
+    """Unconfirmed clock settings, by ticket. `done(ticket, outcome)` is called once for each."""
 
     def __init__(self, loop: Loop, done: Callable[[int, dict[str, Any]], None]) -> None:
         self._loop = loop
@@ -37,7 +37,7 @@ class ClockReadings:
         self._open: dict[int, _Setting] = {}
 
     def confirm(self, ticket: int, node: NodeProcess, rate: float, offset: float) -> None:
-        """Ask a node whose clocks were just set; one that can't answer finds them so when it goes on."""
+        """Query a node whose clocks were just set. If it can't answer, they apply when it resumes."""
         self._open[ticket] = _Setting(node, rate, offset, None)
         if node.devices.clock is not None and node.devices.clock.watched:
             self._await_reading(ticket, round(READ_WITHIN / READING_INTERVAL_SECONDS))
@@ -60,7 +60,7 @@ class ClockReadings:
             self._done(ticket, {"read": False})
 
     def heard(self, ticket: int, reading: Mapping[str, int]) -> None:
-        """Take in what a node's clocks show."""
+        """Handle a node's clock reading."""
         setting = self._open.get(ticket)
         if setting is None:
             return

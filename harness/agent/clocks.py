@@ -79,7 +79,7 @@ class Clock:
         self._write()
 
     def set(self, rate: float, offset: float, now: int) -> None:
-        """Let it go on from here at another rate, its wall clock so many seconds ahead."""
+        """Change the clock's rate from `now` on, and set its wall clock `offset` seconds ahead."""
         since, ahead, _, former = self._setting
         self._setting = (now, ahead + round((former - 1) * (now - since)), round(offset * SECOND), rate)
         self._write()
@@ -97,20 +97,20 @@ class Clock:
         return self._readings.read_bytes() == WHICH.pack(self._setting[0])
 
     def _write(self) -> None:
-        """Write the setting that is not in force, then put it in force."""
+        """Write the inactive setting, then activate it."""
         self._which ^= 1
         SETTING.pack_into(self._map, WHICH.size + self._which * SETTING.size, *self._setting)
         WHICH.pack_into(self._map, 0, self._which)
 
 
 class Clocks:
-    """What a host has to do so that nodes have clocks of their own."""
+    """Builds the clock library on a host, and creates each node's clock."""
 
     def __init__(self, folder: Path, python: str) -> None:
-        """Compile the library into a folder, and see that `python`, which the nodes run on, obeys it.
+        """Compile the library into a folder, and check that it affects `python`, which the nodes run on.
 
         Raises:
-            OSError: it can't be compiled, or has no effect; the text is a sentence.
+            OSError: it can't be compiled, or has no effect.
         """
         self._files = [folder / "clocks.so"]
         self._library = self._files[0]

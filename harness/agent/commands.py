@@ -1,8 +1,8 @@
-"""Commands that change a host: run as root, and journaled with what undoes them before they are run.
+"""Runs root commands that change a host, and journals how to undo them.
 
-What a run does to its host outside its own folder (a table of the firewall, a queueing discipline, a mount)
-outlives its processes. So the command that undoes it is written down first, in the run's folder, and whoever
-ends the run carries out what stands there: the agent, its guard, or `splitbrain hosts clean` weeks later.
+Changes outside the run's folder (a firewall table, a queueing discipline, a mount) outlive its processes. So
+the undo command is first written to a journal in the run's folder. The journal is executed when the run ends:
+by the agent, by its guard, or by `splitbrain hosts clean` weeks later.
 """
 
 from __future__ import annotations
@@ -21,17 +21,17 @@ JOURNAL = "undo.jsonl"
 """One command a line, in the run's folder."""
 
 WHERE = "/usr/sbin:/sbin"
-"""Where such commands are, which ssh doesn't look at for everybody."""
+"""The folders of administrative commands. Over ssh, they are not on every user's PATH."""
 
 PATIENCE = 10.0
 """Seconds that a command may take: each needs some milliseconds."""
 
 
 def run(command: Sequence[str], text: str = "", *, as_root: bool = True) -> str:
-    """Run a command, with `text` as its input, and return what it printed.
+    """Run a command with `text` as its input, and return its output.
 
     Raises:
-        OSError: it isn't there, or it failed; the text is a sentence with what it said.
+        OSError: it is missing or failed. The message includes its output.
     """
     rights = ["sudo", "-n"] if as_root and os.geteuid() != 0 else []
     environment = {**os.environ, "PATH": f"{os.environ.get('PATH', '')}:{WHERE}"}
@@ -62,14 +62,14 @@ def run(command: Sequence[str], text: str = "", *, as_root: bool = True) -> str:
 
 
 class UndoJournal:
-    """What has to be undone on this host once a run is over."""
+    """The commands that undo a run's changes to this host."""
 
     def __init__(self, folder: Path) -> None:
         self._path = folder / JOURNAL
         self._written: set[tuple[str, ...]] = set()
 
     def add(self, undo: Sequence[str]) -> None:
-        """Write down, durably, what undoes a command that is about to be run. Once is enough.
+        """Durably record how to undo a command that is about to run, unless that is recorded already.
 
         Raises:
             OSError: it can't be written, so the command must not be run.
@@ -84,7 +84,7 @@ class UndoJournal:
 
 
 def undo_all(folder: Path) -> None:
-    """Carry out what a run's journal holds, the latest first. What is undone already fails unheard."""
+    """Execute a run's journal in reverse order. Failures are ignored: a change may be undone already."""
     try:
         lines = (folder / JOURNAL).read_text(encoding="utf-8").splitlines()
     except FileNotFoundError:

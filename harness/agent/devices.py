@@ -1,7 +1,7 @@
-"""What a host needs for the faults of a run beside signals: clocks and disks of its nodes' own.
+"""Per-node clocks and disks, for clock and disk faults.
 
-All of it is prepared before the first node starts, and only what the run's faults ask for. So a host that
-can't do its part says so before anything has happened.
+Only the devices that the run's faults need are prepared, all before the first node starts. A host that lacks
+support therefore refuses the run before anything has happened.
 """
 
 from __future__ import annotations
@@ -22,9 +22,10 @@ if TYPE_CHECKING:
 
 
 class HostDevices:
-    """`needs` says what faults ask for, `folder` is for our files, `command` is how our archive is run.
+    """The clocks and disks of one host.
 
-    `sudo` tells whether commands will have to be run as root of this host.
+    `needs` has the capabilities that faults require, `folder` holds our files, and `command` runs our
+    archive. `sudo` is true if commands will have to run as root of this host.
     """
 
     def __init__(
@@ -36,7 +37,7 @@ class HostDevices:
         sudo: bool,
         kind: type[NodeDevices] | None = None,
     ) -> None:
-        """Prepare the host. Raises OSError if it can't be; the text is a sentence."""
+        """Prepare the host. Raises OSError if it lacks support."""
         self._kind = kind or NodeDevices
         self._clocks = Clocks(folder, command[0]) if "clocks" in needs else None
         self._disks: dict[str, Disk] = {}
@@ -46,7 +47,7 @@ class HostDevices:
             see_mounts_alone(as_anybody=not sudo)
 
     def prepare_devices(self, folders: Mapping[str, Path], seed: int = 0) -> dict[str, NodeDevices]:
-        """Return what each node has, by the folder where it keeps its data. Raises OSError as above."""
+        """Return each node's devices, given its data folder. Raises OSError if the host lacks support."""
         if self._mounts:
             for node, folder in folders.items():
                 self._disks[node] = Disk(folder, self._disk_command, f"{seed}/{node}")
@@ -61,7 +62,7 @@ class HostDevices:
         return self._kind(folder, clock, self._disks.get(node), self._clocks.environment(clock))
 
     def remove(self) -> None:
-        """Unmount the disks, and delete our files. Nobody may use them any more."""
+        """Unmount the disks and delete our files. They must no longer be in use."""
         for disk in self._disks.values():
             disk.remove()
         if self._clocks is not None:
@@ -84,7 +85,7 @@ class NodeDevices:
         self._real_folder = folder if disk is None else disk.real_folder
 
     def begin_incarnation(self) -> None:
-        """Take note that the node is about to start."""
+        """Record that the node is about to start."""
         self.excuse = "full" if self._full else ""
 
     def tell_disk(self, order: str, **arguments: Any) -> None:
@@ -99,7 +100,7 @@ class NodeDevices:
         return self.disk
 
     def settle(self, power_cut: Mapping[str, Any] | None) -> dict[str, Any]:
-        """Leave on the disk of a dead node all of its writes, or what a power cut spares.
+        """Update the disk of a dead node: keep all writes, or only those that survive a power cut.
 
         Raises:
             OSError: the files can't be read or written.
@@ -114,7 +115,7 @@ class NodeDevices:
         if self.disk is not None:
             volatile = self._cut_power(power_cut)
             outcome |= volatile | {name: outcome[name] + volatile[name] for name in ("unsynced", "kept")}
-            # Of the mapping an old page may be left, which would count as news.
+            # A stale page of the mapping may remain, and would be read as new data.
             (self._folder / PENDING).unlink(missing_ok=True)
         return outcome
 

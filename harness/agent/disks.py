@@ -54,11 +54,7 @@ class Disk:
         self.pid = self._process.pid
 
     def wait(self) -> None:
-        """Wait until it is mounted.
-
-        Raises:
-            OSError: it can't be mounted; the text is a sentence.
-        """
+        """Wait until the disk is mounted. Raises OSError if mounting failed."""
         assert self._process.stdout is not None
         if self._process.stdout.readline() != b"mounted\n":
             raise OSError(f"{WHY_NOT}: {device_problem() or self._last_words()}.")
@@ -98,7 +94,7 @@ class Disk:
 
 
 def device_problem() -> str | None:
-    """Return why this process can't use the FUSE device, with the remedy, or None if it can."""
+    """Return why this process can't use the FUSE device, with advice, or None if it can."""
     try:
         os.close(os.open(DEVICE, os.O_RDWR))
     except OSError as error:
@@ -121,7 +117,7 @@ def see_mounts_alone(*, as_anybody: bool) -> None:
     That needs root. With `as_anybody` another user enters a user namespace first, where `sudo` doesn't work.
 
     Raises:
-        OSError: this host or this user can't; the text is a sentence.
+        OSError: the host or user lacks permission or support.
     """
     anybody = os.geteuid() != 0
     if anybody and not as_anybody:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 MISSED = 50_000_000
-"""Nanoseconds after which children are looked at anyway: not every kernel sends a SIGCHLD for a SIGCONT."""
+"""Children are polled at this interval in nanoseconds, since not every kernel sends SIGCHLD for SIGCONT."""
 
 
 class Loop:
@@ -50,8 +50,8 @@ class Loop:
     def turn(self, until: int) -> None:
         """Wait until something is ready or a timer or `until` is due, and run the callbacks.
 
-        A timer runs only if it was due before the last look at the files: whatever stood still for a
-        while, this process or a callback in it, what arrived in time comes before what is overdue.
+        A timer runs only if it was due before the files were last polled. So after a stall of this process or
+        of a callback, input that arrived in time is handled before its timeout.
         """
         looked = self.clock()
         if self._timers:
@@ -77,7 +77,7 @@ class Loop:
 
 
 def changed_children() -> Iterator[tuple[int, Any]]:
-    """Yield (pid, wait status) of every child that ended, stopped or went on since the last look."""
+    """Yield (pid, wait status) of every child that exited, stopped or resumed since the last call."""
     while True:
         try:
             pid, status = os.waitpid(-1, os.WNOHANG | os.WUNTRACED | os.WCONTINUED)

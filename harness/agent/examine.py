@@ -1,10 +1,10 @@
-"""Looks at a host before any run: what nodes would find there, and which faults it can have.
+"""The agent's `examine` mode: reports a host's properties, connectivity and supported faults.
 
     {"examine": {ports: [first, last]}}       -> {"examined": {...}}, listening on its `port`
     {"lease": {sent}}                         -> {"alive": {sent, steady, wall}}
     {"reach": {host: [address, port]}}        -> {"reached": {host: why not, or null}}
 
-It ends with its input, and then nothing of it is left.
+It exits at the end of its input, and leaves nothing behind.
 """
 
 from __future__ import annotations
@@ -34,12 +34,12 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
 PATIENCE = 60
-"""Seconds after which it ends whatever its controller does."""
+"""Seconds after which it exits regardless of its controller."""
 CONNECT_SECONDS = 2.0
 
 
 def main() -> None:
-    """Answer until the input ends, with a folder of one's own as argument."""
+    """Answer requests until EOF. The argument is a private folder."""
     signal.alarm(PATIENCE)
     folder = Path(sys.argv[2])
     listeners = []
@@ -59,7 +59,7 @@ def main() -> None:
 
 
 def examine(folder: Path) -> dict[str, Any]:
-    """Return what there is; `faults` says for each ability why the host lacks it, or null."""
+    """Return the host's properties. `faults` maps each capability to why it is missing, or null."""
     command = (sys.executable, "-I", "-S", str(folder / "agent.pyz"))
     tried: dict[str, Callable[[], object]] = {
         "cut": lambda: find_firewall("splitbrain-trial", UndoJournal(folder)),
@@ -104,7 +104,7 @@ def _port(listener: socket.socket | None) -> int | None:
 
 
 def reach(places: Mapping[str, tuple[str, int]]) -> dict[str, str | None]:
-    """Try to connect to each place, all at once; say why that failed, or null."""
+    """Connect to all addresses in parallel; return each one's error, or null."""
 
     def attempt(place: tuple[str, int]) -> str | None:
         return _problem(lambda: socket.create_connection((place[0], place[1]), CONNECT_SECONDS).close())

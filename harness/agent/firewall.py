@@ -1,12 +1,12 @@
-"""Cuts links, and loses packets on them, by rules of the host's firewall.
+"""Cuts links and drops packets with the host's firewall.
 
-Everything is dropped where it arrives, before any other rule sees it: a sender notices nothing, as in a
-network. (A packet that its own host refuses to send makes `sendto` fail.) A rule names the sender's address
-and the port of the node that it talks to. So it hits one direction of one link, as each node sends on a
-connection of its own, and neither ssh nor any client.
+Packets are dropped on arrival, before any other rule sees them, so the sender notices nothing, as in a real
+network. (Dropping on the sender's host would make `sendto` fail.) A rule matches the sender's address and the
+receiving node's port. Each node sends on its own connection, so the rule affects one direction of one link,
+and neither ssh nor any client.
 
-All rules stand in a table (nftables) or chain (iptables) of our own, which is replaced as a whole by each
-change. Nobody else's rule is read, moved or flushed. `drop` is final in both, whatever others accept.
+All rules are in our own table (nftables) or chain (iptables), which each change replaces as a whole. Other
+rules are never read, moved or flushed. `drop` is final in both, whatever other rules accept.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ if TYPE_CHECKING:
     from .commands import UndoJournal
 
 FIRST = -450
-"""The priority of our chain: before the kernel itself puts fragments together (-400)."""
+"""The priority of our chain: before the kernel's defragmentation (-400)."""
 
 MILLION = 1_000_000
 
 
 class Rule(NamedTuple):
-    """Drop what comes from an address to a port (None: to any), each packet with a probability (1: a cut)."""
+    """Drop packets from an address to a port (None: any port), each with a probability (1: a cut)."""
 
     source: str
     port: int | None
@@ -43,9 +43,9 @@ class Rule(NamedTuple):
 
 
 class Firewall(ABC):
-    """The rules of one run on this host. `name` is a table's or chain's, of at most 28 letters.
+    """The rules of one run on this host. `name` names the table or chain, in at most 28 characters.
 
-    They go when the run's journal is carried out, by whomever.
+    The run's undo journal removes them.
     """
 
     def __init__(self, name: str, journal: UndoJournal) -> None:
@@ -54,11 +54,11 @@ class Firewall(ABC):
 
     @abstractmethod
     def check(self) -> None:
-        """Have the kernel check rules as we need them, and lay none. Raises OSError if it can't have them."""
+        """Have the kernel validate sample rules without installing them. Raises OSError if unsupported."""
 
     @abstractmethod
     def replace(self, rules: Sequence[Rule]) -> None:
-        """Have these rules and no others. Raises OSError: the firewall refused; nothing has changed."""
+        """Replace all our rules. Raises OSError, and changes nothing, if the firewall refuses."""
 
     @abstractmethod
     def counts(self) -> dict[str, int]:
@@ -66,18 +66,16 @@ class Firewall(ABC):
 
 
 class Nftables(Firewall):
-    """A table of our own. Each change is one transaction; the counters stand beside the rules and go on."""
+    """Our own nftables table. Each change is one transaction, and the counters survive it."""
 
     def __init__(self, name: str, journal: UndoJournal) -> None:
         super().__init__(name, journal)
         self._there = False
 
     def check(self) -> None:
-        """Have the kernel check a table such as ours."""
         run(["nft", "-c", "-f", "-"], self._script(SAMPLE))
 
     def replace(self, rules: Sequence[Rule]) -> None:
-        """Have these rules and no others."""
         self._journal.add(["nft", "delete", "table", "inet", self._name])
         run(["nft", "-f", "-"], self._script(rules))
         self._there = True
@@ -102,7 +100,6 @@ class Nftables(Firewall):
         return "\n".join(lines) + "\n"
 
     def counts(self) -> dict[str, int]:
-        """Return how many packets were dropped and lost."""
         if not self._there:
             return {"dropped": 0, "lost": 0}
         listed = json.loads(run(["nft", "-j", "list", "counters", "table", "inet", self._name]))["nftables"]
@@ -111,27 +108,26 @@ class Nftables(Firewall):
 
 
 class Iptables(Firewall):
-    """A chain of our own, jumped to before all else, in the table that is looked at first."""
+    """Our own iptables chain, jumped to before all other rules, in the table that is consulted first."""
 
     def __init__(self, name: str, journal: UndoJournal) -> None:
         super().__init__(name, journal)
         self._before = {"dropped": 0, "lost": 0}
-        """What rules had counted that were replaced since."""
+        """The totals of rules that have been replaced."""
         self._there: list[str] = []
         """Which of `iptables` and `ip6tables` have our chain."""
 
     def check(self) -> None:
-        """Have the kernel check a chain such as ours."""
         run(["iptables-restore", "-w", "--noflush", "--test"], self._script(SAMPLE, jump=True))
 
     def replace(self, rules: Sequence[Rule]) -> None:
-        """Have these rules and no others: a chain is replaced by one transaction."""
+        """Replace the chain in one transaction."""
         self._before = self.counts()
         for command, ipv6 in (("iptables", False), ("ip6tables", True)):
             wanted = [rule for rule in rules if rule.ipv6 == ipv6]
             if not wanted and command not in self._there:
                 continue
-            # What is written last is undone first: nobody may jump to a chain that is deleted, nor be in it.
+            # Undone in reverse order: a chain can be deleted only when it is unreferenced and empty.
             for undo in (["-X", self._name], ["-F", self._name], ["-D", "PREROUTING", "-j", self._name]):
                 self._journal.add([command, "-w", "-t", "raw", *undo])
             script = self._script(wanted, jump=command not in self._there)
@@ -153,7 +149,6 @@ class Iptables(Firewall):
         return "\n".join([*lines, "COMMIT", ""])
 
     def counts(self) -> dict[str, int]:
-        """Return how many packets were dropped and lost."""
         counts = dict(self._before)
         for command in self._there:
             saved = run([f"{command}-save", "-c", "-t", "raw"])
@@ -163,14 +158,14 @@ class Iptables(Firewall):
 
 
 SAMPLE = (Rule("192.0.2.1", 1, 0.5),)
-"""A rule that has everything in it that ours have, about an address that nobody has."""
+"""A rule that uses every feature we need, for an address reserved for documentation."""
 
 
 def find_firewall(name: str, journal: UndoJournal) -> Firewall:
     """Return the firewall that this host has.
 
     Raises:
-        OSError: it has none that works; the text says what each tool said.
+        OSError: none works. The message has each tool's error.
     """
     problems = []
     for firewall in (Nftables(name, journal), Iptables(name, journal)):

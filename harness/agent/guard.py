@@ -1,13 +1,13 @@
-"""Ends a cluster whose supervisor can't: a second process that does nothing but wait.
+"""The guard: a watchdog process that kills the cluster when its supervisor can't.
 
-The supervisor kills its nodes as soon as its controller is gone, and nodes end when their supervisor does.
-That leaves two cases in which processes would stay: a supervisor that stands still (`kill -STOP`) when its
-controller dies, and a node that is stuck in its own code when its supervisor dies. The guard is told of each
-process that the supervisor starts, and kills what is left in both.
+The supervisor kills its nodes as soon as its controller is gone, and nodes exit when their supervisor does.
+Two cases would still leave processes: a supervisor that is stopped (`kill -STOP`) when its controller dies,
+and a node that is stuck in its own code when its supervisor dies. The guard is notified of each process that
+the supervisor starts, and kills the remaining ones in both cases.
 
-It sees the controller's death without reading its orders: the end of a pipe is reported to whoever polls it.
-The controller of another host may be gone without any such end. So there the run has a lease: if nobody
-renews it, the guard ends everything all the same.
+It detects the controller's death without consuming orders, since `poll` reports a closed pipe. A remote
+controller may vanish without closing the pipe. A remote run therefore has a lease, and the guard also ends
+the run when that expires.
 """
 
 from __future__ import annotations
@@ -29,10 +29,9 @@ GRACE = 1.0
 
 
 class Guard:
-    """The supervisor's side of it. Make it first: it forks, which only a process without threads may do.
+    """The supervisor's handle on the guard. Create it first: it forks, which is unsafe once threads exist.
 
-    `lease` is how many seconds a run goes on without being renewed, None for ever. `last` is the last thing
-    that the guard does.
+    `lease` is the lease's duration in seconds, or None for no lease. `last` is the guard's final action.
     """
 
     def __init__(self, lease: float | None = None, last: Callable[[], None] | None = None) -> None:
@@ -52,16 +51,16 @@ class Guard:
         os.close(news)
 
     def changed(self, group: int) -> None:
-        """Tell that this process group was started, or that it ended."""
+        """Notify the guard that a process group started or ended."""
         with suppress(BrokenPipeError):
             os.write(self._tell, b"%d\n" % group)
 
     def renew(self) -> None:
-        """Begin the lease anew."""
+        """Renew the lease."""
         self.changed(0)
 
     def close(self) -> None:
-        """End the guard, which has the last look, and wait for it. Idempotent."""
+        """Have the guard do its final clean-up, and wait for it. Idempotent."""
         if self._tell >= 0:
             os.close(self._tell)
             self._tell = -1

@@ -1,13 +1,13 @@
-"""The agent of a host that is not the controller's own: the supervisor, and what distance takes away.
+"""The agent of a remote host: a supervisor with port reservation, a lease and file transfer.
 
     {"reserve": {nodes, ports: [first, last]}} -> {"reserved": {node: [client port, peer port]}}
                                                   or {"unfit": {"step": "ports", "why": text}}
     {"lease": {sent}}                          -> {"alive": {sent, steady, wall}}
 
-The controller may fall silent without an end of file, so the run has a lease, which each of its questions for
-the time renews. When it runs out, the guard kills everything, undoes every fault and removes every file of
-the run (`leftovers.py`); the same happens at any other end. After a `close` what the nodes noted and logged
-is sent first:
+The controller may vanish without an EOF, so the run has a lease, which each request for the time renews. When
+it expires, the guard kills all processes, undoes every fault and removes every file of the run
+(`leftovers.py`). The same happens when the run ends in any other way. After a `close`, the nodes' notes and
+logs are sent first:
 
     {"file": {name, data}} ...    in pieces, zlib in base64       {"closed": {}}    nothing is left
 """
@@ -36,13 +36,13 @@ if TYPE_CHECKING:
     from .links import Links
 
 LEASE = 10.0
-"""Seconds that a run goes on without a word from its controller."""
+"""Seconds that a run continues without a renewal from its controller."""
 PIECE = 1 << 20
 """Bytes of a file that are sent at a time."""
 SLOW = 10.0
-"""Seconds after which a controller that takes nothing of a file is given up."""
+"""Seconds after which a stalled file transfer is abandoned."""
 KEPT = ("notes.jsonl", "node.log")
-"""What of a node's folder the controller gets."""
+"""The files of a node's folder that are sent to the controller."""
 
 
 class HostAgent(Supervisor):
@@ -68,11 +68,10 @@ class HostAgent(Supervisor):
             super()._command(message)
 
     def _reserve(self, nodes: list[str], ports: tuple[int, int]) -> None:
-        """Keep two ports a node to ourselves for as long as the run lasts, so that restarts find them free.
+        """Reserve two ports per node for the whole run, so that they are free at each restart.
 
-        A port that is bound is refused to others. If nobody listens there, and its holder has SO_REUSEADDR,
-        whoever has that too can take it all the same: so the holder takes it without, and then lets the node
-        in.
+        A bound port is refused to others, unless it isn't listening and both sockets have SO_REUSEADDR. So
+        the placeholder binds without that option, and sets it afterwards to let the node bind.
         """
         free = iter(range(ports[0], ports[1] + 1))
         reserved: dict[str, list[int]] = {node: [] for node in nodes}
@@ -124,7 +123,7 @@ class HostAgent(Supervisor):
 
 
 def identity(folder: Path) -> tuple[str, str]:
-    """Return what two names of one host share: its start and its network; and where it keeps our files."""
+    """Return what identifies a host under any name (its boot and network), and the folder of our files."""
     with suppress(OSError):
         network, place = Path("/proc/self/ns/net").stat(), folder.stat()
         boot = Path("/proc/sys/kernel/random/boot_id").read_text(encoding="ascii").strip()

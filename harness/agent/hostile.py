@@ -1,9 +1,8 @@
-"""A hostile client of one node: everything that can be tried on its ports, one connection after the other.
+"""A hostile client that sends malformed and unauthorized traffic to one node's ports.
 
-It has a name and a token of its own, as any client does, and knows how the system talks. Each attempt is a
-connection on which something is written at once; half a second later it is closed, if the node hasn't done so
-before. The load is bounded: some ten connections a second, of which one sends a burst of lines and one a
-megabyte.
+It has its own name and token, as any client does, and knows the protocol. Each attempt opens a connection,
+writes its data at once, and closes it half a second later unless the node has done so. The load is bounded:
+about ten connections a second, of which one sends a burst of lines and one a megabyte.
 """
 
 from __future__ import annotations
@@ -34,22 +33,22 @@ FLOOD = 200
 """Requests in a burst."""
 
 CLIENT = "c0-0"
-"""A name such as honest clients have."""
+"""A name of the form that normal clients use."""
 
 
 SESSIONS = count(1)
-"""Each has a name that none had before."""
+"""Makes session names unique."""
 
 
 class Attempt(NamedTuple):
-    """What is written on a connection to one of a node's ports."""
+    """The data to write on one connection to one of a node's ports."""
 
     port: Literal["client", "peer"]
     data: bytes
 
 
 class HostileClient:
-    """It counts what it tried, and how much of that was refused: by an error, or by a closed connection."""
+    """Makes attempts, and counts them and their refusals (an error or a closed connection)."""
 
     def __init__(
         self, loop: Loop, node: NodeProcess, nodes: Sequence[str], bodies: Sequence[Mapping[str, Any]]
@@ -62,7 +61,7 @@ class HostileClient:
         self._stopped = False
 
     def stop(self) -> None:
-        """Try nothing more, and leave."""
+        """Stop making attempts, and disconnect."""
         self._stopped = True
         while self._open:
             self._leave()
@@ -73,7 +72,7 @@ class HostileClient:
             self._open.popleft().close()
 
     def go_on(self) -> None:
-        """Make the next attempt, if the node is there, and the others after it."""
+        """Make the next attempt if the node is up, and schedule the following one."""
         if self._stopped:
             return
         self._loop.after(PAUSE, self.go_on)
@@ -93,7 +92,7 @@ class HostileClient:
 
 
 class _Outcome:
-    """What one attempt met with; it is refused once."""
+    """The result of one attempt. It counts as refused at most once."""
 
     def __init__(self, client: HostileClient) -> None:
         self._client: HostileClient | None = client
@@ -111,7 +110,7 @@ class _Outcome:
 def attempts(
     secret: str, node: str, nodes: Sequence[str], bodies: Sequence[Mapping[str, Any]]
 ) -> Iterator[Attempt]:
-    """Yield for ever what to try on a node; `bodies` is what a session says, twice."""
+    """Yield attempts endlessly. Each session sends `bodies` twice."""
     peer = next((name for name in nodes if name != node), node)
     forged = _line({"src": peer, "dest": node, "body": bodies[0]})
     while True:
@@ -125,7 +124,7 @@ def attempts(
         flood = ({"type": "no-such-thing", "msg_id": msg_id} for msg_id in range(FLOOD))
         yield Attempt("client", hello + said(*bodies, *bodies))
         yield Attempt("client", b"GET / HTTP/1.1\r\n\r\n")
-        yield Attempt("client", b"")  # half open: it never says who it is
+        yield Attempt("client", b"")  # half open: no hello
         yield Attempt("client", _hello("guess", me))
         yield Attempt("client", _hello(token, CLIENT) + said(*bodies))
         yield Attempt("client", _hello(token, peer) + forged)
@@ -134,7 +133,7 @@ def attempts(
         yield Attempt("client", hello + forged)
         yield Attempt("client", hello + said(*bodies)[:-20])  # the last line is never ended
         yield Attempt("client", hello + b"[" * 2 * DEEPEST + b"]" * 2 * DEEPEST + b"\n")
-        yield Attempt("client", hello + said({"type": "\ud800", "msg_id": 1}))  # half a letter
+        yield Attempt("client", hello + said({"type": "\ud800", "msg_id": 1}))  # a lone surrogate
         yield Attempt("client", hello + said(*flood))
         yield Attempt("client", hello + b"x" * (LONGEST_LINE + 1))
 

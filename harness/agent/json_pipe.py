@@ -56,7 +56,7 @@ class JsonPipe:
             self._selector.register(self._write_end, WRITE, self._writable)
 
     def flush(self, seconds: float) -> None:
-        """Wait until all that was written has left, or so many seconds passed without any of it leaving."""
+        """Wait until all output is sent, or until `seconds` pass without progress."""
         while (
             self._buffer
             and self._write_end in self._open
@@ -86,7 +86,7 @@ class JsonPipe:
             self._selector.unregister(self._write_end)
 
     def _flush(self) -> bool:
-        """Write what the pipe takes; tell whether nothing is left to write."""
+        """Write what the pipe takes; return whether nothing is left to write."""
         try:
             del self._buffer[: os.write(self._write_end, self._buffer)]
         except BlockingIOError:
@@ -101,7 +101,7 @@ class JsonPipe:
             self._read()
 
     def _read(self) -> bool:
-        """Read one chunk; tell whether there may be more."""
+        """Read one chunk; return whether there may be more."""
         try:
             data = os.read(self._read_end, CHUNK)
         except BlockingIOError:

@@ -1,10 +1,10 @@
-"""Undoes what a run did to its host. Its guard does that, or any later run.
+"""Cleans up a run's processes, files and host changes. Called by the run's guard, or by any later run.
 
 A run is alive while its `OWNER` file is locked. The kernel guarantees that across user and PID namespaces,
 in which one run can't inspect the processes of another.
 
-Every process of a run has the run's folder in its environment, whatever became of its parent. All files are
-in that folder, and one of them says how to undo the rest (`commands.py`).
+Every process of a run has the run's folder in its environment, even if it is orphaned. All files are in that
+folder, including the journal that undoes other changes (`commands.py`).
 """
 
 from __future__ import annotations
@@ -100,7 +100,7 @@ def clean(run: Path) -> dict[str, list[str]]:
 
 
 def end(run: Path) -> None:
-    """End a run, which says by a file whether all went well; if not, its host may never be heard of again."""
+    """Clean up a run. Without `CLOSED`, also delete the archive: the controller may never return."""
     in_order = (run / CLOSED).exists()
     undo(run)
     if not in_order:
@@ -127,7 +127,7 @@ def _words(pid: int, file: str) -> list[bytes]:
 
 
 def main() -> None:
-    """Clean up after all earlier runs, and leave nothing of this one; say what was done."""
+    """Clean up after all earlier runs and this one, and report the result."""
     run = Path(sys.argv[2])
     told = clean(run)
     shutil.rmtree(run)

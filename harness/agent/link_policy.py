@@ -1,13 +1,13 @@
-"""What a directed link does to the lines that cross it: policies, without sockets or a clock.
+"""Link policies: how faults cut, drop, delay or hold the lines on a directed link. Sans-IO.
 
-A line passes the stages of `LinkPolicy` in the order written there:
+A line passes the stages of `LinkPolicy` in this order:
 
     admitted -> cut? -> loss? -> duplicate? -> delay + jitter -> rate -> hold? -> delivered
 
 Everything before the delay is decided when the line arrives; rate and hold when it leaves. From
 this follow the rules that the faults rely on:
 
-- A cut link delivers nothing, from the moment the cut is laid: lines in flight are lost with it.
+- A cut link delivers nothing, from the moment of the cut. Lines in flight are lost too.
 - A held link delivers nothing until no fault holds it, then everything at once, in order.
 - Order on a link is kept, jitter or not: a protocol line travels inside a TCP stream, which
   reorders packets out of the receiver's sight. A line that draws a small jitter waits for those
@@ -61,7 +61,7 @@ class LinkPolicy:
 
     @property
     def impairs(self) -> bool:
-        """Whether it loses, holds or slows lines; any protocol has to live with the rest."""
+        """Whether it loses, holds or slows lines. Every protocol must tolerate the other effects."""
         return bool(self.cut or self.hold or self.loss or self.delay or self.jitter or self.rate)
 
 
@@ -90,9 +90,9 @@ def combine(policies: Iterable[LinkPolicy]) -> LinkPolicy:
 
 
 class Counts(NamedTuple):
-    """How many lines met which fate on a link so far; `lines` counts all that were admitted.
+    """Counters of lines on a link, by outcome. `lines` counts all that were admitted.
 
-    None is ever reordered: a link keeps its order.
+    No line is ever reordered, since a link keeps its order.
     """
 
     lines: int = 0
@@ -111,10 +111,10 @@ class _Waiting(NamedTuple):
 
 
 class Link:
-    """One directed link. Times are integer nanoseconds of the caller's steady clock.
+    """One directed link. Times are integer nanoseconds of the caller's monotonic clock.
 
-    `plain` is true while no policy lies on it and nothing waits: the caller may then forward
-    lines itself, and adds their number to `lines`.
+    `plain` is true while it has no policy and no backlog. The caller may then forward lines itself, and adds
+    their number to `lines`.
     """
 
     __slots__ = (
@@ -158,12 +158,12 @@ class Link:
         return sum(1 for entry in self._queue if entry.line)
 
     def lay(self, fault: str, policy: LinkPolicy, now: int) -> None:
-        """Lay the policy of a fault, in place of an earlier one of the same fault."""
+        """Apply a fault's policy, replacing an earlier one of the same fault."""
         self._policies[fault] = policy
         self._change(now)
 
     def lift(self, fault: str, now: int) -> bool:
-        """Take the policy of a fault off; tell whether there was one."""
+        """Remove a fault's policy; return whether there was one."""
         if self._policies.pop(fault, None) is None:
             return False
         self._change(now)
@@ -214,7 +214,7 @@ class Link:
         self.plain = False
 
     def end(self, sink: Sink, now: int) -> None:
-        """Call `sink(b"")` after all that it was admitted before; no policy loses this."""
+        """Call `sink(b"")` after all lines admitted so far. No policy drops this."""
         self._queue.append(_Waiting(now, sink, b""))
         self.plain = False
 

@@ -1,7 +1,7 @@
-"""All links between the nodes of a cluster, as one agent sees them.
+"""The `Links` interface through which the supervisor injects network faults, and its proxy implementation.
 
-On one machine each directed link is a proxy, which knows whole lines. Between hosts links are the network
-itself, and the host lays faults on them (`real_links.py`). The supervisor asks the same of both.
+On one machine each directed link is a proxy that handles whole lines. Between hosts the links are the real
+network, and the host applies faults to them (`real_links.py`).
 """
 
 from __future__ import annotations
@@ -20,43 +20,43 @@ if TYPE_CHECKING:
 
 
 class Links(ABC):
-    """What can be done to links. Times are nanoseconds of the supervisor's clock."""
+    """Operations on the links between nodes. Times are nanoseconds of the supervisor's clock."""
 
     @abstractmethod
     def config(self, node: str) -> dict[str, Any]:
-        """Return what a node has to know: where its peers are, and where it listens if that is given."""
+        """Return a node's network configuration: its peers' addresses, and its own ports if fixed."""
 
     def prepare(self, needs: Collection[str]) -> None:  # noqa: B027  a proxy can do it all
-        """See to it that what faults will ask of links can be done, in the words of `backends/abilities.py`.
+        """Prepare the capabilities that faults need (`backends/capabilities.py`).
 
         Raises:
-            OSError: this host can't do it; the text is a sentence.
+            OSError: this host lacks one.
         """
 
     def need_root(self) -> bool:
-        """Tell, once they are prepared, whether faults on links take commands that only root may run."""
+        """Return whether link faults need root. Valid after `prepare`."""
         return False
 
     @abstractmethod
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:
-        """Lay a fault's policies on links, each (source, destination, fields of its `LinkPolicy`).
+        """Apply a fault's policies to links, each (source, destination, fields of its `LinkPolicy`).
 
         Raises:
-            OSError: this host can't do it; the text is a sentence.
+            OSError: this host lacks support.
         """
 
     @abstractmethod
     def lift(self, fault: str) -> Mapping[str, int] | None:
-        """Take a fault's policies off all links; return any evidence. Raises OSError as `lay` does."""
+        """Remove a fault's policies from all links; return any evidence. Raises OSError as `lay` does."""
 
     @abstractmethod
     def counts(self) -> dict[str, int]:
-        """Return how many lines met which fate so far."""
+        """Return the line counters by outcome."""
 
     def locate(self, node: str, port: int | None) -> None:  # noqa: B027  only a proxy needs to know
         """Learn the peer port of a node that came up, or None when it went down."""
 
-    def pump(self, now: int) -> int | None:  # noqa: ARG002  nothing waits in a real network for us
+    def pump(self, now: int) -> int | None:  # noqa: ARG002  a real network needs no pumping
         """Deliver what is due, and return when the next line will be."""
         return None
 
@@ -93,7 +93,6 @@ class ProxiedLinks(Links):
         }
 
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:
-        """Lay a fault's policies on links."""
         now = self._clock()
         for source, destination, policy in links:
             proxy = self._proxies[source, destination]
@@ -101,24 +100,20 @@ class ProxiedLinks(Links):
             proxy.pump(now)
 
     def lift(self, fault: str) -> None:
-        """Take a fault's policies off all links."""
         now = self._clock()
         for proxy in self._proxies.values():
             if proxy.link.lift(fault, now):
                 proxy.pump(now)
 
     def counts(self) -> dict[str, int]:
-        """Return how many lines met which fate so far."""
         return total(proxy.link for proxy in self._proxies.values())._asdict()
 
     def locate(self, node: str, port: int | None) -> None:
-        """Let the proxies know where a node is."""
         for (_, destination), proxy in self._proxies.items():
             if destination == node:
                 proxy.target = None if port is None else (LOOPBACK, port)
 
     def pump(self, now: int) -> int | None:
-        """Deliver what is due, and return when the next line will be."""
         dues = []
         for proxy in self._proxies.values():
             if not proxy.link.plain:

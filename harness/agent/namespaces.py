@@ -1,4 +1,4 @@
-"""Linux's namespaces: what a process sees of networks and mounts. Python has these calls since 3.12 only."""
+"""Wrappers for Linux's namespace calls, which Python has only since 3.12."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ def leave(kind: int) -> None:
 
 
 def become_root() -> None:
-    """Move this process, which has one thread, into a user namespace where it is root and nobody else exists.
+    """Move this single-threaded process into a new user namespace, as root and its only user.
 
-    What it may do there is about other namespaces that it makes then. Raises OSError if that isn't allowed.
+    Its privileges apply only to namespaces that it creates afterwards. Raises OSError if that isn't allowed.
     """
     become(0, 0)
 

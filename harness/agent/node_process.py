@@ -1,8 +1,8 @@
-"""One life after another of one node: its process, its control channel, its log.
+"""The process of one node across restarts, with its control channel and log.
 
-A node runs in a process group of its own inside the supervisor's session. While the supervisor lives,
-it reaps the node; once it is gone, the group is orphaned, so that the kernel wakes it with SIGHUP and
-SIGCONT if it is stopped (POSIX.1-2017, `_exit`, "Consequences of Process Termination").
+A node runs in its own process group inside the supervisor's session. The supervisor reaps it. If the
+supervisor dies, the group is orphaned, so the kernel wakes a stopped node with SIGHUP and SIGCONT
+(POSIX.1-2017, `_exit`, "Consequences of Process Termination").
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ if TYPE_CHECKING:
     from .devices import NodeDevices
 
 START_SECONDS = 30.0
-"""A node that isn't ready after this long will not be."""
+"""The timeout for a node to become ready."""
 LOG_BYTES = 1 << 20
 """How much of a log's end is searched for the cause of an exit. A dump of all stacks may follow that."""
 LOG_LINE_CHARACTERS = 800
 RESET = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGPIPE, signal.SIGCHLD)
-"""Signals that a node starts with in their default meaning, whatever the supervisor does with them."""
+"""Signals that are reset to their default action in a node, however the supervisor handles them."""
 
 FROM_OUTSIDE = {
     signal.SIGKILL: "the system does that when memory runs out; free some, or run fewer nodes",
@@ -39,7 +39,7 @@ FROM_OUTSIDE = {
     signal.SIGINT: "somebody else on this machine did",
     signal.SIGHUP: "somebody else on this machine did",
 }
-"""Who sends these signals to a node, if it was not the supervisor."""
+"""The likely source of each signal, if the supervisor did not send it."""
 
 
 @dataclass
@@ -57,20 +57,20 @@ class Incarnation:
     stopped: bool = False
     ending: str | None = None
     failure: str = ""
-    """Why it could not go on, for a reason that is not in the node's own code."""
+    """The error that stopped it, if the cause is outside the node's own code."""
     raised: str = ""
-    """What the node's own code raised."""
+    """The exception that the node's own code raised."""
     cut: Mapping[str, Any] | None = None
     """Seed and tear of the power cut that ends it."""
 
     def describe(self, status: int) -> str:
-        """Say in words how it ended, from its wait status and what it said itself."""
+        """Describe how it ended, from its wait status and its own report."""
         if self.raised:
             return f"raised {self.raised}"
         return self.failure.removesuffix(".") or describe_status(status)
 
     def error(self, node: str, status: int) -> str:
-        """Say what on this machine ended it, if it was neither the node's own code nor one of us."""
+        """Return the external cause of its exit, if neither the node's code nor the harness caused it."""
         if self.failure:
             return f"An error on this machine ended {node}: {self.failure}"
         if self.raised:
@@ -86,7 +86,7 @@ class Incarnation:
 
 
 class NodeProcess:
-    """A node that can be started, signalled and restarted; at most one life at a time."""
+    """A node that can be started, signalled and restarted. It has at most one incarnation at a time."""
 
     def __init__(
         self,
@@ -113,18 +113,18 @@ class NodeProcess:
 
     @property
     def secret(self) -> str:
-        """What the run's tokens are made of."""
+        """The secret from which the run's tokens are derived."""
         return str(self._config["token"])
 
     @property
     def log(self) -> Path:
-        """The node's standard error, appended over its lives."""
+        """The node's standard error, appended across restarts."""
         return self.directory / "node.log"
 
     def start(
         self, selector: selectors.BaseSelector, on_message: Callable[[dict[str, Any]], None]
     ) -> Incarnation:
-        """Start the next life. Raises OSError if the process can't be made."""
+        """Start the next incarnation. Raises OSError if the process can't be created."""
         self.devices.begin_incarnation()
         self.directory.mkdir(parents=True, exist_ok=True)
         log = os.open(self.log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
@@ -171,22 +171,22 @@ class NodeProcess:
                 self.devices.tell_disk("killed")
 
     def evidence(self) -> dict[str, Any]:
-        """Return what else was seen of the last signal, for the outcome of an action."""
+        """Return further observations of the last signal, for the outcome of an action."""
         return {}
 
     def overdue(self) -> str:
-        """Say that it took too long to start."""
+        """Return the error message for a start timeout."""
         return f"{self.name} was not ready within {self.start_seconds:.0f} s of its start."
 
     def tell(self, message: dict[str, Any]) -> bool:
-        """Send a control message; tell whether there is a process to hear it."""
+        """Send a control message; return whether there is a process to receive it."""
         if self.incarnation is None:
             return False
         self.incarnation.pipe.write(message)
         return True
 
     def reaped(self) -> Incarnation:
-        """Forget the life that was just reaped and return it, with everything that it still said."""
+        """Detach and return the reaped incarnation, after reading its remaining messages."""
         incarnation = self.incarnation
         assert incarnation is not None
         incarnation.pipe.drain()
@@ -215,7 +215,7 @@ def killed(status: int) -> bool:
 
 
 def describe_status(status: int) -> str:
-    """Say in words how a process ended, from its wait status."""
+    """Describe how a process ended, from its wait status."""
     code = os.waitstatus_to_exitcode(status)
     if code >= 0:
         return f"exit status {code}"

@@ -1,16 +1,16 @@
-"""The proxy of one directed link: where node i believes node j to be.
+"""The TCP proxy of one directed link, from node i to node j.
 
-Node i connects to the proxy's port as if it were j's; the proxy connects to j's present port and relays
-whole lines through the link's policies. The first line of a connection, the hello, always passes: it
-belongs to setting the connection up, which TCP would retry until it got through.
+Node i connects to the proxy's port as if it were j's. The proxy connects to j's current port and relays whole
+lines through the link's policies. The first line of a connection, the hello, always passes: it is part of
+connection setup, which TCP would retry until it got through.
 
-TCP notices no policy. Under a cut or a hold connections stay open and can be opened; only lines vanish or
-wait. What TCP does notice is relayed: while j is down, i is refused; when j's end closes, so does i's; when
-i's end closes, j's does after what i had sent before. A receiver that doesn't read makes the sender's
-socket fill up, as without a proxy.
+Policies don't affect the TCP connections. Under a cut or a hold, connections stay open and can be opened;
+only lines vanish or wait. TCP events are relayed: while j is down, i is refused; when j's end closes, so does
+i's; when i's end closes, j's does after the data that i had sent. A receiver that doesn't read makes the
+sender's socket fill up, as without a proxy.
 
-Bytes from j to i on i's connection have no meaning in the protocol (j sends on its own); they are
-read, so that an end is seen, and dropped.
+Bytes from j to i on i's connection have no meaning in the protocol (j sends on its own connection). They are
+read to detect EOF, and dropped.
 """
 
 from __future__ import annotations
@@ -89,7 +89,7 @@ class _Relay:
         self._paused = False
 
     def join(self, selector: selectors.BaseSelector, sock: socket.socket, target: tuple[str, int]) -> bool:
-        """Connect to the receiver on behalf of the sender behind `sock`; tell whether that has begun."""
+        """Connect to the receiver on behalf of the sender behind `sock`; return whether that has begun."""
         unheard = None if target[0] == LOOPBACK else ACK_TIMEOUT_MS
         downstream = connect(selector, target, self._ignore, self.close, unheard)
         if downstream is None:

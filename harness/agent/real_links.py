@@ -1,15 +1,14 @@
-"""Links between hosts: the network itself, and what this host lays on it.
+"""Injects faults into the real network between hosts.
 
-A host sees to the links that begin or end at its nodes. What is cut or lost is dropped where it arrives
-(`firewall.py`), what is slowed down waits where it leaves (`traffic_control.py`), so each is done once.
+A host handles the links that begin or end at its nodes. Cuts and losses are applied on arrival
+(`firewall.py`), and delays on departure (`traffic_control.py`), so each is applied once.
 
-TCP repeats what was lost. So a lossy link is a slow one, and messages that a cut caught in flight may arrive
-after it: a partition of real machines is no different.
+TCP retransmits lost packets. So a lossy link is a slow one, and messages in flight during a cut may arrive
+after it, just as in a partition of real machines.
 
-Some faults are about messages, of which a network knows nothing: to keep them for later, to deliver them
-twice. Not every kernel can delay packets, and packets of two nodes on one host look the same. If a run's
-faults ask for any of that, each node reaches its peers through proxies on its own host, as all nodes on one
-machine do.
+Some faults can't be applied to packets. Holding and duplicating work on whole messages, not every kernel can
+delay packets, and packets of two nodes on one host look the same. If a run's faults need any of that, each
+node reaches its peers through proxies on its own host, as in a local cluster.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ if TYPE_CHECKING:
 
     from .firewall import Firewall
 
-EVERYWHERE = "0.0.0.0"  # noqa: S104  nodes answer nobody who doesn't know the run's secret
+EVERYWHERE = "0.0.0.0"  # noqa: S104  nodes require the run's secret
 
 OWN_SOCKETS = "own-sockets"
 """Among the needs of a run whose nodes open ports of their own, so that a cut must drop all packets."""
@@ -40,9 +39,9 @@ OWN_SOCKETS = "own-sockets"
 class RealLinks(Links):
     """The links of this host's nodes.
 
-    `addresses` says of each node of the cluster where its host is, and its ports for clients and peers;
-    `here` names the nodes of this host, and `folder` is where the run keeps its journal. `proxied(elsewhere)`
-    makes proxies to the nodes of other hosts.
+    `addresses` maps each node of the cluster to its host address, client port and peer port. `here` names the
+    nodes of this host, and `folder` holds the run's undo journal. `proxied(elsewhere)` creates proxies to the
+    nodes of other hosts.
     """
 
     def __init__(
@@ -63,7 +62,7 @@ class RealLinks(Links):
         self._policies: dict[tuple[str, str], dict[str, LinkPolicy]] = {}
         residents = Counter(host for host, _, _ in addresses.values())
         self._alone = {node for node, (host, _, _) in addresses.items() if residents[host] == 1}
-        """The nodes whose packets are told from others' by their address."""
+        """The nodes whose packets can be identified by their address."""
         self._every_port = False
 
     def config(self, node: str) -> dict[str, Any]:
@@ -73,7 +72,7 @@ class RealLinks(Links):
         return own if self._proxies is None else own | self._proxies.config(node)
 
     def prepare(self, needs: Collection[str]) -> None:
-        """Find the firewall before it is urgent, and make proxies if they are needed."""
+        """Find the firewall ahead of the first fault, and create proxies if they are needed."""
         self._every_port = OWN_SOCKETS in needs
         if not {"cut", "loss", "delay", "hold", "duplicate"}.intersection(needs):
             return
@@ -93,16 +92,15 @@ class RealLinks(Links):
             self._firewall = find_firewall(self._name, self._journal)
 
     def need_root(self) -> bool:
-        """Tell whether the firewall will be used."""
+        """Return whether the firewall will be used."""
         return self._firewall is not None
 
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:
-        """Lay a fault's policies on links."""
         for_proxies = []
         for source, destination, fields in links:
             policy = LinkPolicy(**fields)
             if self._proxies is not None and source in self._here:
-                # What the destination's host sees to is not the proxy's.
+                # The destination's host applies cuts and loss, so the proxy must not.
                 own = replace(policy, cut=False, loss=0.0) if source in self._alone else policy
                 for_proxies.append((source, destination, asdict(own)))
             self._policies.setdefault((source, destination), {})[fault] = policy
@@ -111,7 +109,6 @@ class RealLinks(Links):
         self._apply()
 
     def lift(self, fault: str) -> None:
-        """Take a fault's policies off all links."""
         if self._proxies is not None:
             self._proxies.lift(fault)
         lifted = [policies.pop(fault, None) for policies in self._policies.values()]
@@ -119,7 +116,7 @@ class RealLinks(Links):
             self._apply()
 
     def _apply(self) -> None:
-        """Have the host do its part of all policies."""
+        """Apply this host's part of all policies."""
         rules, shapes = [], []
         for (source, destination), policies in self._policies.items():
             policy = combine(policies.values())

@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from .node_process import Incarnation
 
 MANY_FILES = 10_240
-"""Open files to ask for: as many as macOS grants anyone."""
+"""The open file limit to request. It is the most that macOS grants any user."""
 GRACE_SECONDS = 0.5
 """How long nodes may take to stop by themselves at the end of a run."""
 
@@ -140,7 +140,7 @@ class Supervisor:
         return ProxiedLinks(self.loop.selector, self.loop.clock, what["nodes"], what["seed"])
 
     def start(self, node: NodeProcess) -> None:
-        """Start a node; `up`, or `exited` and the failure of whoever waits for it, follows."""
+        """Start a node. `up` follows, or else `exited` and the failure of the tickets that wait for it."""
         try:
             incarnation = node.start(self.loop.selector, lambda message: self._said(node, message))
         except OSError as error:
@@ -166,7 +166,7 @@ class Supervisor:
     def _probe(self, id: int, source: str, dest: str) -> None:  # noqa: A002  as the node's own message has it
         self.nodes[source].tell({"probe": {"id": id, "dest": dest}})
 
-    # What nodes say
+    # Messages from nodes
 
     def _said(self, node: NodeProcess, message: dict[str, Any]) -> None:
         incarnation = node.incarnation
@@ -199,7 +199,7 @@ class Supervisor:
             self._opened = True
             self.pipe.write({"opened": True})
 
-    # What becomes of processes
+    # Process state changes
 
     def _reap(self) -> None:
         for pid, status in changed_children():
@@ -231,7 +231,7 @@ class Supervisor:
             )
         else:
             if incarnation.raised or not killed(status):
-                # It had ended by itself, or was on its way out, when the kill came: that must not hide it.
+                # The node had exited, or was exiting, before the kill arrived. The kill must not hide that.
                 self._exited(
                     node,
                     incarnation.describe(status),
@@ -241,7 +241,7 @@ class Supervisor:
             self._actions.died(node, incarnation)
 
     def _lost(self, node: NodeProcess, status: str, log: str, error: str) -> None:
-        """A node ended, or never began, though nobody asked for it."""
+        """Handle a node that exited unexpectedly, or failed to start."""
         sentence = f"{node.name} did not come up: {status}."
         if self._opened:
             self._exited(node, status, log, error)
@@ -262,7 +262,7 @@ class Supervisor:
     def _exited(self, node: NodeProcess, status: str, log: str, error: str) -> None:
         self.pipe.write({"exited": {"node": node.name, "status": status, "log": log, "error": error}})
 
-    # The end
+    # Shutdown
 
     def _close(self) -> None:
         self._closing = True

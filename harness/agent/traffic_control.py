@@ -1,11 +1,11 @@
-"""Slows links down: the kernel's queueing disciplines on the way out of a host.
+"""Slows links down with the kernel's queueing disciplines (`tc`) on outgoing traffic.
 
-An `htb` lets everything pass at once but what its filters pick out: packets to a peer's address and port.
-Each such link has a class with the link's rate, and in it a `netem`, which delays, jitters and duplicates.
-Some kernels have no `netem`; there a link can have a rate and nothing else.
+An `htb` passes all traffic at once, except packets that its filters match by a peer's address and port. Each
+such link has a class with the link's rate, and in it a `netem`, which delays, jitters and duplicates. Some
+kernels have no `netem`; there a link can only have a rate.
 
-A device that somebody has given a discipline of their own is left alone. All others have the kernel's
-default, which comes back by itself when ours is deleted.
+A device with a custom discipline is left alone. All others have the kernel's default, which comes back by
+itself when ours is deleted.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ ROOM = 100_000
 
 
 class Shape(NamedTuple):
-    """What happens to packets to an address and port; seconds, bytes a second, a probability."""
+    """The shaping of packets to an address and port. Units: seconds, bytes a second, a probability."""
 
     destination: str
     port: int
@@ -54,10 +54,10 @@ class TrafficControl:
         self._devices: set[str] = set()
 
     def replace(self, shapes: Iterable[Shape]) -> None:
-        """Have links shaped like this and no others.
+        """Replace all shaping with `shapes`.
 
         Raises:
-            OSError: the kernel can't do it, or a device is somebody else's; the text is a sentence.
+            OSError: the kernel lacks support, or a device has a custom discipline.
         """
         wanted: dict[str, list[Shape]] = {}
         for shape in shapes:
@@ -70,7 +70,7 @@ class TrafficControl:
             run(["tc", "-batch", "-"], "\n".join(tc_commands(device, its_shapes)) + "\n")
 
     def _take(self, device: str) -> None:
-        """Make a device ours, with nothing on it."""
+        """Claim a device, and remove any earlier discipline of ours from it."""
         for each in json.loads(run(["tc", "-j", "qdisc", "show", "dev", device], as_root=False)):
             if each.get("root") and each["handle"] == ROOT:
                 run(["tc", "qdisc", "delete", "dev", device, "root"])
@@ -116,7 +116,7 @@ def netem_options(shape: Shape) -> str:
 
 
 def netem_problem() -> str | None:
-    """Say why links can't be delayed here; None if they can, or if we have no rights to try."""
+    """Return why links can't be delayed here; None if they can, or if we have no rights to try."""
     rights = [] if os.geteuid() == 0 else ["--user", "--map-root-user"]
     trial = ["tc", "qdisc", "add", "dev", "lo", "root", "netem", "delay", "1ms"]
     try:

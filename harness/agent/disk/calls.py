@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def is_writeback(request: Request) -> bool:
-    """Tell whether a request writes a page of a memory mapping back."""
+    """Return whether a request writes a page of a memory mapping back."""
     return request.operation == "write" and bool(request.arguments[1] & WRITE_CACHE)
 
 
@@ -34,7 +34,7 @@ def call_of(request: Request, inodes: Inodes) -> Call | None:
 
 
 def needs_room(request: Request, inodes: Inodes) -> bool:
-    """Tell whether a full disk refuses a call: it makes a file, or makes one longer."""
+    """Return whether a full disk refuses a call: it makes a file, or makes one longer."""
     match request.operation, request.arguments:
         case "write", (offset, _):
             end = offset + len(request.data)

@@ -1,8 +1,8 @@
 """Learns the calls by which a server changes its disk, and picks those at which faults strike.
 
-A *crash point* is a kind of call, a file pattern, and what the call follows: `fsync wal/*.log` after a
-`write`. What it follows tells places in the server's code apart. A server that forgets one sync in fifty has
-the rare point "write after write" beside the common "write after fsync".
+A *crash point* is a kind of call, a file pattern, and the preceding call: `fsync wal/*.log` after a `write`.
+The preceding call distinguishes places in the server's code. A server that forgets one sync in fifty has the
+rare point "write after write" beside the common "write after fsync".
 
 A trigger names a point, or leaves the choice to the disk (`ANY_POINT`). The disk then draws one of the points
 that it has seen, favouring those that are rare and were seldom tried, and waits about as long as that point
@@ -41,14 +41,14 @@ RARE_SHARE = 0.1
 """A point is rare if it occurs less than this share as often as the commonest one."""
 TRUNCATION_TRIES = 3
 RANDOM_NAMES = 4
-"""So many different names of one length in one folder are taken to be random."""
+"""This many different names of one length in one folder are assumed to be random."""
 
 _WORD = re.compile(r"[^\W_]+")
 _NUMBERED = re.compile(r"[a-z]*[g-z][a-z]*(?=\d+$)")
 
 
 def is_disk_effect(effect: str) -> bool:
-    """Tell whether a trigger with this effect waits for a call on the disk."""
+    """Return whether a trigger with this effect waits for a call on the disk."""
     return effect == ANY_POINT or effect.partition(" ")[0] in CALLS
 
 
@@ -154,12 +154,12 @@ class CrashPoints:
         return self._serving_since is None
 
     def ready(self, now: float) -> None:
-        """Take note that the server has opened its port."""
+        """Record that the server has opened its port."""
         self._serving_since = now if self._first_start else now + SETTLING_SECONDS
         self._first_start = False
 
     def died(self, now: float) -> None:
-        """Take note that the server has ended."""
+        """Record that the server has ended."""
         self._seconds_served, self._serving_since = self._uptime(now), None
         self._last_call.clear()
         self._unsynced_change.clear()
@@ -228,7 +228,7 @@ class CrashPoints:
         return self._seen_serving[point] < RARE_SHARE * max(self._seen_serving.values(), default=0)
 
     def fires(self, trigger: Trigger, call: Call, point: Point, now: float) -> bool:
-        """Tell whether a trigger fires at this call."""
+        """Return whether a trigger fires at this call."""
         recovery = trigger.where.get("recovery", False)
         if call.kind not in trigger.kinds or (recovery and not trigger.restarted):
             return False

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 REPORT_SECONDS = 0.5
 """How often the points seen are reported."""
 SYNCFS_SECONDS = 1.0
-"""For so long after a syncfs, pages of memory mappings are taken to be written back by it."""
+"""For this long after a syncfs, writebacks of memory-mapped pages are attributed to it."""
 STALL_SECONDS = 0.05
 """How long a server runs on a frozen disk before the fault strikes, unless the trigger says `stall`."""
 
@@ -136,7 +136,7 @@ class FaultyDisk:
             trigger.restarted = True
 
     def ready(self) -> None:
-        """Take note that the node has opened its port."""
+        """Record that the node has opened its port."""
         self._points.ready(time.monotonic())
 
     def installed(self) -> None:
@@ -269,7 +269,7 @@ class FaultyDisk:
         self._loop.after(trigger.where.get("stall", STALL_SECONDS), partial(self._emit, event))
 
     def _give_up(self, trigger: Trigger) -> None:
-        """Let a fault strike an idle server at no point."""
+        """Fire a trigger without a crash point, because the server is idle."""
         if self._triggers.get(trigger.trigger) is trigger:
             del self._triggers[trigger.trigger]
             self._emit({"triggered": {"trigger": trigger.trigger, "effect": "", "where": {}}})

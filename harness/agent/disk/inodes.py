@@ -70,7 +70,7 @@ class Inodes:
             del self._by_node[inode.node]
 
     def renamed(self) -> None:
-        """Take note that paths have changed."""
+        """Record that paths have changed."""
         self._paths.clear()
 
     def path(self, inode: Inode, name: str = "") -> str:

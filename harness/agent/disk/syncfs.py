@@ -36,7 +36,7 @@ class SyncDetector:
         os.close(answers)
 
     def arm(self) -> bool:
-        """Have the page made dirty, unless it is; tell whether it is already."""
+        """Have the page made dirty, unless it is; return whether it is already."""
         if not self.armed and not self._arming:
             self._arming, self._written = True, False
             os.write(self._orders, b".")
@@ -50,7 +50,7 @@ class SyncDetector:
         self.armed, self._arming = not self._written, False
 
     def page_written(self) -> None:
-        """Take note that the page is clean."""
+        """Record that the page is clean."""
         self.armed, self._written = False, True
 
 

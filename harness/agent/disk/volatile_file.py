@@ -1,7 +1,7 @@
-"""What a power cut does to the contents of one file.
+"""The crash model for the contents of one file.
 
-Writes go to the real file at once, and what they replaced is logged until the next sync. A power cut walks
-that log backwards and undoes what did not reach the disk:
+Writes go to the real file at once, and the replaced data is logged until the next sync. A power cut walks
+that log backwards and undoes the changes that did not reach the disk:
 
 - Changes of size reach the disk in order, as in a journal, so a prefix of them survives. The data of an
   append survives with it, and the last append may be torn at a sector.

@@ -1,8 +1,8 @@
-"""What a power cut can do to creations, renames and deletions.
+"""The crash model for creations, renames and deletions.
 
-They stand in one ordered journal. Syncing a folder commits the journal up to the last change in that folder,
-and syncing a file up to its creation. Changes older than `COMMIT_SECONDS` are committed anyway. A power cut
-undoes a suffix of the rest. POSIX allows more loss than that; ext4 usually shows less.
+They are logged in one ordered journal. Syncing a folder commits the journal up to the last change in that
+folder, and syncing a file up to its creation. Changes older than `COMMIT_SECONDS` are committed anyway. A
+power cut undoes a suffix of the rest. POSIX allows more loss than that; ext4 usually shows less.
 
 Paths are relative to the real folder, which is the working directory.
 """

@@ -1,5 +1,5 @@
-"""Nodes that are programs and speak Maelstrom's protocol on standard input and output.
+"""Runs nodes that are programs speaking Maelstrom's protocol on standard input and output.
 
-The programs are children of the supervisor, which is also their network: it reads what each one prints and
-writes it to the standard input of the receiver. No process stands between two nodes but that one.
+The programs are children of the supervisor, which is also their network: it reads each one's output and
+writes it to the standard input of the receiver. No other process is involved.
 """

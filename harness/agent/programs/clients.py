@@ -1,4 +1,4 @@
-"""Where the controller's clients connect: a port for each running node, as other nodes have.
+"""Accepts client connections on behalf of programs, with one port per running node.
 
 A reply goes to the connection that carried the client's last request, whichever node printed it.
 """
@@ -66,7 +66,7 @@ class Clients:
             self._end(connection)
 
     def reply(self, message: Message) -> bool:
-        """Pass a message to a client; tell whether it is connected."""
+        """Pass a message to a client; return whether it is connected."""
         connection = self._latest.get(message.dest)
         if connection is None:
             return False

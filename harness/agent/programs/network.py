@@ -70,7 +70,7 @@ class Network(Links):
         self._ids = itertools.count()
 
     def send(self, sender: str, message: Message) -> bool:
-        """Route a message of a node or service; tell whether its destination exists."""
+        """Route a message of a node or service; return whether its destination exists."""
         if message.dest not in self.nodes and message.dest not in self._services:
             return self._to_client(message) or is_client(message.dest)
         between_servers = message.src in self.nodes or not is_client(message.src)
@@ -136,22 +136,19 @@ class Network(Links):
         return min(dues, default=None)
 
     def config(self, node: str) -> dict[str, Any]:
-        """Return nothing: a program needs no address of its peers."""
+        """Return an empty configuration: a program needs no peer addresses."""
         del node
         return {}
 
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:
-        """Apply a fault's policies to links."""
         for source, destination, policy in links:
             link = self._link(source, destination)
             link.lay(fault, LinkPolicy(**policy), self._clock())
             self._impaired[link] = None
 
     def lift(self, fault: str) -> None:
-        """Take a fault's policies off all links."""
         for link in self._links.values():
             link.lift(fault, self._clock())
 
     def counts(self) -> dict[str, int]:
-        """Return how many lines met which fate so far."""
         return (total(self._links.values()) if self._links else Counts())._asdict()

@@ -1,9 +1,9 @@
-"""One node that is a program: its process, its start-up, and what it prints.
+"""The process of a node that is a Maelstrom program: start-up, input and output.
 
-Each life begins with `init`, followed by the workload's set-up requests such as `topology`. The node is ready
-for clients when it has answered them all. Until then messages from other nodes wait, so that a restarted
-program knows its neighbours before it hears from them. They stop waiting as soon as the program itself talks
-to anyone, or after a second, because it may need them to start.
+Each incarnation begins with `init`, followed by the workload's set-up requests such as `topology`. The node
+is ready for clients when it has answered them all. Until then messages from other nodes wait, so that a
+restarted program knows its neighbours before it hears from them. They are released as soon as the program
+sends a message itself, or after a second, because it may need them to start.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ MOST_UNKNOWN = 8
 
 
 class Surroundings(NamedTuple):
-    """What all programs of a cluster share. `patience` is the seconds that a program has to get ready."""
+    """The state that all programs of a cluster share. `patience` is the start timeout in seconds."""
 
     loop: Loop
     network: Network
@@ -92,11 +92,11 @@ class ProgramProcess(NodeProcess):
     ) -> None:
         super().__init__(name, directory, command, {}, seed=0, devices=devices)
         self.complaint = ""
-        """How the present or last life broke the protocol, as a sentence."""
+        """How the current or last incarnation broke the protocol."""
         self.starting: deque[Body] = deque()
         """The requests that it has to answer before it is ready; the first was sent."""
         self.unserved: str | None = None
-        """The type of a request that waited at the last life's end, and that no node had ever served."""
+        """The type of a request that was pending at the last exit, and that no node had ever served."""
         self._around = around
         self._input: list[bytes] = []
         self._held: list[bytes] | None = None
@@ -111,7 +111,7 @@ class ProgramProcess(NodeProcess):
     def start(
         self, selector: selectors.BaseSelector, on_message: Callable[[dict[str, Any]], None]
     ) -> Incarnation:
-        """Start the next life and send it `init`. Raises OSError if the process can't be made."""
+        """Start the next incarnation and send it `init`. Raises OSError if the process can't be created."""
         self.devices.begin_incarnation()
         (self.directory / DISK).mkdir(parents=True, exist_ok=True)
         with self.log.open("ab") as log:
@@ -155,7 +155,7 @@ class ProgramProcess(NodeProcess):
             raise
 
     def reaped(self) -> Incarnation:
-        """Route what the life still printed, note its messages, and close its port."""
+        """Route the incarnation's remaining output, note its messages, and close its port."""
         incarnation = super().reaped()
         self.unserved = self._around.clients.never_served(self.name)
         self._around.clients.close(self.name)
@@ -165,7 +165,7 @@ class ProgramProcess(NodeProcess):
         return incarnation
 
     def tell(self, message: dict[str, Any]) -> bool:
-        """Carry out a control message for the program; tell whether that was possible."""
+        """Carry out a control message for the program; return whether that was possible."""
         if self.incarnation is None:
             return False
         match message:

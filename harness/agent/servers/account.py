@@ -16,10 +16,10 @@ class Account:
 
     Only real root can become another user. Root of a user namespace has one uid, which it maps to a non-zero
     one in a nested namespace. So does real root with `keeps_owner`, so that a server from an image can
-    read the files too. An ordinary user stays who they are.
+    read the files too. An ordinary user is not changed.
 
     Raises:
-        OSError: root is asked for a user that this host doesn't have; the text is a sentence.
+        OSError: root is asked for a user that this host doesn't have.
     """
 
     def __init__(self, name: str | None, *, keeps_owner: bool = False) -> None:

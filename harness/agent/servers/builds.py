@@ -26,7 +26,7 @@ def configure_builds(server: Mapping[str, Any], run: Path) -> list[dict[str, Any
     """Return the launcher's configuration for the first build, and for the upgraded one if there is one.
 
     Raises:
-        OSError: a program or file is missing, or the upgrade would change nothing; the text is a sentence.
+        OSError: a program or file is missing, or the upgrade would change nothing.
     """
     descriptions = [server, *([server["upgraded"]] if "upgraded" in server else [])]
     has_image = any("image" in each["build"] for each in descriptions)

@@ -60,7 +60,7 @@ class DelayQueue:
     """Delays, throttles or holds what arrives from given addresses. `name` is that of our iptables chain.
 
     Raises:
-        OSError: this host or this user can't; the text is a sentence.
+        OSError: this host or this user can't.
     """
 
     def __init__(
@@ -75,7 +75,7 @@ class DelayQueue:
             self._bind()
             for undo in (["-X", name], ["-F", name], ["-D", "INPUT", "-j", name]):
                 journal.add(["iptables", "-w", "-t", "mangle", *undo])
-            self._restore(f"-I INPUT 1 -j {name}", self._rule("192.0.2.1"))  # nobody's address: a trial
+            self._restore(f"-I INPUT 1 -j {name}", self._rule("192.0.2.1"))  # a trial with an unused address
             self._restore()
         except OSError as error:
             raise OSError(

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class ServerDevices(NodeDevices):
-    """What faults can do to one server besides sending it signals."""
+    """The disk and clock faults of one server."""
 
     def __init__(
         self, folder: Path, clock: Clock | None, disk: Disk | None, environment: Mapping[str, str]
@@ -36,13 +36,13 @@ class ServerDevices(NodeDevices):
         """When the server first came up, in nanoseconds of the wall clock."""
 
     def begin_incarnation(self) -> None:
-        """Take note that the server is about to start."""
+        """Record that the server is about to start."""
         super().begin_incarnation()
         if self._damaged:
             self.excuse = "damaged"
 
     def came_up(self, now: int) -> None:
-        """Take note that the server opened its port."""
+        """Record that the server opened its port."""
         self._installed = self._installed or now
 
     def set_disk(self, **settings: Any) -> dict[str, Any]:

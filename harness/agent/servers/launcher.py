@@ -87,7 +87,7 @@ class Launcher:
     def _begin(self) -> None:
         config = self._config
         if self._port_is_open():
-            # Clients would write to somebody's real database.
+            # Clients would write to an unrelated, real database.
             self._fail(f"another program already listens on {config['address']}:{config['port']}")
         self._probes.bind((config["host"], config["ports"][1]))
         self._loop.selector.register(self._probes, selectors.EVENT_READ, self._probed)

@@ -72,7 +72,7 @@ class ServerLinks(Links):
             self._queue = DelayQueue(self._name, self._journal, self._loop.selector, self._loop.clock)
 
     def need_root(self) -> bool:
-        """Tell whether the firewall will be used."""
+        """Return whether the firewall will be used."""
         return self._prepared
 
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:

@@ -125,6 +125,6 @@ class ServerProcess(NodeProcess):
         return self._evidence
 
     def overdue(self) -> str:
-        """Say that the port did not open."""
+        """Return the error message for a port that did not open."""
         where = f"{self._config['address']}:{self._config['port']}"
         return f"nothing listened on {where} within {self.start_seconds:g} s"
