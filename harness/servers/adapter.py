@@ -225,7 +225,7 @@ class Servers(System):
 
     @classmethod
     def obstacle(cls, fault: str, abilities: Collection[str], on: str) -> str:
-        """Say why a fault would not reach a server; nothing if it would."""
+        """Return why a fault would not affect a server, or "" if it would."""
         if fault == "membership" and not cls.membership:
             return "its adapter has no methods remove_node(self, db, node) and add_node(self, db, node)"
         if fault == "hostile-clients":

@@ -1,7 +1,7 @@
-"""What an operator does to a running cluster, in the client process: maintenance and membership changes.
+"""Performs maintenance tasks and membership changes on a running cluster, in the client process.
 
-Each call of the adapter is repeated, on a new connection, until it returns. A call that raised may still have
-been carried out, so the adapter's methods have to be harmless when they are repeated.
+Each call of the adapter is retried on a new connection until it returns. A call that raised may still have
+taken effect, so the adapter's methods must be idempotent.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Which build of a server a run starts with, and which one the fault `upgrade` moves nodes to.
+"""Selects the build that a server starts with, and the build that the fault `upgrade` moves it to.
 
 A build is a path on the hosts or an image. By default it is whatever the adapter's command finds on the PATH.
 The choice is kept among the settings of a run, so a campaign can vary it and a replay repeats it. The
@@ -80,7 +80,7 @@ def _fetched(image: Image) -> Image:
 
 
 def describe_builds(system: type[Servers], settings: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Return what an agent has to know of the first build, and of that after an upgrade if there is one."""
+    """Describe the first build, and any upgraded one, for the agent."""
     builds = asked_builds(system, settings)
     first = builds.get(IMAGE) or builds.get(PROGRAM)
     return [_describe(each) for each in ([first, builds[UPGRADE_TO]] if UPGRADE_TO in builds else [first])]

@@ -1,4 +1,4 @@
-"""What can be wrong with an adapter, or with a run of it, found before anything is started."""
+"""Validates a server adapter and its run before anything is started."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ SIGNATURES = {
     "revoke": "db, key, lease",
     "leased-keys": "db",
 }
-"""The parameters of the usual methods, for the sentence that asks for one."""
+"""The parameters of the usual methods, for the error message about a missing one."""
 
 KEYED = ("register", "read-write", "kv", "list-append", "rw-register", "long-fork")
 """The workloads whose operations have these parameters."""
@@ -43,7 +43,7 @@ def check_attributes(system: type[Servers]) -> None:
     """Check the class attributes of an adapter.
 
     Raises:
-        UsageError: one is missing or of the wrong kind; the sentence names the file and line of the class.
+        UsageError: one is missing or of the wrong kind; the message names the file and line of the class.
     """
     where = f"{system.__name__} ({_place(system)})"
     for role, each in system.roles.items():
@@ -81,7 +81,7 @@ def check_methods(system: type[Servers], workload: str, functions: Iterable[str]
     """Check that an adapter has the methods that a run of a workload needs.
 
     Raises:
-        UsageError: it doesn't; the sentence names its file and line.
+        UsageError: it doesn't; the message names its file and line.
     """
     where = f"{system.__name__} ({_place(system)})"
     functions = list(functions)
@@ -115,11 +115,7 @@ def _place(value: Any) -> str:
 
 
 def check_simulable(system: type) -> None:
-    """Refuse to simulate servers.
-
-    Raises:
-        UsageError: the system is made of servers; the sentence says what to use.
-    """
+    """Raise `UsageError`, with advice, if the system consists of servers, which can't be simulated."""
     if issubclass(system, Servers):
         raise UsageError(
             f"{system.name} is a real server, which can't be simulated. Use `splitbrain run` or "
@@ -128,11 +124,7 @@ def check_simulable(system: type) -> None:
 
 
 def check_backend(system: type[Servers], on: str, nodes: int, hosts: int) -> None:
-    """Check that servers can run there.
-
-    Raises:
-        UsageError: they can't; the sentence says what to use.
-    """
+    """Raise `UsageError`, with advice, if servers can't run on this backend and these hosts."""
     if on == SIM:
         check_simulable(system)
     if platform.system() != "Linux":

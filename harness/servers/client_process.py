@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
 
 POLL = 0.2
-"""Seconds between two questions to a node whether it leads."""
+"""Seconds between two calls of `leads` on a node."""
 RETRY = 0.1
 """Seconds between attempts while the cluster forms."""
 
@@ -108,7 +108,7 @@ class SessionPool:
                 operation = json.loads(line)
                 if route(preferred) == session.node:
                     result = session.perform(operation["f"], operation["key"], operation["value"])
-                else:  # a process keeps its connection for life, and only an unknown outcome ends it
+                else:  # a process keeps its connection until an unknown outcome ends it
                     result = Complete("info", error="the session ends, to follow a membership change")
                 try:
                     reply = _encode({"result": result})

@@ -44,7 +44,7 @@ class Clients:
         heard: Callable[[dict[str, Any]], None],
         ended: Callable[[], None],
     ) -> None:
-        """Start the process, in the network that this thread is in. `heard` gets what is about no session."""
+        """Start the process in this thread's network namespace. `heard` gets the non-session messages."""
         self._log.parent.mkdir(parents=True, exist_ok=True)
         (its_input, write), (read, its_output) = os.pipe(), os.pipe()
         self._opener, listener = socket.socketpair(type=socket.SOCK_SEQPACKET)
@@ -68,7 +68,7 @@ class Clients:
         self._pipe.write({**first, "path": sys.path})
 
     def form(self) -> None:
-        """Say that all ports are open."""
+        """Notify the process that all ports are open."""
         self._pipe.write({"form": True})
 
     def administer(self, ticket: int, action: Maintain | ChangeMembers) -> None:

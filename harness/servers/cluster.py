@@ -52,7 +52,7 @@ HUNG_SECONDS = 10.0
 
 
 class ServerCluster(HostsCluster):
-    """Servers on hosts, one on each. `network` is opened and closed with the cluster, if the hosts are its.
+    """Servers on hosts, one on each. If given, `network` provides the hosts and is opened and closed here.
 
     Raises:
         UsageError: a method of the adapter failed.
@@ -235,7 +235,7 @@ class ServerCluster(HostsCluster):
         super()._heard(host, message)
 
     def _has_left(self, exited: Mapping[str, Any]) -> bool:
-        """Tell whether a server stopped on purpose while it was out. If it was to join, the fault fails."""
+        """Return whether a server exited deliberately while removed. If it was to join, the fault fails."""
         return exited["node"] in self._leaving and not is_crash(exited["status"], exited["log"])
 
     def _problem(self, action: Action) -> str | None:
@@ -253,7 +253,7 @@ class ServerCluster(HostsCluster):
 def loopback_hosts(names: Sequence[str]) -> list[Host]:
     """Return hosts that are all this machine, each with a loopback address of a random network."""
     network = f"127.{1 + secrets.randbelow(254)}.{secrets.randbelow(256)}"
-    folder = f"/var/tmp/splitbrain-{os.getuid()}"  # noqa: S108  the agent sees to it that it is ours
+    folder = f"/var/tmp/splitbrain-{os.getuid()}"  # noqa: S108  the agent checks its owner
     return [
         # A folder each, or they would be taken for one host with several names.
         Host(name, CommandTransport(), f"{network}.{number}", folder=f"{folder}-{number}")

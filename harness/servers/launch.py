@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Deployment:
-    """What an adapter knows of a run, as plain data.
+    """The information about a run that an adapter gets, as plain data.
 
-    `reference` finds the adapter's class. `nodes` has each node's name, role, address, and the folder on its
-    host that is its own.
+    `reference` locates the adapter's class. `nodes` has each node's name, role, address, and folder on its
+    host.
     """
 
     reference: str
@@ -55,12 +55,12 @@ class Deployment:
 
 
 def describe(system: type[Servers], deployment: Deployment) -> dict[str, dict[str, Any]]:
-    """Return what the agent of each node has to know (`agent/servers/`).
+    """Return the description of each node for its agent (`agent/servers/`).
 
     `upgraded` in a node's description is a second one, for the build that the fault `upgrade` moves it to.
 
     Raises:
-        UsageError: a method of the adapter raised, or returned something else than it should.
+        UsageError: a method of the adapter raised, or returned an invalid value.
     """
     adapter = deployment.adapter(system)
     incarnations = zip(
@@ -130,11 +130,7 @@ def _text(text: object) -> str:
 
 @contextmanager
 def blaming(system: type[Servers], method: str) -> Iterator[None]:
-    """Turn an exception in a method of an adapter into a sentence with its file and line.
-
-    Raises:
-        UsageError: the block raised.
-    """
+    """Turn an exception in an adapter's method into a `UsageError` with its file and line."""
     try:
         yield
     except UsageError:

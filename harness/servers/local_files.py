@@ -1,8 +1,8 @@
-"""The files beside an adapter that its servers are made of: programs, and what their commands name.
+"""Finds the files beside an adapter that its servers use: programs, and files named in their commands.
 
-They are code of the run as the adapter is, so they are asked about (`allowed_code`) and kept
-(`runner/run_code`). An adapter need not list them. They are found in what it gives the hosts: every path in a
-command, a configuration file or an environment variable that begins with the adapter's folder.
+Like the adapter, they count as the run's code, so they need the user's permission (`allowed_code`) and are
+copied (`runner/run_code`). An adapter need not list them. They are detected as paths that begin with the
+adapter's folder, in any command, configuration file or environment variable.
 """
 
 from __future__ import annotations

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from .adapter import ServerNode, Servers
 
 MISTAKES = (NameError, AttributeError, TypeError, ImportError, NotImplementedError)
-"""Exceptions that usually mean a mistake in the adapter, not trouble with the server."""
+"""Exceptions that usually indicate a mistake in the adapter, not a server error."""
 
 WRITES = frozenset({"write", "put", "append", "delete", "add", "enqueue", "release"})
 """Operations that often have no result. Client libraries return all sorts of things for them."""
@@ -165,7 +165,7 @@ class Session:
 
 
 def _check_decoded(result: Any) -> None:
-    """Refuse "3" for 3: nobody wrote that string, so a correct server would be reported."""
+    """Reject "3" for 3: no client wrote that string, so a correct server would be reported as faulty."""
     if isinstance(result, str) and result.isdecimal():
         raise TypeError("read has to return an integer, not a string of digits")
 

@@ -1,4 +1,4 @@
-"""What a server's TOML file holds, and how it is read and checked."""
+"""The schema of a server's TOML file, with its parsing and validation."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ class Task(Call, frozen=True, forbid_unknown_fields=True):
 
 
 class Server(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The file, without its operations. What is None is left as `Servers` has it."""
+    """The file, without its operations. Fields that are None keep the defaults of `Servers`."""
 
     port: Annotated[int, Meta(ge=1, le=65535)]
     start: Command
@@ -98,7 +98,7 @@ class Server(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
 
 class Operation(Struct, frozen=True):
-    """What an operation is called with, and the outcomes that the file must name."""
+    """The parameters of an operation, and the outcomes that the file must name."""
 
     arguments: tuple[str, ...]
     needs: tuple[str, ...]
@@ -127,7 +127,7 @@ def read_description(path: Path) -> tuple[Server, dict[str, Call]]:
     """Return the server that a file describes, and its operations by name.
 
     Raises:
-        UsageError: the file can't be read or has a mistake; the sentence names the place.
+        UsageError: the file can't be read or has a mistake; the message names the place.
     """
     document = parse_toml(load_text(path, "The server"), path)
     check_values(document, str(path))
@@ -160,7 +160,7 @@ def read_description(path: Path) -> tuple[Server, dict[str, Call]]:
 
 @contextlib.contextmanager
 def _at(path: Path, place: str) -> Iterator[None]:
-    """Turn a complaint into a sentence about that place of the file."""
+    """Turn an error in the block into a message that names this place in the file."""
     try:
         yield
     except ValueError as error:
