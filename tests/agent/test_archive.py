@@ -35,6 +35,12 @@ def test_every_module_in_it_imports_without_anything_installed(tmp_path):
         for name in zipfile.ZipFile(archive).namelist()
         if name.startswith("splitbrain/") and name.endswith(".py") and not name.endswith("__main__.py")
     ]
+    # The rest of `service` is the simulator's, which runs in the controller and has greenlet.
+    package = "splitbrain.systems.service."
+    modules = [each for each in modules if not each.startswith(package)] + [
+        f"{package}node",
+        f"{package}child",
+    ]
     program = f"import sys; sys.path.insert(0, {str(archive)!r}); import " + ", ".join(modules)
     done = subprocess.run(
         [sys.executable, "-I", "-S", "-c", program], capture_output=True, text=True, check=False

@@ -10,6 +10,7 @@ import sys
 import types
 from functools import partial
 from itertools import chain
+from unittest.mock import patch
 
 import pytest
 
@@ -327,7 +328,9 @@ def _goes_wrong(small, copies, algorithms, seeds):
         calls, kinds, truth = normalised.keys[0], normalised.kinds, None
         for decide in _deciders(copies, algorithms, calls, kinds, models[name]()):
             try:
-                outcome = decide()
+                # `registers` imports it on first use, so it would find the original.
+                with patch.object(observers, "insert_observers", copies[observers.__name__].insert_observers):
+                    outcome = decide()
             except (AssertionError, KeyError, IndexError, ValueError):
                 return True
             if outcome is None or isinstance(outcome, Undecided):
