@@ -25,7 +25,7 @@ from .history import FAIL, INFO, INTEGER_RANGE, NEVER, NO_TIME, OK, Draft, Histo
 from .keys import KEYED, Keyed, KeyedTuple, all_wrapped, identity, nest_comparisons, same_key, whole
 
 NEMESIS = "nemesis"
-SECONDS = 2.0**32
+MAX_TIMESTAMP_SECONDS = 2.0**32
 """Upper bound for a float time stamp in seconds. Larger floats are ignored."""
 TYPES = '"invoke", "ok", "fail" or "info"'
 READS = frozenset({"read", "get", "dequeue", "pop", "poll", "peek"})
@@ -305,6 +305,6 @@ def _nanoseconds(time: Any) -> int:
 
     Integers in another unit work too, since only their order matters.
     """
-    if type(time) is float and abs(time) < SECONDS:
+    if type(time) is float and abs(time) < MAX_TIMESTAMP_SECONDS:
         return round(time * 1e9)
     return time if type(time) is int and time in INTEGER_RANGE else NO_TIME

@@ -46,7 +46,7 @@ OF_ETCD = frozenset({"put", "delete", "range", "txn", "revoke"})
 OF_LOCKS = frozenset({"acquire", "release"})
 OF_ONE_VALUE = frozenset({"write", "put"})
 BLIND_WRITES = frozenset({"write", "put", "set", "append"})
-FEW = 3
+MIN_DELIBERATE_RESULTS = 3
 """With at least this many results, none of them the written value, the difference is deliberate."""
 OLD = ("old", "expected", "expect", "compare", "prev")
 NEW = ("new", "swap", "next", "desired", "update")
@@ -210,7 +210,7 @@ def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
     elif (
         name in OF_ONE_VALUE
         and "watch" not in draft.functions
-        and len(answered.answers) >= FEW
+        and len(answered.answers) >= MIN_DELIBERATE_RESULTS
         and not _is_request(draft.values[answered.indices[0]])
         and all(isinstance(answer, str | int | float | dict) for answer in answered.answers)
     ):
@@ -258,4 +258,8 @@ def _acknowledges(answer: Any) -> bool:
 
 def _listed(answers: Sequence[Any]) -> str:
     different = sorted({json.dumps(answer, ensure_ascii=False) for answer in answers})
-    return " or ".join(different) if len(different) < FEW else f"{different[0]}, {different[1]} and others"
+    return (
+        " or ".join(different)
+        if len(different) < MIN_DELIBERATE_RESULTS
+        else f"{different[0]}, {different[1]} and others"
+    )

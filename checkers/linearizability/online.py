@@ -41,9 +41,9 @@ if TYPE_CHECKING:
 
     from ..models import Model
 
-PATIENCE = 20_000
+MAX_RUNNING_LINES = 20_000
 """An operation that is still running after this many lines is treated as crashed."""
-TOLD = 5_000
+MAX_EXPLAINED_OPERATIONS = 5_000
 """The maximum number of operations kept per object for an explanation."""
 
 
@@ -146,7 +146,7 @@ class Stream:
             ModelMismatch: an operation has a shape that the model doesn't know.
         """
         for _, operation in self._running.values():
-            if operation.invoked < self.lines - PATIENCE and operation.status == RUNNING:
+            if operation.invoked < self.lines - MAX_RUNNING_LINES and operation.status == RUNNING:
                 operation.status = CRASHED
         while self._changed:
             name = next(iter(self._changed))
@@ -176,7 +176,7 @@ class Stream:
             self._idle.put(name, states[0])
         elif len(states) == 1:
             held.known, held.since = states[0], [*held.growing.operations]
-        elif held.since is not None and len(held.since) > TOLD:
+        elif held.since is not None and len(held.since) > MAX_EXPLAINED_OPERATIONS:
             held.since = None
 
     def _violation(self, held: _Object, stuck: Running, states: Sequence[Any]) -> Violation:

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from .models import State
     from .models.steps import Transition
 
-SMALL = 12
+BRUTE_FORCE_MAX_OPERATIONS = 12
 """Maximum number of operations for brute force."""
 
 
@@ -59,7 +59,7 @@ def exhaust(tasks: Sequence[Task], held: Mapping[Hashable, Hashable], budget: Bu
     numbers = registers_of(tasks)
     state = tuple(held[register] for register in numbers)
     ordered = sorted(tasks, key=lambda one: one.invoke)
-    if len(ordered) <= SMALL:
+    if len(ordered) <= BRUTE_FORCE_MAX_OPERATIONS:
         return brute_force(ordered, state, numbers, budget)
     return plain_walk(ordered, state, numbers, budget)
 

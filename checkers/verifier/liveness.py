@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ..budget import Budget
 
 
-LATEST = 2**62
+MAX_TIME_NANOSECONDS = 2**62
 """The largest valid time, in nanoseconds."""
 NODES_SHOWN = 9
 """Maximum node names in a message. More are shown as a count."""
@@ -214,7 +214,7 @@ def _nodes(each: Any) -> str:
 
 def _time(fields: Mapping[str, Any], name: str) -> int:
     value = fields.get(name)
-    if type(value) is not int or not -LATEST <= value <= LATEST:
+    if type(value) is not int or not -MAX_TIME_NANOSECONDS <= value <= MAX_TIME_NANOSECONDS:
         raise RejectedError(f"`{name}` must be a time in nanoseconds, not {show(value)}.")
     return value
 

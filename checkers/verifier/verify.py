@@ -63,7 +63,7 @@ SECONDS = 100.0
 """The default time limit of a verification."""
 MEGABYTES = 1000.0
 """The default memory limit, in addition to the memory that the process already holds."""
-DEEPEST = 110
+MAX_CERTIFICATE_DEPTH = 110
 """Levels of nesting in a certificate: a few more than the values of a history may have."""
 
 
@@ -169,7 +169,7 @@ def _require_json(certificate: Mapping[str, Any], budget: Budget) -> None:
     which makes it exponentially large as a tree.
     """
     level: list[Any] = [certificate]
-    for _ in range(DEEPEST):
+    for _ in range(MAX_CERTIFICATE_DEPTH):
         below: list[Any] = []
         for value in level:
             budget.charge(1)
@@ -188,4 +188,4 @@ def _require_json(certificate: Mapping[str, Any], budget: Budget) -> None:
         if not below:
             return
         level = below
-    raise RejectedError(f"The certificate is nested more than {DEEPEST} levels deep.")
+    raise RejectedError(f"The certificate is nested more than {MAX_CERTIFICATE_DEPTH} levels deep.")

@@ -28,7 +28,7 @@ from io import FileIO
 from pathlib import Path
 from typing import Any
 
-PATIENCE = 10
+INPUT_TIMEOUT_SECONDS = 10
 """The timeout in seconds for input from the controller, in case the connection broke unnoticed."""
 
 LEAST_FREE = 100_000_000
@@ -56,7 +56,7 @@ OWNER = "owner"
 def main() -> None:
     """Read the orders, install the archive and execute the agent. On failure, leave no files behind."""
     signal.signal(signal.SIGALRM, give_up)
-    signal.alarm(PATIENCE)
+    signal.alarm(INPUT_TIMEOUT_SECONDS)
     orders = FileIO(0, closefd=False)  # unbuffered: what follows the archive is the agent's to read
     order = json.loads(orders.readline())
     try:
@@ -160,5 +160,5 @@ def receive(orders: FileIO, size: int) -> bytes:
         if not part:
             raise ConnectionAbortedError(errno.ECONNABORTED, "it ended", "the connection")
         content += part
-        signal.alarm(PATIENCE)
+        signal.alarm(INPUT_TIMEOUT_SECONDS)
     return bytes(content)

@@ -23,7 +23,7 @@ JOURNAL = "undo.jsonl"
 WHERE = "/usr/sbin:/sbin"
 """The folders of administrative commands. Over ssh, they are not on every user's PATH."""
 
-PATIENCE = 10.0
+COMMAND_TIMEOUT_SECONDS = 10.0
 """Seconds that a command may take: each needs some milliseconds."""
 
 
@@ -42,13 +42,13 @@ def run(command: Sequence[str], text: str = "", *, as_root: bool = True) -> str:
             input=text,
             capture_output=True,
             text=True,
-            timeout=PATIENCE,
+            timeout=COMMAND_TIMEOUT_SECONDS,
             check=False,
         )
     except FileNotFoundError as error:
         raise OSError(f"This host has no {error.filename}.") from None
     except subprocess.TimeoutExpired:
-        raise OSError(f"{command[0]} was not done after {PATIENCE:.0f} s.") from None
+        raise OSError(f"{command[0]} was not done after {COMMAND_TIMEOUT_SECONDS:.0f} s.") from None
     if done.returncode:
         said = (done.stderr or done.stdout).strip().splitlines()
         if said and said[0].startswith("sudo:"):

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-MISSED = 50_000_000
+CHILD_POLL_INTERVAL_NS = 50_000_000
 """Children are polled at this interval in nanoseconds, since not every kernel sends SIGCHLD for SIGCONT."""
 
 

@@ -33,14 +33,14 @@ from .traffic_control import netem_problem
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-PATIENCE = 60
+MAX_RUNTIME_SECONDS = 60
 """Seconds after which it exits regardless of its controller."""
 CONNECT_SECONDS = 2.0
 
 
 def main() -> None:
     """Answer requests until EOF. The argument is a private folder."""
-    signal.alarm(PATIENCE)
+    signal.alarm(MAX_RUNTIME_SECONDS)
     folder = Path(sys.argv[2])
     listeners = []
     try:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from .commands import UndoJournal
 
-FIRST = -450
+PRIORITY = -450
 """The priority of our chain: before the kernel's defragmentation (-400)."""
 
 MILLION = 1_000_000
@@ -86,7 +86,7 @@ class Nftables(Firewall):
             f"add table {table}",
             f"add counter {table} dropped",
             f"add counter {table} lost",
-            f"add chain {table} links {{ type filter hook prerouting priority {FIRST}; policy accept; }}",
+            f"add chain {table} links {{ type filter hook prerouting priority {PRIORITY}; policy accept; }}",
             f"flush chain {table} links",
         ]
         for rule in rules:

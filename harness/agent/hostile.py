@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 PAUSE = 0.1
 """Seconds from one attempt to the next."""
 
-PATIENCE = 0.5
+ATTEMPT_SECONDS = 0.5
 """Seconds that an attempt is left open."""
 
 FLOOD = 200
@@ -88,7 +88,7 @@ class HostileClient:
             self.tried += 1
             stream.write(data)
             self._open.append(stream)
-            self._loop.after(PATIENCE, self._leave)
+            self._loop.after(ATTEMPT_SECONDS, self._leave)
 
 
 class _Outcome:

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 FULL = 1024 * 1024
 """Bytes waiting for a slow receiver at which the proxy stops reading from the sender."""
-LONGEST = 80 * 1024 * 1024
+MAX_LINE_BYTES = 80 * 1024 * 1024
 """Bytes without a newline after which a sender is cut off: nodes write lines of at most 64 MiB."""
 
 
@@ -109,7 +109,7 @@ class _Relay:
         end = data.rfind(b"\n") + 1
         if not end:
             self._partial += data
-            if len(self._partial) > LONGEST:
+            if len(self._partial) > MAX_LINE_BYTES:
                 self.close()
             return
         lines = bytes(self._partial) + data[:end] if self._partial else data[:end]

@@ -34,7 +34,7 @@ from splitbrain.systems.runtime.log import DISK
 from . import exits
 from .actions import Actions
 from .devices import HostDevices
-from .event_loop import MISSED, Loop, changed_children
+from .event_loop import CHILD_POLL_INTERVAL_NS, Loop, changed_children
 from .guard import Guard
 from .json_pipe import JsonPipe
 from .links import ProxiedLinks
@@ -82,7 +82,9 @@ class Supervisor:
             while not (self._closing and all(node.incarnation is None for node in self.nodes.values())):
                 now = self.loop.clock()
                 due = self.links.pump(now) if self.nodes else None
-                self.loop.turn(now + MISSED if due is None else min(due, now + MISSED))
+                self.loop.turn(
+                    now + CHILD_POLL_INTERVAL_NS if due is None else min(due, now + CHILD_POLL_INTERVAL_NS)
+                )
                 self._reap()
         finally:
             self._kill_all()

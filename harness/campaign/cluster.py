@@ -57,7 +57,7 @@ PATIENCE = 30
 """Seconds to wait for the first worker."""
 WAIT = 60.0
 """Default seconds to wait for a lost scheduler or a new worker."""
-ANSWER = 10.0
+SCHEDULER_TIMEOUT_SECONDS = 10.0
 """Seconds after which a scheduler that does not answer counts as lost."""
 TRANSFER = 60.0
 """Seconds for fetching finished runs from a worker."""
@@ -144,7 +144,9 @@ class Cluster:
     def _await_workers(self, seconds: float) -> list[str] | None:
         """Ask until there are workers or the time is over; return the last answer."""
         deadline = monotonic() + seconds
-        while not (workers := self._ask(min(ANSWER, max(LONGEST_WAIT, deadline - monotonic())))):
+        while not (
+            workers := self._ask(min(SCHEDULER_TIMEOUT_SECONDS, max(LONGEST_WAIT, deadline - monotonic())))
+        ):
             if monotonic() >= deadline:
                 break
             sleep(LONGEST_WAIT / 5)
@@ -152,7 +154,7 @@ class Cluster:
 
     def _workers(self) -> list[str]:
         """Return at least one worker. Raises ClusterLostError if none comes in time."""
-        workers = self._ask(ANSWER)
+        workers = self._ask(SCHEDULER_TIMEOUT_SECONDS)
         if workers:
             return workers
         lost = f"The Dask scheduler at {self._address} " + (
@@ -284,7 +286,7 @@ class Done(NamedTuple):
 
 # What follows runs on the workers.
 
-ONE = Lock()
+SIMULATION_LOCK = Lock()
 """A worker with several threads gains nothing by simulating in all of them."""
 
 
@@ -294,7 +296,7 @@ def carry_out(runs: Runs, code: str, numbers: Iterable[int]) -> list[Done]:
     Raises:
         UsageError: it has other code than the machine that asks.
     """
-    with ONE:
+    with SIMULATION_LOCK:
         if _code_here(runs.tests) != code:
             raise UsageError(
                 f"The worker {gethostname()} has another version of splitbrain, or of a file that the plan "

@@ -60,11 +60,11 @@ class WholeNumber(click.IntRange):
         return ""
 
 
-LONGEST = float(limits.DURATION.most)
+MAX_DURATION_SECONDS = float(limits.DURATION.most)
 """Seconds: longer times are typing errors, and overflow a poll."""
 
-SECONDS = FiniteRange(min=0, max=LONGEST, min_open=True)
-BUDGET = FiniteRange(min=0, max=LONGEST)
+SECONDS = FiniteRange(min=0, max=MAX_DURATION_SECONDS, min_open=True)
+BUDGET = FiniteRange(min=0, max=MAX_DURATION_SECONDS)
 RATE = FiniteRange(min=0, max=1e9)
 COUNT = WholeNumber(min=0)
 POSITIVE = WholeNumber(min=1)

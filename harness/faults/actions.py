@@ -36,7 +36,7 @@ Done: TypeAlias = Callable[[Mapping[str, Any], str | None, int], None]
 RETRY = SECOND // 20
 """The delay before retrying a request, in nanoseconds."""
 
-WITHIN = 1.0
+ATTEMPT_TIMEOUT_SECONDS = 1.0
 """Seconds that one node is given to answer."""
 
 SOONEST = 0.05
@@ -172,8 +172,8 @@ class Inquiry:
             return
         self.wake = None
         self._outcome["attempts"] += 1
-        left = WITHIN if self.until is None else (self.until - now) / SECOND
-        request = Request(node, self._ask.body, within=max(SOONEST, min(WITHIN, left)))
+        left = ATTEMPT_TIMEOUT_SECONDS if self.until is None else (self.until - now) / SECOND
+        request = Request(node, self._ask.body, within=max(SOONEST, min(ATTEMPT_TIMEOUT_SECONDS, left)))
         self._performer.submit(request, partial(self._heard, node), now)
 
     def _next(self) -> str | None:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .actions import Done, Performer
     from .node_state import Nodes
 
-ANSWER = 15 * SECOND
+FINAL_RETRY_NS = 15 * SECOND
 """How long requests that end faults are still retried at the end of a run."""
 
 Acted: TypeAlias = Callable[[Observation, int], None]
@@ -53,7 +53,7 @@ class Executor:
         """Cancel requests that begin a fault, and set a deadline for those that end one."""
         if not self._closing:
             for inquiry in self._inquiries:
-                inquiry.until = now if inquiry.until is not None else now + ANSWER
+                inquiry.until = now if inquiry.until is not None else now + FINAL_RETRY_NS
         self._closing = True
 
     def act(
@@ -66,7 +66,7 @@ class Executor:
         """
         done = _observing(stage, action, acted)
         if isinstance(action, Ask):
-            last = until if stage == "begin" else (now + ANSWER if self._closing else None)
+            last = until if stage == "begin" else (now + FINAL_RETRY_NS if self._closing else None)
             inquiry = Inquiry(action, self._performer, self._nodes.askable, done, now=now, until=last)
             self._inquiries.append(inquiry)
             inquiry.advance(now)

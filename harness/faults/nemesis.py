@@ -64,7 +64,7 @@ if TYPE_CHECKING:
 RETRY = SECOND // 50
 """How soon a target that could not be resolved (no leader at the moment) is tried again."""
 
-PATIENCE = 10 * SECOND
+END_EVIDENCE_TIMEOUT_NS = 10 * SECOND
 """How long it may take to show that a fault has ended."""
 
 NEVER = 1 << 63
@@ -347,7 +347,9 @@ class Nemesis:
         self._record(each.entry.fault, value, now)
         self._say(each, "off", now)
         evidence, sight = each.injection.has_ended, self._sight(each, ended=True)
-        each.watch = Watch("off", evidence, each.observations, sight, self._performer, patience=PATIENCE)
+        each.watch = Watch(
+            "off", evidence, each.observations, sight, self._performer, patience=END_EVIDENCE_TIMEOUT_NS
+        )
         each.watch.advance(now)
 
     def _conclude(self, each: Occurrence, has_ended: bool, now: int) -> None:  # noqa: FBT001  a verdict, not a mode

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 INTERVAL = SECOND // 10
 """The time between two rounds of observations."""
 
-SAMPLE = 6
+PROBES_PER_ROUND = 6
 """Probes per round."""
 
 
@@ -107,7 +107,7 @@ class Watch:
             self.verdict, self.decided = verdict, True
             return
         self._next = now + INTERVAL
-        links = self._sight.links(self._evidence.links)[:SAMPLE]
+        links = self._sight.links(self._evidence.links)[:PROBES_PER_ROUND]
         if self._until is None and self._patience is not None and (links or not self._sight.others()):
             self._until = now + self._patience
         actions: list[Action] = [Probe(*link, within=self._evidence.within) for link in links]

@@ -48,13 +48,13 @@ SLACK_WINDOW, SLACK_GAP = 0.5, 1.0
 STAGGER = 0.6
 """How much later the second fault of a slot begins and ends: by then the first was seen to take effect."""
 
-WILD = 0.3
+WILD_PROBABILITY = 0.3
 """The probability that an occurrence after the first may take more nodes than the system can spare."""
 
 MOST_LOSSES = 1_000
 """The maximum number of sets of lost nodes, per set size, for which `serves` is called."""
 
-MOST = 400
+MAX_OCCURRENCES = 400
 """The maximum number of occurrences in a plan."""
 
 
@@ -158,7 +158,7 @@ def _arrange(
     window = max(SHORT_WINDOW, recovery + SLACK_WINDOW)
     gap = max(SHORT_GAP, recovery + SLACK_GAP)
     rounds = int((duration - QUIET_START) / (window + gap) / len(named))
-    rounds = min(max(2, rounds), max(2, MOST // len(named)))
+    rounds = min(max(2, rounds), max(2, MAX_OCCURRENCES // len(named)))
     order = _rounds(named, random, rounds)
     most = len(_pair(order, len(order))) if may_pair else len(order)
     least = [_Slot(members) for members in _pair(order, len(order) - most)]
@@ -247,7 +247,7 @@ def _fill(slot: _Slot, start: float, random: Random, room: Room) -> list[Planned
     # A fault that stops nodes may be wild only when alone, since it would hide its neighbour's effect.
     tame = len(slot.members) > 1
     wild = [
-        member.turn > 0 and random.random() < WILD and not (tame and member.fault.stops_nodes)
+        member.turn > 0 and random.random() < WILD_PROBABILITY and not (tame and member.fault.stops_nodes)
         for member in slot.members
     ]
     entries = []

@@ -33,9 +33,9 @@ if TYPE_CHECKING:
 
 SECONDS, RUNS = 25.0, 2_000
 """Limits of a search. Seconds are CPU time, so a busy machine gives the same answer."""
-PATIENCE = 6
+EXTRA_TIME_FACTOR = 6
 """Factor on the default time limit, applied while more than an eighth of the runs reach the scenario."""
-ENOUGH, ENOUGH_SEEDS = 300, 100
+EARLY_STOP_RUNS, ENOUGH_SEEDS = 300, 100
 """Stop early once this many runs since the closest one reached the scenario, with this many seeds."""
 LEAST, LEAST_SEEDS = 100, 30
 """Runs and seeds needed to declare the failure gone. A seed decides the nodes' own random draws."""
@@ -121,7 +121,7 @@ def retest(
     search = _Search(replayed, first)
     while search.runs < RUNS and not search.has_enough:
         on_its_way = not search.is_gone and 8 * search.reached > search.runs
-        if process_time() - began > (seconds or SECONDS * (PATIENCE if on_its_way else 1)):
+        if process_time() - began > (seconds or SECONDS * (EXTRA_TIME_FACTOR if on_its_way else 1)):
             break
         found = search.try_one()
         if found is not None:
@@ -166,7 +166,7 @@ class _Search:
 
     @property
     def has_enough(self) -> bool:
-        return self.reached - self._plateau >= ENOUGH and len(self.seeds) >= ENOUGH_SEEDS
+        return self.reached - self._plateau >= EARLY_STOP_RUNS and len(self.seeds) >= ENOUGH_SEEDS
 
     @property
     def is_gone(self) -> bool:

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.budget import Budget
 
-PATIENCE = 2.0
+FIRST_UPDATE_SECONDS = 2.0
 """Seconds before progress is first shown."""
 OFTEN = 0.5
 """Seconds between progress updates."""
@@ -33,7 +33,7 @@ def telling(path: str, budget: Budget) -> Iterator[None]:
 
 def _tell(path: str, budget: Budget, done: Event) -> None:
     began = monotonic()
-    if done.wait(PATIENCE):
+    if done.wait(FIRST_UPDATE_SECONDS):
         return
     from .progress import LiveLine  # noqa: PLC0415  few checks take so long
 

@@ -49,7 +49,7 @@ if TYPE_CHECKING:
 SHORTEST_WAIT = 0.25
 """The minimum time between two checks, in seconds."""
 
-SHARE = 3
+WAIT_FACTOR = 3
 """The wait after a check, as a multiple of its duration."""
 
 LONGEST_LOOK = 5.0
@@ -111,7 +111,7 @@ def _watch(pipe: Connection, directory: Path, origin: int, clocks: Sequence[Host
             if found is not None:
                 pipe.send(found)
                 return
-            wait = max(SHORTEST_WAIT, SHARE * (monotonic() - began))
+            wait = max(SHORTEST_WAIT, WAIT_FACTOR * (monotonic() - began))
 
 
 def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callable[[], str | None]:

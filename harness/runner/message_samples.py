@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ..workloads.base import Workload
 
-SAMPLE = 50
+SAMPLED_OPERATIONS = 50
 """The number of operations sampled, enough to see each kind."""
 
 VALUES: Mapping[str, Sequence[Any]] = {
@@ -43,7 +43,7 @@ def sample_messages(
     made, random = workload(), Random("speech")
     operations = {
         event.f: event
-        for event in simulate(made.generator(made.settle({}), random), crashing, limit=SAMPLE)
+        for event in simulate(made.generator(made.settle({}), random), crashing, limit=SAMPLED_OPERATIONS)
         if isinstance(event, Invocation)
     }
     served = system.served_by(members)

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.system import System
 
 
-QUICK = 20_000_000
+MAX_QUICK_LATENCY_NS = 20_000_000
 """The longest message or sync latency, in nanoseconds, that does not excuse a lack of progress."""
 
 FASTEST = 100_000
@@ -147,7 +147,12 @@ def is_quick(case: RunSpec) -> bool:
     """Return whether nothing but planned faults and crash points can have kept a system from serving."""
     network, disk = case.environment.network, case.environment.disk
     slowest = max(network.latency + network.spread + network.tail_latency, disk.sync + disk.spread)
-    return slowest <= QUICK and not network.loss and not network.adversary and not _has_slow_overrides(case)
+    return (
+        slowest <= MAX_QUICK_LATENCY_NS
+        and not network.loss
+        and not network.adversary
+        and not _has_slow_overrides(case)
+    )
 
 
 def settled_at(case: RunSpec) -> int | None:
@@ -159,7 +164,7 @@ def settled_at(case: RunSpec) -> int | None:
 
 
 def _has_slow_overrides(case: RunSpec) -> bool:
-    return any(each.delay is None or each.delay > QUICK for each in case.overrides)
+    return any(each.delay is None or each.delay > MAX_QUICK_LATENCY_NS for each in case.overrides)
 
 
 def places(members: Sequence[Member]) -> tuple[Place, ...]:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 LINK = re.compile(r'href="(/[^"]*)"')
 """An internal link. Ordinary text can't match, since its quotes are escaped."""
-LONGEST = 80
+MAX_FILE_NAME_CHARS = 80
 
 
 def export(site: Site, folder: Path, progress: Callable[[int], None]) -> int:
@@ -54,5 +54,9 @@ def file_of(address: str) -> str:
     if address == "/":
         return "index.html"
     name = re.sub(r"[^\w.]+", "-", address).strip("-")
-    plain = len(name) <= LONGEST and "?" not in address and "%" not in address
-    return f"{name}.html" if plain else f"{name[:LONGEST]}-{sha256(address.encode()).hexdigest()[:8]}.html"
+    plain = len(name) <= MAX_FILE_NAME_CHARS and "?" not in address and "%" not in address
+    return (
+        f"{name}.html"
+        if plain
+        else f"{name[:MAX_FILE_NAME_CHARS]}-{sha256(address.encode()).hexdigest()[:8]}.html"
+    )

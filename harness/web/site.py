@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 PAGE = 100
 """Runs on one page."""
-WHOLE = 1_000
+STATIC_PAGE_RUNS = 1_000
 """Runs on one page of a static export, which has no paging."""
 NEWEST = 10
 STRIP = 24
@@ -153,7 +153,10 @@ class Site:
             finding=finding_row(finding),
             rows=rows_of(finding),
             story=story_of(finding.replay),
-            runs=[self._row(index, each) for each in runs_of(index, finding, WHOLE if self.static else PAGE)],
+            runs=[
+                self._row(index, each)
+                for each in runs_of(index, finding, STATIC_PAGE_RUNS if self.static else PAGE)
+            ],
         )
 
     def _campaigns(self, _index: Index, _asked: object) -> str:
@@ -166,7 +169,7 @@ class Site:
         given = {name: value for name, value in asked if value and name in WORDS}
         query = Query(**given)
         number = max(1, *(int(value) for name, value in asked if name == "page" and value.isdecimal()), 1)
-        size = WHOLE if self.static else PAGE
+        size = STATIC_PAGE_RUNS if self.static else PAGE
         counted = index.count(query, "verdict")
         total = sum(counted.values())
         shown = index.find(query, limit=size, offset=(number - 1) * size)

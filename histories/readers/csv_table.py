@@ -26,15 +26,15 @@ if TYPE_CHECKING:
 NAMES = re.compile(r'(?:"?[A-Za-z_][\w ./-]*"?[,;\t])+"?[A-Za-z_][\w ./-]*"?')
 """At least two names, and nothing else."""
 SEPARATORS = ",;\t|"
-TITLES = 20
+HEADER_SEARCH_LINES = 20
 """Number of lines that are searched for the header."""
-KNOWN = 3
+MIN_KNOWN_COLUMNS = 3
 """Minimum number of known field names in a header below the first line."""
 RULER = re.compile(r"[-+:=| ]*|```\w*")
 """A horizontal rule, or a Markdown fence."""
 ROW_COUNT = re.compile(r"\(?\d+ rows?\b")
 """What a database prints below a table."""
-SAMPLE = 2000
+SAMPLE_ROWS = 2000
 """Number of rows sampled to detect the number format."""
 
 
@@ -46,13 +46,13 @@ class Header(NamedTuple):
 
 
 def find_header(head: bytes) -> Header | None:
-    for number, line in enumerate(head.decode(errors="replace").splitlines()[:TITLES], 1):
+    for number, line in enumerate(head.decode(errors="replace").splitlines()[:HEADER_SEARCH_LINES], 1):
         separator = max(SEPARATORS, key=line.count)
         if separator not in line:
             continue
         if number == 1 and NAMES.fullmatch(line):
             return Header(number, separator)
-        if sum(means_something(cell.strip(' "')) for cell in line.split(separator)) >= KNOWN:
+        if sum(means_something(cell.strip(' "')) for cell in line.split(separator)) >= MIN_KNOWN_COLUMNS:
             return Header(number, separator)
     return None
 
@@ -110,7 +110,7 @@ def _quoted(text: str, separator: str, count: int) -> list[bool]:
 
 
 def _sample(head: bytes, header: Header) -> list[str]:
-    lines = head.decode(errors="replace").split("\n")[header.line : header.line + SAMPLE]
+    lines = head.decode(errors="replace").split("\n")[header.line : header.line + SAMPLE_ROWS]
     try:
         return [cell.strip() for row in csv.reader(lines, delimiter=header.separator) for cell in row]
     except csv.Error:  # the error is reported, with its line, when the rows are read

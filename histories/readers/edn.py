@@ -32,7 +32,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..builder import show
 from ..errors import HistoryError, TornHistoryError
 from .edn_values import MalformedError, UnendedError, atom, mapping, tagged, unordered
-from .json_lines import DEEPEST
+from .json_lines import MAX_ENTRY_DEPTH
 from .source import CHUNK, Entry, Source
 
 if TYPE_CHECKING:
@@ -168,8 +168,8 @@ class _Parser:
     def _mark(self) -> None:
         if not self._stack and not self._pending:
             self._began = self.line
-        if len(self._pending) >= DEEPEST:
-            raise MalformedError(f"more than {DEEPEST} tags in a row")
+        if len(self._pending) >= MAX_ENTRY_DEPTH:
+            raise MalformedError(f"more than {MAX_ENTRY_DEPTH} tags in a row")
 
     def _open(self, token: str) -> None:
         if self._opens_container(token):
@@ -179,8 +179,8 @@ class _Parser:
             return
         if not self._stack and not self._pending:
             self._began = self.line
-        if len(self._stack) >= DEEPEST:
-            raise MalformedError(f"nested deeper than {DEEPEST} levels")
+        if len(self._stack) >= MAX_ENTRY_DEPTH:
+            raise MalformedError(f"nested deeper than {MAX_ENTRY_DEPTH} levels")
         self._stack.append(_Frame(token, self.line, self._items, self._pending))
         self._items, self._pending = [], []
 

@@ -29,7 +29,7 @@ OPERATION = re.compile(
 )
 FUNCTION = re.compile(r":(?P<f>\S+)(?:\s+(?P<rest>.*))?$")
 KEYWORD = re.compile(r":\S+")
-REMEMBERED, SHORT = 1024, 80
+REMEMBERED, MAX_CACHED_TEXT_CHARS = 1024, 80
 """Size of the parse cache, and the longest cached text in characters. Logs repeat a few texts."""
 
 
@@ -74,7 +74,7 @@ def parse_line(line: bytes) -> dict[str, Any] | None:
     process, kind, rest = match.groups("")
     if process == ":nemesis":
         return {"process": "nemesis", **_fields(kind, rest, operation=False)}
-    told = _remembered(kind, rest) if len(rest) <= SHORT else None
+    told = _remembered(kind, rest) if len(rest) <= MAX_CACHED_TEXT_CHARS else None
     fields = {"process": int(process), **(told or _fields(kind, rest, operation=True))}
     if type(fields.get("value")) is list:
         fields["value"] = fields["value"][:]

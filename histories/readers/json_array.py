@@ -11,7 +11,7 @@ import re
 from typing import TYPE_CHECKING
 
 from ..errors import HistoryError, TornHistoryError
-from .json_lines import DEEPEST, parse_object
+from .json_lines import MAX_ENTRY_DEPTH, parse_object
 from .source import CHUNK, Entry, Source
 
 if TYPE_CHECKING:
@@ -99,7 +99,9 @@ def read_element(window: Window, source: Source) -> Entry:
             _, end = window.decoder.raw_decode(window.text, window.start)
             break
         except RecursionError as error:
-            raise HistoryError(source.name, window.line, f"nested deeper than {DEEPEST} levels") from error
+            raise HistoryError(
+                source.name, window.line, f"nested deeper than {MAX_ENTRY_DEPTH} levels"
+            ) from error
         except ValueError as error:
             if not window.ended:
                 window.extend()

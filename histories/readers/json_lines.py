@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from .source import Block, Source
 
-DEEPEST = NESTING.most
+MAX_ENTRY_DEPTH = NESTING.most
 """Maximum nesting depth of an entry, far below the recursion limits of readers and checkers."""
 MOST_DIGITS = DIGITS.most
 """Maximum digits of an integer. Python prints at most 4,300, and checkers add numbers up."""
@@ -85,7 +85,7 @@ def _parse_flat(text: bytes) -> list[dict[str, Any]] | None:
     count = text.count(b"\n")
     if text.count(b"{") != count or text.count(b"\n{") != count - 1:
         return None
-    if LONG_NUMBER_DIGITS in text.translate(DIGITS_ALIKE) or _brackets(text) >= DEEPEST:
+    if LONG_NUMBER_DIGITS in text.translate(DIGITS_ALIKE) or _brackets(text) >= MAX_ENTRY_DEPTH:
         return None
     try:
         entries: list[Any] = orjson.loads(b"[%b]" % text[:-1].replace(b"\n", b","))
@@ -98,7 +98,7 @@ def _parse_flat(text: bytes) -> list[dict[str, Any]] | None:
 def _brackets(text: bytes) -> int:
     """Return how many lists one line may open: an upper bound of its depth."""
     count = text.count(b"[")
-    return count if count < DEEPEST else max(line.count(b"[") for line in text.split(b"\n"))
+    return count if count < MAX_ENTRY_DEPTH else max(line.count(b"[") for line in text.split(b"\n"))
 
 
 def parse_object(text: bytes, name: str, line: int) -> dict[str, Any]:
@@ -114,7 +114,7 @@ def parse_object(text: bytes, name: str, line: int) -> dict[str, Any]:
     except UnicodeDecodeError as error:
         raise HistoryError(name, line, "not UTF-8") from error
     except RecursionError as error:
-        raise HistoryError(name, line, f"nested deeper than {DEEPEST} levels") from error
+        raise HistoryError(name, line, f"nested deeper than {MAX_ENTRY_DEPTH} levels") from error
     except ValueError as error:
         raise HistoryError(name, line, f"{_reason(error)}; expected a JSON object") from error
     if type(value) is not dict:
@@ -122,8 +122,8 @@ def parse_object(text: bytes, name: str, line: int) -> dict[str, Any]:
     # Each member has a colon. If there are no more colons than members, no member is duplicated.
     if text.count(b":") != len(value):
         _refuse_doubled_members(text, name, line)
-    if text.count(b"[") + text.count(b"{") > DEEPEST and depth(text) > DEEPEST:
-        raise HistoryError(name, line, f"nested deeper than {DEEPEST} levels")
+    if text.count(b"[") + text.count(b"{") > MAX_ENTRY_DEPTH and depth(text) > MAX_ENTRY_DEPTH:
+        raise HistoryError(name, line, f"nested deeper than {MAX_ENTRY_DEPTH} levels")
     return value
 
 
@@ -141,7 +141,7 @@ def _refuse_doubled_members(text: bytes, name: str, line: int) -> None:
     try:
         json.loads(text.decode(), object_pairs_hook=members)
     except RecursionError as error:
-        raise HistoryError(name, line, f"nested deeper than {DEEPEST} levels") from error
+        raise HistoryError(name, line, f"nested deeper than {MAX_ENTRY_DEPTH} levels") from error
 
 
 def depth(text: bytes) -> int:

@@ -24,7 +24,7 @@ OPEN_LIST, CLOSE_LIST, OPEN_MAP, CLOSE_MAP, OPEN_ROUND, CLOSE_ROUND = b"[]{}()"
 COMMA, COLON, SEMICOLON, HASH, MINUS, UNDERSCORE, QUESTION = b",:;#-_?"
 CARET, AT, BACKTICK, TILDE, APOSTROPHE, LESS = b"^@`~'<"
 ZERO, NINE, SMALL_A, SMALL_Z, LARGE_A, LARGE_Z = b"09azAZ"
-DEEPEST = 50
+MAX_SCANNED_DEPTH = 50
 """Deeper values are left to the general parser, which has the real limit."""
 _TENTH = (2**63 - 1) // 10
 """Whole numbers below ten times this fit into 64 bits."""
@@ -133,7 +133,7 @@ def after_simple(text: Text, at: int, edn: int, copy: Buffer, written: int) -> t
     """Copy a simple value. Return its end, and that of the copy."""
     depth = 0
     while True:
-        if text[at] == OPEN_LIST and depth < DEEPEST:
+        if text[at] == OPEN_LIST and depth < MAX_SCANNED_DEPTH:
             copy[written] = OPEN_LIST
             at, written, depth = after_blanks(text, at + 1, edn), written + 1, depth + 1
             if text[at] != CLOSE_LIST:

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 _UNEXPLAINED_FIRST = frozenset({"never-written", "read-from-the-future"})
 """Rules whose first call is the one that no order explains. Data types add more."""
-SHOWN = 60
+MAX_SHOWN_CALLS = 60
 """A witness of more calls than this is explained by its cut; the calls around it are listed."""
 STATES_SHOWN = 20
 """The maximum number of states listed at a cut."""
@@ -153,10 +153,10 @@ def _shown(witness: Witness) -> list[int]:
     def end(number: int) -> int:
         return invokes[number] if returns[number] == FOREVER else returns[number]
 
-    if count > SHOWN:
-        near = set(witness.refutation.core[:SHOWN]) if cut is None else {cut.stuck, *cut.open}
+    if count > MAX_SHOWN_CALLS:
+        near = set(witness.refutation.core[:MAX_SHOWN_CALLS]) if cut is None else {cut.stuck, *cut.open}
         latest = sorted(range(count), key=end, reverse=True)
-        shown = near | set(latest[: max(0, SHOWN - len(near))])
+        shown = near | set(latest[: max(0, MAX_SHOWN_CALLS - len(near))])
     return sorted(shown, key=invokes.__getitem__)
 
 

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from ..calls import Calls, Kinds
 
-MOST = 60
+CYCLE_SEARCH_MAX_CALLS = 60
 """With more calls than this, cycles are not searched for."""
 
 
@@ -74,8 +74,8 @@ def forced_order(
     `start` is the call that left the initial value, if it is among them.
     """
     plain = [*_real_time(calls, shown, name), *_reads_from(calls, kinds, shown, name)]
-    if len(shown) > MOST or not all(kinds.flat[kind] for kind in calls.kinds):
-        return Order(plain, _cycle(plain) if len(shown) <= MOST else (), None)
+    if len(shown) > CYCLE_SEARCH_MAX_CALLS or not all(kinds.flat[kind] for kind in calls.kinds):
+        return Order(plain, _cycle(plain) if len(shown) <= CYCLE_SEARCH_MAX_CALLS else (), None)
     return _Saturation(calls, kinds, shown, name, start).saturate(plain)
 
 

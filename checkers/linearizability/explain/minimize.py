@@ -59,7 +59,7 @@ WINDOW_SEARCH_MIN_CALLS = 200
 """With more calls than this, as in a long chain of cas, windows are tried before calls are dropped."""
 FINALISTS = 3
 """This many windows of similar width are minimised, and the smallest result is kept."""
-STEPS = 8
+STEPS_PER_CONFIGURATION = 8
 """This many steps of the compiled search count as one configuration."""
 _DRAFT = Refutation("", ())
 
@@ -256,9 +256,11 @@ class Reduction:
         """Ask the compiled search whether the chosen calls are refuted; None if it can't decide."""
         if self._subsets is None:
             return None
-        refuted, steps = self._subsets.refuted(chosen, window, min(most, self._most) * STEPS)
+        refuted, steps = self._subsets.refuted(
+            chosen, window, min(most, self._most) * STEPS_PER_CONFIGURATION
+        )
         if refuted is not None:
-            self._work -= (len(chosen) + steps) // STEPS + 1
+            self._work -= (len(chosen) + steps) // STEPS_PER_CONFIGURATION + 1
             self._hurry_if_late()
         return refuted
 

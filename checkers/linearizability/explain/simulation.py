@@ -20,7 +20,7 @@ from ..search.transitions import IMPOSSIBLE, Transitions
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
-STATES = 200
+MAX_STATES = 200
 """States that may be explored."""
 PAIRS = 4_000
 """Pairs of states that may be compared for one call."""
@@ -46,7 +46,7 @@ def _explored(transitions: Transitions, kinds: Collection[int]) -> list[int] | N
             if after != IMPOSSIBLE and after not in found:
                 found[after] = None
                 waiting.append(after)
-        if len(found) > STATES:
+        if len(found) > MAX_STATES:
             return None
     return [*found]
 

@@ -94,7 +94,7 @@ PRICING_CONFIGURATIONS = 200_000
 """Work that may be spent on prices for a witness."""
 TRIAL_CONFIGURATIONS = 20_000
 """Configurations that one trial may visit."""
-PRICED = 6
+MAX_UNPRICED_OPTIONAL_CALLS = 6
 """A witness with more optional calls gets prices, so it can be verified without trying all subsets."""
 
 
@@ -117,7 +117,10 @@ class Completion:
     def _with_prices(self, witness: Witness) -> Witness:
         """Add prices that refute a witness with many optional calls, where there are such prices."""
         refutation = witness.refutation
-        if refutation.prices is not None or witness.calls.returns.count(FOREVER) <= PRICED:
+        if (
+            refutation.prices is not None
+            or witness.calls.returns.count(FOREVER) <= MAX_UNPRICED_OPTIONAL_CALLS
+        ):
             return witness
         initial = self.initial if witness.window.start is None else self.kinds.values[witness.window.initial]
         kinds = self.kinds._replace(initial=witness.window.initial)

@@ -43,9 +43,9 @@ if TYPE_CHECKING:
 NOTHING = -1
 """Placeholder for a value: the queue has no head, or nothing was found."""
 
-MOST = 100_000
+BASE_MAX_STATES = 100_000
 PER_CALL = 200
-"""The search gives up after `MOST` states plus this many per call."""
+"""The search gives up after `BASE_MAX_STATES` states plus this many per call."""
 
 
 class _State(NamedTuple):
@@ -111,7 +111,7 @@ class _Search:
         none = Placed(0, 0)
         waiting: list[tuple[_State, Any]] = [(_State(none, 0, none, 0, none, NOTHING), None)]
         seen = {waiting[0][0]}
-        most = MOST + PER_CALL * self._count
+        most = BASE_MAX_STATES + PER_CALL * self._count
         while waiting:
             if len(seen) > most:
                 return Undecided(f"more than {most:,} situations are possible")

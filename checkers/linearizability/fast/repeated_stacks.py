@@ -35,9 +35,9 @@ if TYPE_CHECKING:
 PUSH, POP, LOOK = range(3)
 EMPTY = -1
 """Placeholder for the top value of an empty stack."""
-MOST = 100_000
+BASE_MAX_PLACES = 100_000
 PER_CALL = 200
-"""The search gives up after `MOST` places plus this many per call."""
+"""The search gives up after `BASE_MAX_PLACES` places plus this many per call."""
 
 
 class _Node(NamedTuple):
@@ -124,7 +124,7 @@ class _Search:
         if initial:
             self._waiting.clear()
             self._reach(place, _Way(None, ()))
-        most = MOST + PER_CALL * len(self._all.kinds)
+        most = BASE_MAX_PLACES + PER_CALL * len(self._all.kinds)
         while self._waiting:
             if len(self._ways) > most:
                 return Undecided(f"more than {most:,} situations are possible")

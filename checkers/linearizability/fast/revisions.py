@@ -46,9 +46,9 @@ if TYPE_CHECKING:
     from ..outcome import Outcome
     from .revision_answers import Rank
 
-MOST = 20_000
+BASE_MAX_CHOICES = 20_000
 """The search gives up after this many choices, plus a few per call."""
-STATES = 20
+MAX_EXPLAINED_STATES = 20
 """The number of states at the furthest revision that are kept for an explanation."""
 
 
@@ -185,7 +185,7 @@ class _Search:
         """Return a linearization, or a refutation at the furthest revision reached."""
         timeline, store, watch = self._timeline, self._store, self._watch
         steps: list[_Step] = []
-        most = MOST + 4 * len(timeline.described)
+        most = BASE_MAX_CHOICES + 4 * len(timeline.described)
         watch.begin("went through the revisions", timeline.last - timeline.first)
         right = self._look(store.revision)
         while True:
@@ -250,7 +250,7 @@ class _Search:
         stuck = self._store.revision, call
         if stuck[0] > self._stuck[0]:
             self._stuck, self._states = stuck, []
-        if stuck == self._stuck and len(self._states) < STATES:
+        if stuck == self._stuck and len(self._states) < MAX_EXPLAINED_STATES:
             self._states.append(self._store.state())
 
     def _look(self, revision: int) -> bool:

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ..calls import Calls, Kinds
 
-SHORT = 100
+SHORT_KEY_MAX_CALLS = 100
 """Keys of more calls than this are left out."""
 
 
@@ -44,7 +44,7 @@ class _Rows(NamedTuple):
 
 def orders(keys: Sequence[Calls], initials: Sequence[int], kinds: Kinds) -> dict[int, list[int]]:
     """Return linearizations of some of the keys, by their places. `initials` are ids of values."""
-    short = [place for place, calls in enumerate(keys) if len(calls.kinds) <= SHORT]
+    short = [place for place, calls in enumerate(keys) if len(calls.kinds) <= SHORT_KEY_MAX_CALLS]
     chosen = [keys[place] for place in short]
     kind_of = list(chain.from_iterable(calls.kinds for calls in chosen))
     if not kind_of or not all(map(kinds.flat.__getitem__, kind_of)):

@@ -45,13 +45,13 @@ WALK, DEPTH_FIRST, PRICED, GREEDY = "configurations", "depth-first", "priced", "
 """The names of the algorithms. The compiled search also counts as `WALK`."""
 COMPILED_SEARCH_MIN_CALLS = 20_000
 """Histories of at least this many calls go straight to the compiled search."""
-SHORT = 50
+KERNELS_FIRST_MIN_CALLS = 50
 """With fewer calls than this, the plain walk is fast enough to go first."""
 STEPS_PER_CALL = 1_000
 """Steps per call for the compiled search when it goes first. With 10 clients it needs about 40."""
 EXPLAINED = 1_000
 """Up to this many calls, the plain walk produces the refutation, unless a witness will replace it."""
-FIRST = 30_000
+FIRST_ATTEMPT_CONFIGURATIONS = 30_000
 """The limit on configurations for the plain walk of a short history, and then the depth-first search."""
 BEFORE_PRICING = 8_000
 PER_CALL = 50
@@ -93,8 +93,8 @@ class _Key:
                 most = min(self.before_pricing, budget.remaining // 2)
                 decided = self.attempt(WALK, most) or self.by_prices()
             else:
-                decided = self.attempt(WALK, FIRST)
-            decided = decided or self.attempt(DEPTH_FIRST, FIRST)
+                decided = self.attempt(WALK, FIRST_ATTEMPT_CONFIGURATIONS)
+            decided = decided or self.attempt(DEPTH_FIRST, FIRST_ATTEMPT_CONFIGURATIONS)
             if decided is not None:
                 return decided
         return self.by_kernel() or self.by_turns()
@@ -104,7 +104,7 @@ class _Key:
         calls, steps = self.calls, STEPS_PER_CALL * len(self.calls.kinds)
         is_flat = all(map(self.kinds.flat.__getitem__, calls.kinds))
         is_ours = type(self.model) in OF_ONE_VALUE
-        if len(calls.kinds) < SHORT or self.budget.is_counted or not (is_flat or is_ours):
+        if len(calls.kinds) < KERNELS_FIRST_MIN_CALLS or self.budget.is_counted or not (is_flat or is_ours):
             return None
         kernel = run.prepare(calls, self.kinds, self.model, self.initial, self.budget)
         if isinstance(kernel, Undecided):
@@ -131,7 +131,7 @@ class _Key:
     @property
     def size(self) -> int:
         """The number of configurations allowed for a history of this length with little concurrency."""
-        return FIRST + 4 * len(self.calls.kinds)
+        return FIRST_ATTEMPT_CONFIGURATIONS + 4 * len(self.calls.kinds)
 
     def attempt(self, algorithm: str, configurations_visited: int) -> Decided | None:
         """Run an algorithm with a configuration limit; None if it needs more and there is budget left."""

@@ -18,7 +18,7 @@ from ..answer import RejectedError
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Iterator
 
-LONGEST = 40
+MAX_SHOWN_CHARS = 40
 """Maximum characters of a value in a message."""
 
 
@@ -224,7 +224,7 @@ def reveal(stand_in: Any) -> Any:
 
 def show_name(name: str) -> str:
     """Return the name of an operation, quoted and shortened where it is no plain word."""
-    return name if name.isprintable() and 0 < len(name) <= LONGEST else show(name)
+    return name if name.isprintable() and 0 < len(name) <= MAX_SHOWN_CHARS else show(name)
 
 
 def show(value: Any) -> str:
@@ -233,4 +233,4 @@ def show(value: Any) -> str:
         text = json.dumps(value, ensure_ascii=False)
     except (TypeError, ValueError):
         text = repr(value)
-    return text if len(text) <= LONGEST else text[: LONGEST - 1] + "…"
+    return text if len(text) <= MAX_SHOWN_CHARS else text[: MAX_SHOWN_CHARS - 1] + "…"

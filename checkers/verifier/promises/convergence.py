@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 READS = ("read", "get")
 WRITES = ("write", "put", "delete")
 
-WAIT = 3_000_000_000
+CONVERGENCE_NANOSECONDS = 3_000_000_000
 """Nanoseconds that replicas have to agree."""
 
 
@@ -60,7 +60,11 @@ def quiet(operations: Sequence[Operation]) -> int | None:
         if isinstance(value, dict) and "id" in value:
             faults[value["id"]] = line.get("time") if value.get("phase") == "end" else None
     every = [*ends, *faults.values()]
-    return None if None in every else WAIT + max((each for each in every if each is not None), default=0)
+    return (
+        None
+        if None in every
+        else CONVERGENCE_NANOSECONDS + max((each for each in every if each is not None), default=0)
+    )
 
 
 def _old(value: Any, writes: Sequence[Operation]) -> bool:

@@ -28,7 +28,7 @@ from typing import IO, Any, NoReturn
 
 from .. import process_tree
 from ..bootstrap import MARK
-from ..event_loop import MISSED, Loop, changed_children
+from ..event_loop import CHILD_POLL_INTERVAL_NS, Loop, changed_children
 from ..json_pipe import JsonPipe
 from .account import Account
 from .sandbox import in_sandbox
@@ -61,7 +61,7 @@ class Launcher:
         process_tree.adopt_orphans()
         self._loop.catch({signal.SIGCHLD: lambda: None, **dict.fromkeys(STOP_SIGNALS, self._terminated)})
         while True:
-            self._loop.turn(self._loop.clock() + 10 * MISSED)
+            self._loop.turn(self._loop.clock() + 10 * CHILD_POLL_INTERVAL_NS)
             for pid, status in changed_children():
                 ended = os.WIFEXITED(status) or os.WIFSIGNALED(status)
                 if ended and self._child is not None and pid == self._child.pid:

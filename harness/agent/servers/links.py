@@ -15,7 +15,7 @@ import os
 from typing import TYPE_CHECKING, Any
 
 from ..commands import UndoJournal, run
-from ..firewall import FIRST, MILLION
+from ..firewall import MILLION, PRIORITY
 from ..link_policy import NO_POLICY, LinkPolicy, combine
 from ..links import Links
 from ..real_links import EVERYWHERE
@@ -132,7 +132,7 @@ class ServerLinks(Links):
         lines = [f"add table {table}", *(f"add counter {table} {name}" for name in counters)]
         for chain, hook in (("arriving", "prerouting"), ("leaving", "postrouting")):
             lines += [
-                f"add chain {table} {chain} {{ type filter hook {hook} priority {FIRST}; policy accept; }}",
+                f"add chain {table} {chain} {{ type filter hook {hook} priority {PRIORITY}; policy accept; }}",
                 f"flush chain {table} {chain}",
             ]
         if self._ssh_port:

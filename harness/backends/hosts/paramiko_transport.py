@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from .ssh_config import Way
 
 CHUNK = 1 << 16
-LONGEST = 60.0
+CALL_TIMEOUT_SECONDS = 60.0
 """The timeout of a single paramiko call, in seconds. The caller's overall timeout is shorter."""
 
 logging.getLogger("paramiko").addHandler(logging.NullHandler())  # it would print tracebacks
@@ -75,13 +75,13 @@ class ParamikoTransport:
     def _start(self, command: str) -> paramiko.Channel:
         way = self._way
         host, port = way.one("hostname"), int(way.one("port", "22"))
-        self._socket = socket.create_connection((host, port), LONGEST)
+        self._socket = socket.create_connection((host, port), CALL_TIMEOUT_SECONDS)
         if self._closed:
             raise ConnectionAbortedError("it was closed")
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         transport = self._transport = paramiko.Transport(self._socket)
-        log_in(transport, way, LONGEST)
-        channel = transport.open_session(timeout=LONGEST)
+        log_in(transport, way, CALL_TIMEOUT_SECONDS)
+        channel = transport.open_session(timeout=CALL_TIMEOUT_SECONDS)
         channel.exec_command(command)
         return channel
 

@@ -17,7 +17,7 @@ from splitbrain.systems.outbox import ContractError
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-DEEPEST = 32
+MAX_DIRECT_DEPTH = 32
 """The maximum nesting that is copied directly. Self-referential values exceed it."""
 
 
@@ -37,7 +37,7 @@ def json_copy(fields: Mapping[str, Any]) -> dict[str, Any]:
             raise ContractError(f"a message has the field {name!r}, and the names of JSON are texts")
         if type(value) is not int and type(value) is not str:
             try:
-                copy[name] = _copy(value, DEEPEST)
+                copy[name] = _copy(value, MAX_DIRECT_DEPTH)
             except _UnusualError:
                 copy[name] = _encoded(name, value)
     return copy

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 AVOID_MINORITY_PROBABILITY = 0.7
 """The probability that a new group avoids the nodes of recent minorities."""
 
-OPEN = 0.4
+REACH_ALL_PROBABILITY = 0.4
 """The probability that a later phase that succeeds reaches all nodes."""
 
 
@@ -77,7 +77,7 @@ class PartitionGroups:
         if few:  # most often just one short of a majority
             size = max(1, size - 1 if random.random() < 1 / 2 else random.randint(0, size - 1))
         inside = frozenset(order[:size])
-        if later and not few and random.random() < OPEN:
+        if later and not few and random.random() < REACH_ALL_PROBABILITY:
             inside = frozenset(peers)
         # A later phase that succeeds is soon followed by one that doesn't.
         lasts = int(rule.longest * random.random() ** 2) if later and not few else rule.longest

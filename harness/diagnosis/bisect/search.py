@@ -31,7 +31,7 @@ SURE = 0.99
 """Probability that a commit must reach before it is named."""
 FAILURES = 5
 """Failures of the bad revision from which the rate is learnt."""
-PATIENCE = 0.25
+LEARNING_TIME_SHARE = 0.25
 """Share of the time limit for measuring that rate."""
 NEAR = 8
 """Runs near the replay, before drawn ones."""
@@ -156,7 +156,7 @@ class _Search:
             itself = next(seen for _, seen in shown)
         if not self._wanted or self._wanted.intersection(itself.kinds):
             self._wanted = {itself.finding}
-        until = self._seconds * PATIENCE
+        until = self._seconds * LEARNING_TIME_SHARE
         self._run(bad, lambda failed, _: failed >= FAILURES or self._elapsed >= until, learning=True)
         if bad in self._broken:
             raise UsageError(f"{self._suspects.ids[bad][:12]} can't be run: {self._broken[bad]}")

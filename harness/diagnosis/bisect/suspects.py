@@ -22,7 +22,7 @@ OLDER = 0.02
 """Prior probability that the good revision has the failure too."""
 HALF = 0.5
 """Jeffreys' prior of a rate."""
-DOUBT = 0.5
+OLDER_PASS_WEIGHT = 0.5
 """Weight of a passing run outside the bad revision, since the failure may be rarer in older code."""
 
 
@@ -64,7 +64,7 @@ class Suspects:
             self._failed += by_chance
         elif by_chance:
             for commit in _places(self._contains[place]):
-                self._passed[commit] += 1.0 if place == len(self.ids) - 1 else DOUBT
+                self._passed[commit] += 1.0 if place == len(self.ids) - 1 else OLDER_PASS_WEIGHT
 
     @property
     def rate(self) -> float:

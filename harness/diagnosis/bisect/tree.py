@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ...runner.resolve import Resolved
     from ...runner.spec import RunSpec
 
-MOST = 3_000
+MAX_COMMITS = 3_000
 """Maximum number of commits in a bisection."""
 CHECKOUT = ("-c", "core.hooksPath=/dev/null", "-c", "advice.detachedHead=false")
 """Git options that turn off hooks and advice in the temporary worktree."""
@@ -158,9 +158,9 @@ def commits_between(top: Path, good: str, bad: str) -> Suspects:
     if git(top, "rev-list", "--max-count=1", f"{other}..{one}"):
         raise UsageError(f"{bad} doesn't contain {good}. Name a good revision that came before it.")
     lines = git(top, "rev-list", "--topo-order", "--reverse", "--parents", f"{one}..{other}").splitlines()
-    if len(lines) > MOST:
+    if len(lines) > MAX_COMMITS:
         raise UsageError(
-            f"There are {len(lines):,} commits between {good} and {bad}, and at most {MOST:,} can be told "
-            "apart. Name a good revision that is nearer."
+            f"There are {len(lines):,} commits between {good} and {bad}, and at most {MAX_COMMITS:,} can be "
+            "told apart. Name a good revision that is nearer."
         )
     return Suspects(one, [Commit(each, tuple(parents)) for each, *parents in map(str.split, lines)])

@@ -18,7 +18,7 @@ COARSE = 16
 """Number of intervals into which a run is first divided."""
 TRIES = 4
 """Futures from a step at a time."""
-MOST = 4 * TRIES
+MAX_FUTURES_PER_STEP = 4 * TRIES
 """Maximum futures from one step, which gives the share to within about a fifth."""
 LEAST_RISE = 0.1
 """A smaller rise is noise."""
@@ -88,7 +88,7 @@ class Curve:
             if middle not in self._asked:
                 return self._note(middle)
             for step in (rise.before, rise.after):
-                if self._asked[step] < MOST:
+                if self._asked[step] < MAX_FUTURES_PER_STEP:
                     return self._note(step)
         return None
 

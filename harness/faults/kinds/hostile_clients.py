@@ -49,7 +49,7 @@ GARBAGE: Sequence[Any] = (
     {},
     {"": {}},
 )
-MOST = 80
+MAX_BODIES = 80
 """The maximum number of bodies per session. More would only add load."""
 
 
@@ -69,7 +69,7 @@ class HostileClients(Fault):
         """Start the clients. Refused attempts are the evidence that the fault took effect."""
         nodes = resolve(entry, view, random, default=len(view.nodes))
         every = list(hostile_bodies(view.cluster.message_samples(), random))
-        chosen = random.sample(every, min(MOST, len(every)))
+        chosen = random.sample(every, min(MAX_BODIES, len(every)))
         bodies = tuple(
             {**body, "msg_id": number} if "msg_id" in body else body for number, body in enumerate(chosen, 1)
         )

@@ -153,7 +153,7 @@ def policy_in_words(policy: Mapping[str, Any]) -> str:
     if policy.get("hold"):
         return "holds back"
     told = ", ".join(f"{name} {value:g}" for name, value in policy.items() if value)
-    return f"troubles ({told})"
+    return f"impairs ({told})"
 
 
 def links_in_words(links: Sequence[tuple[str, str]], nodes: Sequence[str]) -> str:

@@ -42,7 +42,7 @@ STALE: dict[CaseKind, float] = {"dense": 0.4, "scenario": 0.25, "crashes": 0.4, 
 DURATION = (6.0, 10.0)
 """Duration of a periodic plan in seconds: enough for a node to lead twice, with other leaders in between."""
 
-KEPT = 0.2
+KEEP_FAULTS_PROBABILITY = 0.2
 """Share of stale and starved cases that keep their dense faults."""
 
 PERIODIC_PLANS: dict[CaseKind, tuple[tuple[PeriodicPlan | None, float], ...]] = {
@@ -53,7 +53,7 @@ PERIODIC_PLANS: dict[CaseKind, tuple[tuple[PeriodicPlan | None, float], ...]] = 
 }
 """Weighted periodic plans that accompany the adversary, by kind of case."""
 
-HASTY = 0.6
+SMALL_SETTINGS_PROBABILITY = 0.6
 """Share of periodic cases that prefer small settings."""
 
 RETRYING = 0.25
@@ -99,7 +99,9 @@ def aim(space: Space, seed: Seed, case: RunSpec, cluster: Cluster) -> RunSpec:
         rules = [*_phases(space, these), *_saved(space, these)]
     elif talking and kind == "starved":
         rules = _losses(space, these)
-    if kind in PERIODIC_PLANS and not (kind in ("stale", "starved") and these.sometimes(KEPT)):
+    if kind in PERIODIC_PLANS and not (
+        kind in ("stale", "starved") and these.sometimes(KEEP_FAULTS_PROBABILITY)
+    ):
         # A case without rules needs faults. Absences matter more with a leader, since they replace it.
         scale: dict[object, float] = {None: float(bool(rules)), absences: 2.5 if cluster.leaders else 0.7}
         periodic_plan = these.weighted(
@@ -131,7 +133,7 @@ def _paced(
     slow = these.sometimes(0.7 if periodic_plan is crashes else 0.2)
     sync = round(these.spread(0.01, 0.06) * SECOND) if slow else SECOND // 2000
     paced = replace(paced, environment=replace(paced.environment, disk=Disk(sync, sync)))
-    if these.sometimes(HASTY):
+    if these.sometimes(SMALL_SETTINGS_PROBABILITY):
         paced = replace(paced, settings={**case.settings, **_smallest(space, these), **space.settings})
     options = dict(case.workload_options)
     rate = round(space.workloads[case.workload].most_operations / duration, 2)

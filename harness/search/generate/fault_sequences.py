@@ -31,7 +31,7 @@ STEPS = ((1, 2.0), (2, 5.0), (3, 3.0), (4, 1.0))
 SOON, LATE = 0.002, 0.6
 """Range of seconds between a step and the start or end of the previous one."""
 
-SHORTEST, USUAL, LONGEST = 0.004, 0.25, 1.5
+SHORTEST, USUAL, MAX_STEP_SECONDS = 0.004, 0.25, 1.5
 """Seconds that a step lasts: one in four lasts less than the usual."""
 
 UNEVEN = 0.3
@@ -40,10 +40,10 @@ UNEVEN = 0.3
 BOUND = 0.5
 """How often the steps of a sequence hit different nodes."""
 
-MOST = 16
+MAX_FAULTS = 16
 """Maximum number of faults in all repetitions together."""
 
-FIRST = 1.0
+LATEST_START_SECONDS = 1.0
 """Latest start of the first repetition, in seconds."""
 
 
@@ -75,7 +75,9 @@ def draw_sequence(these: Draws, recipes: list[Recipe]) -> FaultSequence:
             recipe=these.choice(recipes),
             after_its_end=these.sometimes(0.5),
             gap=these.spread(SOON, LATE),
-            lasts=these.spread(SHORTEST, USUAL) if these.sometimes(0.25) else these.spread(USUAL, LONGEST),
+            lasts=these.spread(SHORTEST, USUAL)
+            if these.sometimes(0.25)
+            else these.spread(USUAL, MAX_STEP_SECONDS),
         )
         for _ in range(these.weighted(STEPS))
     )
@@ -90,15 +92,15 @@ def play(
     `aim` turns a recipe into one that hits a given node.
     """
     faults: list[PlannedFault] = []
-    start = own.uniform(0.0, min(FIRST, 0.5 * duration))
-    while start < 0.95 * duration and len(faults) < MOST:
+    start = own.uniform(0.0, min(LATEST_START_SECONDS, 0.5 * duration))
+    while start < 0.95 * duration and len(faults) < MAX_FAULTS:
         began = ended = end = start
         victims = own.sample(nodes, len(nodes))
         for number, step in enumerate(sequence.steps):
             stretch = own.uniform(1 - UNEVEN, 1 + UNEVEN)
             at = start if number == 0 else (ended if step.after_its_end else began) + step.gap * stretch
             lasts = step.lasts * own.uniform(1 - UNEVEN, 1 + UNEVEN)
-            if at >= 0.95 * duration or len(faults) == MOST:
+            if at >= 0.95 * duration or len(faults) == MAX_FAULTS:
                 break
             recipe = step.recipe
             if sequence.bound:

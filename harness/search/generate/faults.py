@@ -56,7 +56,7 @@ FAVOURED_SHAPES = {"leader-alone": 3.0, "one-way": 3.0}
 """How often partitions have these shapes; all others 1."""
 
 MOST_FAULTS = 16
-SHORTEST, USUAL, LONGEST = 0.005, 0.3, 3.0
+SHORTEST, USUAL, MAX_FAULT_SECONDS = 0.005, 0.3, 3.0
 """Seconds that a fault lasts: one in four lasts less than the usual."""
 
 MOST_SKIPPED = 12
@@ -150,7 +150,7 @@ def _entry(recipe: Recipe, own: Draws, number: int, at: float, longest: float | 
     if longest is not None:
         lasts = own.uniform(0.5, 1.0) * longest
     else:
-        lasts = own.spread(SHORTEST, USUAL) if own.sometimes(0.25) else own.spread(USUAL, LONGEST)
+        lasts = own.spread(SHORTEST, USUAL) if own.sometimes(0.25) else own.spread(USUAL, MAX_FAULT_SECONDS)
     when = recipe.when
     if when is not None:
         # Arm the trigger early, or it would miss effects that happen once in a run.

@@ -64,7 +64,7 @@ if TYPE_CHECKING:
     from ...explain.window import Window
     from .tables import Tables
 
-KINDS = 5_000
+MAX_KINDS = 5_000
 """With more kinds than this, tabulating a key takes longer than its few queries take without a table."""
 _CONFIGURATIONS = 16 * ROOM
 """A query that needs more configurations at one return is not answered."""
@@ -85,7 +85,7 @@ class _Key(NamedTuple):
 
 def subsets_of(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Subsets | None:
     """Prepare a key for queries; None if its model isn't in `OF_ONE_VALUE`, or if it is too large."""
-    if type(model) not in OF_ONE_VALUE or len(set(calls.kinds)) > KINDS:
+    if type(model) not in OF_ONE_VALUE or len(set(calls.kinds)) > MAX_KINDS:
         return None
     try:
         tables = tabulate(calls, kinds, model, initial, budget)

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ....models import Model
     from ...calls import Calls, Kinds
 
-TRANSITIONS = 100_000
+MAX_QUERIED_TRANSITIONS = 100_000
 """The maximum number of transitions that a model is queried for in advance."""
 CELLS = 1 << 20
 """The maximum number of transitions in a table that is filled without querying the model."""
@@ -184,7 +184,7 @@ def _closure(
     rows: dict[int, list[int]] = {kind: [] for kind in present}
     state = 0
     while state < len(transitions.states):
-        if len(transitions.states) * len(present) > TRANSITIONS:
+        if len(transitions.states) * len(present) > MAX_QUERIED_TRANSITIONS:
             return None
         for kind, row in rows.items():
             budget.spend()

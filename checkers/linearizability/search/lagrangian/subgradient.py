@@ -28,11 +28,11 @@ MARGIN = 1.0
 CLOSE = 1e-3
 SWEEPS = 4
 """The number of projection sweeps over all cuts between two walks."""
-KEPT = 60
+MAX_CUTS = 60
 """The number of cuts remembered."""
-MEMORY = 0.9
+MEAN_DECAY = 0.9
 """The weight of the old running mean when a point is added."""
-SMALL = 1e-3
+INITIAL_PRICE = 1e-3
 RESOLUTION = 10_000
 """The largest price, as a whole number."""
 
@@ -48,7 +48,7 @@ class PriceUpdates:
         self._sizes = sizes
         self._scale = [1.0 / place for size in sizes for place in range(1, size + 1)]
         self._cuts: list[_Cut] = []
-        self.projected = [SMALL] * len(self._scale)
+        self.projected = [INITIAL_PRICE] * len(self._scale)
         self.roaming = list(self.projected)
         self.mean = list(self.projected)
 
@@ -56,10 +56,11 @@ class PriceUpdates:
         """Add the cut of a path, given its excess over each limit, and move both points."""
         flat = [float(excess) for row in exceeded for excess in row]
         cut = _Cut(list(map(mul, flat, self._scale)))
-        self._cuts = [cut, *self._cuts[: KEPT - 1]]
+        self._cuts = [cut, *self._cuts[: MAX_CUTS - 1]]
         self.roaming = _project(self.roaming, cut)
         self.mean = [
-            MEMORY * old + (1 - MEMORY) * new for old, new in zip(self.mean, self.roaming, strict=True)
+            MEAN_DECAY * old + (1 - MEAN_DECAY) * new
+            for old, new in zip(self.mean, self.roaming, strict=True)
         ]
         for _ in range(SWEEPS):
             before = self.projected
