@@ -209,12 +209,12 @@ def test_upgrade_to_adds_the_fault_which_takes_the_nodes_in_turn(here):
         (f"docker://team/db:7@{DIGEST}", "docker://team/db:7", DIGEST),
         ("docker://oci:7", "docker://oci:7", ""),
         ("docker-daemon:db:7", "docker-daemon:db:7", ""),
-        ("docker-archive:my db.tar", "docker-archive:/work/my db.tar", ""),
+        ("docker-archive:my db.tar", "docker-archive:/srv/my db.tar", ""),
         (f"oci:/images:7@{DIGEST}", "oci:/images:7", DIGEST),
     ],
 )
 def test_a_reference_is_read_without_asking_anyone_and_can_be_read_again(reference, source, digest):
-    image = Image.parse(reference, Path("/work"))
+    image = Image.parse(reference, Path("/srv"))
     assert image == Image(source, digest) == Image.parse(str(image))
 
 

@@ -132,7 +132,10 @@ class ServerLinks(Links):
         lines = [f"add table {table}", *(f"add counter {table} {name}" for name in counters)]
         for chain, hook in (("arriving", "prerouting"), ("leaving", "postrouting")):
             lines += [
-                f"add chain {table} {chain} {{ type filter hook {hook} priority {PRIORITY}; policy accept; }}",
+                (
+                    f"add chain {table} {chain} {{ type filter hook {hook}"
+                    f" priority {PRIORITY}; policy accept; }}"
+                ),
                 f"flush chain {table} {chain}",
             ]
         if self._ssh_port:
