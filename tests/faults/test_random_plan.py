@@ -227,7 +227,8 @@ def elect(scene, term):
 @pytest.mark.slow
 @pytest.mark.parametrize("size", [1, 2, 3, 5, 7])
 def test_random_plans_bite_and_heal_on_a_cluster_that_elects_leaders(stage, size):
-    kinds = [fault for fault in EVERY.values() if fault.minimum_nodes <= size]
+    # This cluster makes no system calls that could fail; tests/servers has that fault on a real disk.
+    kinds = [fault for name, fault in EVERY.items() if fault.minimum_nodes <= size and name != "disk-error"]
     for seed in range(12):
         faults = kinds if seed % 2 else [fault for fault in USUAL if fault in kinds]
         usual = 20.0 if size >= 5 else 50.0
