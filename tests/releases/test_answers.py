@@ -22,6 +22,8 @@ def answers():
 def test_a_command_answers_as_it_did(release, command, then, tmp_path, conclusive):
     samples = unpacked(release, tmp_path / "samples")
     is_real = command.startswith("run ") and usage.LOCAL in command
+    if is_real and "adapters/" in command:
+        command += " --rate 200"  # at its recorded rate, one pair of operations overlaps, or none
     done = conclusive(
         lambda: usage.carry_out(SPLITBRAIN, command, samples),
         lambda done: json.loads(done.stdout) if is_real else {},
