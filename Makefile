@@ -45,9 +45,9 @@ $(VENV)/linked: $(VENV)/files pyproject.toml $(KERNELS)
 	$(PIP) --config-settings editable_mode=strict --editable .
 	touch $@
 
-# The package is there, so pip adds only what its extra `dev` names.
+# The package is there, so pip adds only what these extras name. Tests load every adapter.
 $(VENV)/installed: $(VENV)/linked
-	$(PIP) 'splitbrain[dev]'
+	$(PIP) 'splitbrain[dev,servers]'
 	touch $@
 
 demo: $(VENV)/linked
@@ -63,7 +63,7 @@ test-all: test
 	$(BIN)/pytest -m 'slow and not nightly' -n $(WORKERS) --dist worksteal
 
 nightly: $(VENV)/installed
-	$(PIP) 'splitbrain[docs,servers]'
+	$(PIP) 'splitbrain[docs]'
 	$(BIN)/pytest -m nightly --timeout 3600
 	$(BIN)/pytest -m 'hypothesis and not nightly' --hypothesis-profile fresh
 
