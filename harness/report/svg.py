@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 SMALL_FONT_PIXELS = 6.1
-"""The approximate width of a character in the small font."""
+"""The width of a character in the small font."""
 MIN_SCALE = 0.75
 """A `figure` shrinks this far to fit the page, and scrolls beyond."""
 MONOSPACE_PIXELS = 7.5
@@ -34,6 +34,10 @@ def element(name: str, content: str = "", /, *, title: str = "", **attributes: o
 
 def text(content: str, x: float, y: float, class_: str = "small", **attributes: Any) -> str:
     """Return a text element. The attributes are those of `element`."""
+    if "small" in class_.split() and content:
+        # Small labels stand close together, and the reader's browser picks the font. So the text is fitted to
+        # the width that the layout gave it.
+        attributes |= {"textLength": SMALL_FONT_PIXELS * len(content), "lengthAdjust": "spacingAndGlyphs"}
     return element("text", words(content), x=x, y=y, class_=class_, **attributes)
 
 

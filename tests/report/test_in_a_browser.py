@@ -137,8 +137,20 @@ def test_the_first_screen_has_the_witness_its_node_and_fault_and_the_overview(re
         assert box["y"] + box["height"] <= report.viewport_size["height"]
 
 
+FONTS = ("monospace", "sans-serif", "serif", "'DejaVu Sans'", "'Liberation Mono'", "'Noto Sans Mono'")
+"""A reader's browser may put any font in the place of ours. One that is missing here is the default one."""
+
+
+def collisions_in_any_font(page, selector):
+    found = collisions(page, selector)
+    for font in FONTS:
+        page.add_style_tag(content=f"svg text {{ font-family: {font} !important; }}")
+        found += [(font, *pair) for pair in collisions(page, selector)]
+    return found
+
+
 def test_no_labels_collide_in_a_report(report):
-    assert collisions(report, ".violation svg, #charts, #axis, .diagram svg") == []
+    assert collisions_in_any_font(report, ".violation svg, #charts, #axis, .diagram svg") == []
 
 
 def test_figure_8_of_raft_fits_two_screens_and_no_labels_collide(visit, tmp_path):
@@ -148,7 +160,7 @@ def test_figure_8_of_raft_fits_two_screens_and_no_labels_collide(visit, tmp_path
     page = visit((tmp_path / "page.html").as_uri())
     assert page.locator("svg").bounding_box()["height"] <= 2 * page.viewport_size["height"]
     assert page.get_by_text(re.compile(r"append_entries term 1 \u00d7\d+")).first.is_visible()
-    assert collisions(page, "svg") == []
+    assert collisions_in_any_font(page, "svg") == []
 
 
 def page_of(visit, folder, lines):

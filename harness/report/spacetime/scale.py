@@ -85,7 +85,8 @@ class Scale:
 class Places:
     """The rectangles that labels cover, indexed by the lines of text that they touch."""
 
-    LINE = 12.0
+    LINE = 13.5
+    """Pixels for a line of the small font. Noto is the tallest of the common ones."""
 
     def __init__(self) -> None:
         self._taken: defaultdict[int, list[tuple[float, float, float, float]]] = defaultdict(list)
