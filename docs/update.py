@@ -34,9 +34,18 @@ MODULE_SECTION = re.compile(r"^(## [^\n]*: `([\w.]+)`)\n.*?(?=^## |\Z)", re.MULT
 
 
 def type_in(command: str, folder: Path) -> subprocess.CompletedProcess[str]:
-    """Run a shell command as a reader would, in a terminal 100 columns wide."""
-    path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
-    environment = {**os.environ, "PATH": path, "XDG_STATE_HOME": str(folder / "state"), "COLUMNS": "100"}
+    """Run a shell command as a reader would, in a terminal 100 columns wide.
+
+    SPLITBRAIN_INSTALLED names the virtual environment to use instead of this one. What a page tells its
+    reader to install besides is in the folder's `packages`.
+    """
+    programs = Path(os.environ.get("SPLITBRAIN_INSTALLED", sys.prefix), "bin")
+    environment = os.environ | {
+        "PATH": f"{programs}:{folder}/packages/bin:{os.environ['PATH']}",
+        "PYTHONPATH": str(folder / "packages"),
+        "XDG_STATE_HOME": str(folder / "state"),
+        "COLUMNS": "100",
+    }
     return subprocess.run(  # noqa: S602  the manual's own commands
         command, shell=True, capture_output=True, text=True, check=False, cwd=folder, env=environment
     )

@@ -2,12 +2,18 @@
 
 `docs/update.py` writes the output into the chapters. Times, counts and the witness of a real run vary, so the
 output need only have the same verdict and most of the same words.
+
+CI types them into a plain installation of the built wheel (SPLITBRAIN_INSTALLED), to which each page adds
+only what it tells its reader to install.
 """
 
 import json
+import os
 import re
 import runpy
+import shlex
 import shutil
+import tomllib
 from functools import partial
 from pathlib import Path
 
@@ -17,8 +23,7 @@ DOCS = Path(__file__).parents[2] / "docs"
 CHAPTERS = sorted((DOCS / "tutorial").glob("[1-9]-*.md"))
 PART, steps, type_in = map(runpy.run_path(str(DOCS / "update.py")).get, ("PART", "steps", "type_in"))
 CODES = {"INVALID": 1, "UNKNOWN": 2}
-QUICK = ("1-first-run", "3-your-own-system")
-"""The others search or shrink, which takes a minute of processor time."""
+PLAIN = os.environ.get("SPLITBRAIN_INSTALLED")
 
 
 def words(text):
@@ -35,17 +40,38 @@ def forget_if_unknown(folder, done):
     return verdict
 
 
-@pytest.mark.slow
+def install_what_it_names(page, folder):
+    for names in re.findall(r"^    pip install (.*)$", page.read_text(), re.MULTILINE) if PLAIN else ():
+        if extra := re.fullmatch(r"'\.\[(\w+)\]'", names):
+            project = tomllib.loads((DOCS.parent / "pyproject.toml").read_text())["project"]
+            names = shlex.join(project["optional-dependencies"][extra[1]])  # noqa: PLW2901  as pip reads it
+        done = type_in(f"pip install --quiet --no-compile --target packages {names}", folder)
+        assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.nightly
 @pytest.mark.cluster
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize(
-    "chapter",
-    [
-        pytest.param(path, id=path.stem, marks=[] if path.stem in QUICK else [pytest.mark.nightly])
-        for path in CHAPTERS
-    ],
-)
+def test_the_commands_of_the_readme_give_a_verdict(tmp_path):
+    readme = DOCS.parent / "README.md"
+    install_what_it_names(readme, tmp_path)
+    history = DOCS.parent / "histories/recorded/register-stale-read.jsonl"
+    assert type_in(f"splitbrain convert {history} history.edn", tmp_path).returncode == 0
+    shorter = {"run": " --time-limit 10", "explore": " --time 25 --shrink 0", "check": ""}
+    commands = re.findall(r"^    (splitbrain (\w+) [^#\n]*)", readme.read_text(), re.MULTILINE)
+    assert commands
+    for command, verb in commands:
+        done = type_in(command + shorter[verb], tmp_path)
+        assert done.stdout.startswith(("VALID", "INVALID", "UNKNOWN")), f"{command}\n{done.stderr}"
+        assert "Traceback" not in done.stderr
+
+
+@pytest.mark.nightly
+@pytest.mark.cluster
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("chapter", CHAPTERS, ids=lambda path: path.stem)
 def test_a_chapter_says_what_happens(chapter, tmp_path, conclusive):
+    install_what_it_names(chapter, tmp_path)
     for block in PART.finditer(chapter.read_text()):
         if block["file"]:
             (tmp_path / block["file"]).write_text(block["text"])
