@@ -1,48 +1,66 @@
-"""Cuts links and drops packets with the host's firewall.
+"""Writes all of a run's firewall rules on a host, with nftables or iptables.
 
-Packets are dropped on arrival, before any other rule sees them, so the sender notices nothing, as in a real
-network. (Dropping on the sender's host would make `sendto` fail.) A rule matches the sender's address and the
-receiving node's port. Each node sends on its own connection, so the rule affects one direction of one link,
-and neither ssh nor any client.
+Between nodes, packets are dropped on arrival, before any other rule sees them, so the sender notices nothing,
+as in a real network. (Dropping on the sender's host would make `sendto` fail.)
 
-All rules are in our own table (nftables) or chain (iptables), which each change replaces as a whole. Other
+All rules are in our own table (nftables) or chains (iptables), which each change replaces as a whole. Other
 rules are never read, moved or flushed. `drop` is final in both, whatever other rules accept.
 """
 
 from __future__ import annotations
 
+import hashlib
 import json
 import re
 from abc import ABC, abstractmethod
-from typing import TYPE_CHECKING, NamedTuple
+from collections import Counter
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from .commands import run
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Mapping, Sequence
+    from pathlib import Path
 
     from .commands import UndoJournal
 
 PRIORITY = -450
-"""The priority of our chain: before the kernel's defragmentation (-400)."""
+"""The priority of our chains: before the kernel's defragmentation (-400)."""
 
 MILLION = 1_000_000
+IP_HEADER_BYTES = 20
 
 
 class Rule(NamedTuple):
-    """Drop packets from an address to a port (None: any port), each with a probability (1: a cut)."""
+    """What happens to packets between a peer's address and a port of this host, each with a probability.
 
-    source: str
-    port: int | None
-    loss: float
+    None matches any address or port. The first rule that drops, accepts or queues a packet decides on it.
+    """
+
+    peer: str | None
+    port: int | None = None
+    loss: float = 1.0
+    action: Literal["drop", "accept", "count", "queue"] = "drop"
+    counter: str | None = None
+    """By default, drops count as "dropped", or as "lost" if by chance. "" counts nothing."""
+    leaving: bool = False
+    protocol: Literal["tcp", "udp"] = "tcp"
+    """That of `port`."""
+    header_words: int | None = None
+    """Match only TCP segments without data whose header has this length."""
 
     @property
     def ipv6(self) -> bool:
-        return ":" in self.source
+        return ":" in (self.peer or "")
+
+    @property
+    def counted_as(self) -> str:
+        usual = "" if self.action != "drop" else "lost" if self.loss < 1 else "dropped"
+        return usual if self.counter is None else self.counter
 
 
 class Firewall(ABC):
-    """The rules of one run on this host. `name` names the table or chain, in at most 28 characters.
+    """The rules of one run on this host. `name` names the table or chains, in at most 24 characters.
 
     The run's undo journal removes them.
     """
@@ -60,16 +78,14 @@ class Firewall(ABC):
         """Replace all our rules. Raises OSError, and changes nothing, if the firewall refuses."""
 
     @abstractmethod
-    def counts(self) -> dict[str, int]:
-        """Return how many packets were `dropped` by cuts and `lost` by chance, since the run began."""
+    def counts(self) -> Counter[str]:
+        """Return the packets of each counter since the run began."""
 
 
 class Nftables(Firewall):
     """Our own nftables table. Each change is one transaction, and the counters survive it."""
 
-    def __init__(self, name: str, journal: UndoJournal) -> None:
-        super().__init__(name, journal)
-        self._there = False
+    _there = False
 
     def check(self) -> None:
         run(["nft", "-c", "-f", "-"], self._script(SAMPLE))
@@ -81,83 +97,124 @@ class Nftables(Firewall):
 
     def _script(self, rules: Sequence[Rule]) -> str:
         table = f"inet {self._name}"
-        lines = [
-            f"add table {table}",
-            f"add counter {table} dropped",
-            f"add counter {table} lost",
-            f"add chain {table} links {{ type filter hook prerouting priority {PRIORITY}; policy accept; }}",
-            f"flush chain {table} links",
-        ]
-        for rule in rules:
-            match = f"{'ip6' if rule.ipv6 else 'ip'} saddr {rule.source}"
-            if rule.port is not None:
-                match += f" tcp dport {rule.port}"
-            if rule.loss < 1:
-                match += f" numgen random mod {MILLION} < {round(rule.loss * MILLION)}"
-            counter = "lost" if rule.loss < 1 else "dropped"
-            lines.append(f"add rule {table} links {match} counter name {counter} drop")
+        lines = [f"add table {table}"]
+        lines += [f"add counter {table} {name}" for name in {rule.counted_as for rule in rules} if name]
+        for chain, hook in (("arriving", "prerouting"), ("leaving", "postrouting")):
+            lines.append(f"add chain {table} {chain} {{ type filter hook {hook} priority {PRIORITY}; }}")
+            lines.append(f"flush chain {table} {chain}")
+        lines += [f"add rule {table} {self._words(rule)}" for rule in rules]
         return "\n".join(lines) + "\n"
 
-    def counts(self) -> dict[str, int]:
+    @staticmethod
+    def _words(rule: Rule) -> str:
+        chain, address, port = (
+            ("leaving", "daddr", "sport") if rule.leaving else ("arriving", "saddr", "dport")
+        )
+        words = [chain]
+        if rule.peer is not None:
+            words.append(f"{'ip6' if rule.ipv6 else 'ip'} {address} {rule.peer}")
+        if rule.port is not None:
+            words.append(f"{rule.protocol} {port} {rule.port}")
+        if rule.header_words is not None:
+            words.append(f"tcp doff {rule.header_words} ip length {IP_HEADER_BYTES + 4 * rule.header_words}")
+        if rule.loss < 1:
+            words.append(f"numgen random mod {MILLION} < {round(rule.loss * MILLION)}")
+        if rule.counted_as:
+            words.append(f"counter name {rule.counted_as}")
+        return " ".join(words if rule.action == "count" else [*words, rule.action])
+
+    def counts(self) -> Counter[str]:
         if not self._there:
-            return {"dropped": 0, "lost": 0}
+            return Counter()
         listed = json.loads(run(["nft", "-j", "list", "counters", "table", "inet", self._name]))["nftables"]
-        counters = [each["counter"] for each in listed if "counter" in each]
-        return {each["name"]: each["packets"] for each in counters}
+        counters = [entry["counter"] for entry in listed if "counter" in entry]
+        return Counter({counter["name"]: counter["packets"] for counter in counters})
 
 
 class Iptables(Firewall):
-    """Our own iptables chain, jumped to before all other rules, in the table that is consulted first."""
+    """Our own iptables chains, jumped to before all other rules, in the table that is consulted first.
 
-    def __init__(self, name: str, journal: UndoJournal) -> None:
+    Only these can fill a packet `queue`: some kernels have the target NFQUEUE, but not nftables' statement.
+    Such chains are in the next table, so that they get what the first has not dropped.
+    """
+
+    def __init__(self, name: str, journal: UndoJournal, queue: int | None = None) -> None:
         super().__init__(name, journal)
-        self._before = {"dropped": 0, "lost": 0}
+        self._queue = queue
+        self._table = "raw" if queue is None else "mangle"
+        self._before: Counter[str] = Counter()
         """The totals of rules that have been replaced."""
-        self._there: list[str] = []
-        """Which of `iptables` and `ip6tables` have our chain."""
+        self._installed: dict[str, dict[bool, list[Rule]]] = {}
+        """For `iptables` and `ip6tables`, the rules of each chain that they have, by `Rule.leaving`."""
 
     def check(self) -> None:
-        run(["iptables-restore", "-w", "--noflush", "--test"], self._script(SAMPLE, jump=True))
+        run(["iptables-restore", "-w", "--noflush", "--test"], self._script({False: list(SAMPLE)}, [False]))
 
     def replace(self, rules: Sequence[Rule]) -> None:
-        """Replace the chain in one transaction."""
-        self._before = self.counts()
+        before = self.counts()
         for command, ipv6 in (("iptables", False), ("ip6tables", True)):
-            wanted = [rule for rule in rules if rule.ipv6 == ipv6]
-            if not wanted and command not in self._there:
-                continue
-            # Undone in reverse order: a chain can be deleted only when it is unreferenced and empty.
-            for undo in (["-X", self._name], ["-F", self._name], ["-D", "PREROUTING", "-j", self._name]):
-                self._journal.add([command, "-w", "-t", "raw", *undo])
-            script = self._script(wanted, jump=command not in self._there)
-            run([f"{command}-restore", "-w", "--noflush"], script)
-            if command not in self._there:
-                self._there.append(command)
+            had = self._installed.get(command, {})
+            chains: dict[bool, list[Rule]] = {leaving: [] for leaving in had}
+            for rule in rules:
+                if rule.ipv6 == ipv6:
+                    chains.setdefault(rule.leaving, []).append(rule)
+            for hook, chain in map(self._chain, chains):
+                # Undone in reverse order: a chain can be deleted only when it is unreferenced and empty.
+                for undo in (["-X", chain], ["-F", chain], ["-D", hook, "-j", chain]):
+                    self._journal.add([command, "-w", "-t", self._table, *undo])
+            if chains:
+                run([f"{command}-restore", "-w", "--noflush"], self._script(chains, chains.keys() - had))
+                self._installed[command] = chains
+        self._before = before
 
-    def _script(self, rules: Sequence[Rule], *, jump: bool) -> str:
-        lines = ["*raw", f":{self._name} - [0:0]"]
-        if jump:
-            lines.append(f"-I PREROUTING 1 -j {self._name}")
-        for rule in rules:
-            match = f"-s {rule.source}"
-            if rule.port is not None:
-                match += f" -p tcp --dport {rule.port}"
-            if rule.loss < 1:
-                match += f" -m statistic --mode random --probability {rule.loss:.6f}"
-            lines.append(f"-A {self._name} {match} -j DROP")
+    def _chain(self, leaving: bool) -> tuple[str, str]:  # noqa: FBT001  a key
+        """Return the hook and the name of our chain for one direction."""
+        arriving = "PREROUTING" if self._queue is None else "INPUT"
+        return ("OUTPUT", f"{self._name}-out") if leaving else (arriving, self._name)
+
+    def _script(self, chains: Mapping[bool, list[Rule]], new: Iterable[bool]) -> str:
+        lines = [f"*{self._table}", *(f":{chain} - [0:0]" for _, chain in map(self._chain, chains))]
+        lines += [f"-I {hook} 1 -j {chain}" for hook, chain in map(self._chain, new)]
+        lines += [self._words(rule) for rules in chains.values() for rule in rules]
         return "\n".join([*lines, "COMMIT", ""])
 
-    def counts(self) -> dict[str, int]:
-        counts = dict(self._before)
-        for command in self._there:
-            saved = run([f"{command}-save", "-c", "-t", "raw"])
-            for packets, match in re.findall(rf"^\[(\d+):\d+\] -A {self._name} (.*)", saved, re.MULTILINE):
-                counts["lost" if "statistic" in match else "dropped"] += int(packets)
+    def _words(self, rule: Rule) -> str:
+        address, port = ("-d", "--sport") if rule.leaving else ("-s", "--dport")
+        words = [f"-A {self._chain(rule.leaving)[1]}"]
+        if rule.peer is not None:
+            words.append(f"{address} {rule.peer}")
+        if rule.port is not None:
+            words.append(f"-p {rule.protocol} {port} {rule.port}")
+        if rule.header_words is not None:
+            words.append(f"-p tcp -m length --length {IP_HEADER_BYTES + 4 * rule.header_words}")
+            words.append(f"-m u32 --u32 {IP_HEADER_BYTES + 12}>>28={rule.header_words}")
+        if rule.loss < 1:
+            words.append(f"-m statistic --mode random --probability {rule.loss:.6f}")
+        # With bypass, a rule that outlives the queue's process lets everything through.
+        queue = f"-j NFQUEUE --queue-num {self._queue} --queue-bypass"
+        targets = {"drop": "-j DROP", "accept": "-j RETURN", "count": "", "queue": queue}
+        return " ".join([*words, targets[rule.action]])
+
+    def counts(self) -> Counter[str]:
+        counts = Counter(self._before)
+        for command, chains in self._installed.items() if self._queue is None else ():
+            saved = run([f"{command}-save", "-c", "-t", self._table])
+            for leaving, rules in chains.items():
+                # Its rules have no names, but a chain lists them in the order in which they were added.
+                packets = re.findall(rf"^\[(\d+):\d+\] -A {self._chain(leaving)[1]} ", saved, re.MULTILINE)
+                for rule, count in zip(rules, packets, strict=False):
+                    if rule.counted_as:
+                        counts[rule.counted_as] += int(count)
         return counts
 
 
 SAMPLE = (Rule("192.0.2.1", 1, 0.5),)
-"""A rule that uses every feature we need, for an address reserved for documentation."""
+"""A rule that loses packets by chance, for an address reserved for documentation."""
+
+
+def name_for(folder: Path) -> str:
+    """Return the name of the table or chains of the run that has this folder."""
+    return f"splitbrain-{hashlib.sha256(str(folder).encode()).hexdigest()[:12]}"
 
 
 def find_firewall(name: str, journal: UndoJournal) -> Firewall:

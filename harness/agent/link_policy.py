@@ -2,7 +2,7 @@
 
 A line passes the stages of `LinkPolicy` in this order:
 
-    admitted -> cut? -> loss? -> duplicate? -> delay + jitter -> rate -> hold? -> delivered
+    admitted -> cut? -> struck? -> loss? -> duplicate? -> delay + jitter -> rate -> hold? -> delivered
 
 Everything before the delay is decided when the line arrives; rate and hold when it leaves. From
 this follow the rules that the faults rely on:
@@ -25,14 +25,22 @@ from __future__ import annotations
 
 import random
 from collections import deque
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from math import prod
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from splitbrain.systems.contract import SECOND
 
+from .strikes import Striker, Strikers, Strikes, evidence_of
+
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Mapping
+
+CLIENTS = "clients"
+"""The name that stands for all clients as one end of a link."""
+
+LINK_CAPABILITIES = frozenset({"cut", "hold", "loss", "duplicate", "delay", "reorder", "strike"})
+"""What `LinkPolicy.capabilities` can ask of a backend."""
 
 MAX_QUEUED_BYTES = 64 * 1024 * 1024
 """Bytes that may wait on one link; a line that would exceed them is dropped."""
@@ -47,7 +55,8 @@ class LinkPolicy:
 
     `cut` drops every line; `loss` and `duplicate` are probabilities per line; `delay` and `jitter`
     (uniform) are seconds; `rate` is bytes a second; `hold` keeps lines until it is lifted. `reorder` is
-    the probability that a line may overtake or be overtaken: only the simulator has that.
+    the probability that a line may overtake or be overtaken: only the simulator has that. `strikes`
+    loses single lines together with their connections.
     """
 
     cut: bool = False
@@ -58,11 +67,29 @@ class LinkPolicy:
     jitter: float = 0.0
     rate: float | None = None
     reorder: float = 0.0
+    strikes: Strikes | None = field(default=None, repr=False)  # stored traces hash the `repr` without it
+
+    @classmethod
+    def of(cls, fields: Mapping[str, Any]) -> LinkPolicy:
+        """Return the policy that `asdict` turned into these fields."""
+        strikes = fields.get("strikes")
+        return cls(**{**fields, "strikes": strikes and Strikes(**strikes)})
+
+    @property
+    def capabilities(self) -> tuple[str, ...]:
+        """What a backend has to support to apply it."""
+        asked = {**vars(self), "delay": self.delay or self.jitter or self.rate, "strike": self.strikes}
+        return tuple(sorted(name for name in LINK_CAPABILITIES if asked[name]))
+
+    @property
+    def waits(self) -> bool:
+        """Whether it holds or slows lines."""
+        return bool(self.hold or self.delay or self.jitter or self.rate)
 
     @property
     def impairs(self) -> bool:
         """Whether it loses, holds or slows lines. Every protocol must tolerate the other effects."""
-        return bool(self.cut or self.hold or self.loss or self.delay or self.jitter or self.rate)
+        return bool(self.cut or self.loss or self.strikes or self.waits)
 
 
 NO_POLICY = LinkPolicy()
@@ -72,7 +99,8 @@ def combine(policies: Iterable[LinkPolicy]) -> LinkPolicy:
     """Return the one policy that acts like all of them together.
 
     It cuts if any cuts and holds if any holds; loss, duplication and reordering happen independently
-    (1 - (1-p)(1-q)), delays and jitters add, the lowest rate wins.
+    (1 - (1-p)(1-q)), delays and jitters add, the lowest rate wins. Each fault strikes by its own rule
+    (`Strikers`), so `strikes` tells only that one does.
     """
     kept = tuple(policies)
     if not kept:
@@ -86,6 +114,7 @@ def combine(policies: Iterable[LinkPolicy]) -> LinkPolicy:
         jitter=sum(policy.jitter for policy in kept),
         rate=min((policy.rate for policy in kept if policy.rate is not None), default=None),
         reorder=1.0 - prod(1.0 - policy.reorder for policy in kept),
+        strikes=next((policy.strikes for policy in kept if policy.strikes), None),
     )
 
 
@@ -133,6 +162,7 @@ class Link:
         "plain",
         "policy",
         "source",
+        "strikers",
     )
 
     def __init__(self, source: str, destination: str, seed: int) -> None:
@@ -140,6 +170,7 @@ class Link:
         self.destination = destination
         self.policy = NO_POLICY
         self.plain = True
+        self.strikers = Strikers()
         self.lines = self.dropped = self.lost = self.duplicated = self.delayed = self.held = 0
         self._policies: dict[str, LinkPolicy] = {}
         self._queue: deque[_Waiting] = deque()
@@ -159,6 +190,7 @@ class Link:
     def lay(self, fault: str, policy: LinkPolicy, now: int) -> None:
         """Apply a fault's policy, replacing an earlier one of the same fault."""
         self._policies[fault] = policy
+        self.strikers.lay(fault, (self.source, self.destination), policy.strikes)
         self._change(now)
 
     def lift(self, fault: str, now: int) -> bool:
@@ -184,20 +216,31 @@ class Link:
         self._queue = deque(entry for entry in self._queue if not entry.line)
         self._bytes = 0
 
-    def admit(self, sink: Sink, line: bytes, now: int) -> None:
-        """Take one whole line (with its newline) towards `sink`; `take` hands it out when it is due."""
+    def admit(self, sink: Sink, line: bytes, now: int) -> Striker | None:
+        """Take one whole line (with its newline) towards `sink`; `take` hands it out when it is due.
+
+        If the line is struck, return the striker. A caller that has a connection for the line resets it.
+        """
         self.lines += 1
         policy = self.policy
         if policy.cut:
             self.dropped += 1
-            return
+            return None
+        if policy.strikes and (striker := self._strike(line, now)):
+            return striker
         if policy.loss and self._random.random() < policy.loss:
             self.lost += 1
-            return
+            return None
         self._enqueue(sink, line, now)
         if policy.duplicate and self._random.random() < policy.duplicate:
             self.duplicated += 1
             self._enqueue(sink, line, now)
+        return None
+
+    def _strike(self, line: bytes, now: int) -> Striker | None:
+        link, is_reply = (self.source, self.destination), b'"in_reply_to"' in line
+        # Between nodes no connection belongs to a message, so there is nothing to reset but for a reply.
+        return self.strikers.strike(link, now, is_reply=is_reply) if is_reply or CLIENTS in link else None
 
     def _enqueue(self, sink: Sink, line: bytes, now: int) -> None:
         if self._bytes + len(line) > MAX_QUEUED_BYTES:
@@ -248,6 +291,12 @@ class Link:
                 out.append((entry.sink, [entry.line]))
         self.plain = not queue and self.policy == NO_POLICY
         return [(sink, b"".join(lines)) for sink, lines in out]
+
+
+def lift_all(links: Iterable[Link], fault: str, now: int) -> dict[str, Any]:
+    """Remove a fault's policies from these links, and return the evidence of its strikes."""
+    lifted = [striker for link in links if link.lift(fault, now) for striker in link.strikers.lift(fault)]
+    return evidence_of(lifted, now)
 
 
 def total(links: Iterable[Link]) -> Counts:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.runtime.streams import LOOPBACK
 
-from .link_policy import Link, LinkPolicy, total
+from .link_policy import Link, LinkPolicy, lift_all, total
 from .proxy import Proxy
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ class Links(ABC):
         """
 
     @abstractmethod
-    def lift(self, fault: str) -> Mapping[str, int] | None:
+    def lift(self, fault: str) -> Mapping[str, Any] | None:
         """Remove a fault's policies from all links; return any evidence. Raises OSError as `lay` does."""
 
     @abstractmethod
@@ -96,14 +96,14 @@ class ProxiedLinks(Links):
         now = self._clock()
         for source, destination, policy in links:
             proxy = self._proxies[source, destination]
-            proxy.link.lay(fault, LinkPolicy(**policy), now)
+            proxy.link.lay(fault, LinkPolicy.of(policy), now)
             proxy.pump(now)
 
-    def lift(self, fault: str) -> None:
+    def lift(self, fault: str) -> dict[str, Any]:
         now = self._clock()
-        for proxy in self._proxies.values():
-            if proxy.link.lift(fault, now):
-                proxy.pump(now)
+        evidence = lift_all((proxy.link for proxy in self._proxies.values()), fault, now)
+        self.pump(now)
+        return evidence
 
     def counts(self) -> dict[str, int]:
         return total(proxy.link for proxy in self._proxies.values())._asdict()

@@ -1,26 +1,28 @@
 """Injects faults into the real network between hosts.
 
+A rule matches the sender's address and the receiving node's port. Each node sends on its own connection, so
+it affects one direction of one link, and neither ssh nor any client.
+
 A host handles the links that begin or end at its nodes. Cuts and losses are applied on arrival
 (`firewall.py`), and delays on departure (`traffic_control.py`), so each is applied once.
 
 TCP retransmits lost packets. So a lossy link is a slow one, and messages in flight during a cut may arrive
 after it, just as in a partition of real machines.
 
-Some faults can't be applied to packets. Holding and duplicating work on whole messages, not every kernel can
-delay packets, and packets of two nodes on one host look the same. If a run's faults need any of that, each
-node reaches its peers through proxies on its own host, as in a local cluster.
+Some faults can't be applied to packets. Holding, duplicating and striking work on whole messages, not every
+kernel can delay packets, and packets of two nodes on one host look the same. If a run's faults need any of
+that, each node reaches its peers through proxies on its own host, as in a local cluster.
 """
 
 from __future__ import annotations
 
-import hashlib
 from collections import Counter
 from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, Any
 
 from .commands import UndoJournal
-from .firewall import Rule, find_firewall
-from .link_policy import LinkPolicy, combine
+from .firewall import Rule, find_firewall, name_for
+from .link_policy import LINK_CAPABILITIES, LinkPolicy, combine
 from .links import Links, ProxiedLinks
 from .traffic_control import Shape, TrafficControl, netem_problem
 
@@ -53,7 +55,7 @@ class RealLinks(Links):
     ) -> None:
         self._addresses = addresses
         self._here = here
-        self._name = f"splitbrain-{hashlib.sha256(str(folder).encode()).hexdigest()[:12]}"
+        self._name = name_for(folder)
         self._journal = UndoJournal(folder)
         self._proxied = proxied
         self._proxies: ProxiedLinks | None = None
@@ -74,10 +76,10 @@ class RealLinks(Links):
     def prepare(self, needs: Collection[str]) -> None:
         """Find the firewall ahead of the first fault, and create proxies if they are needed."""
         self._every_port = OWN_SOCKETS in needs
-        if not {"cut", "loss", "delay", "hold", "duplicate"}.intersection(needs):
+        if LINK_CAPABILITIES.isdisjoint(needs):
             return
         if (
-            {"hold", "duplicate"}.intersection(needs)
+            {"hold", "duplicate", "strike"}.intersection(needs)
             or len(self._alone) < len(self._addresses)
             or ("delay" in needs and netem_problem() is not None)
         ):
@@ -98,7 +100,7 @@ class RealLinks(Links):
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:
         for_proxies = []
         for source, destination, fields in links:
-            policy = LinkPolicy(**fields)
+            policy = LinkPolicy.of(fields)
             if self._proxies is not None and source in self._here:
                 # The destination's host applies cuts and loss, so the proxy must not.
                 own = replace(policy, cut=False, loss=0.0) if source in self._alone else policy
@@ -108,12 +110,11 @@ class RealLinks(Links):
             self._proxies.lay(fault, for_proxies)
         self._apply()
 
-    def lift(self, fault: str) -> None:
-        if self._proxies is not None:
-            self._proxies.lift(fault)
+    def lift(self, fault: str) -> dict[str, Any]:
         lifted = [policies.pop(fault, None) for policies in self._policies.values()]
         if any(lifted):
             self._apply()
+        return {} if self._proxies is None else self._proxies.lift(fault)
 
     def _apply(self) -> None:
         """Apply this host's part of all policies."""

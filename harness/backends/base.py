@@ -12,13 +12,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeAlias
 
+from ..agent.link_policy import CLIENTS as CLIENTS  # noqa: PLC0414  # re-exported for faults
 from ..agent.link_policy import LinkPolicy as LinkPolicy  # noqa: PLC0414, TC001  # re-exported for faults
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
-
-CLIENTS = "clients"
-"""The name that stands for all clients as one end of a link."""
 
 
 # Actions: what can be done to a cluster. Each is idempotent.
@@ -40,6 +38,7 @@ class ClearLinks:
     """Remove all link policies of a fault. Outcome: {"links": n}.
 
     For real servers, the outcome also counts the `server_packets` and `client_packets` that were affected.
+    If the fault strikes, it counts the `strikes`, and `struck` has the `time` and `link` of each.
     """
 
     fault: str

@@ -21,6 +21,7 @@ WHERE: Mapping[str, tuple[str, ...]] = {
     "delay": BACKENDS,
     "hold": BACKENDS,
     "duplicate": BACKENDS,
+    "strike": BACKENDS,
     "reorder": (SIM,),  # TCP keeps the order
     "clocks": BACKENDS,
     "disks": BACKENDS,
@@ -35,4 +36,4 @@ NOT_EVERYWHERE = frozenset({"clocks", "disks", "full-disk"})
 def backends_with(capabilities: Iterable[str]) -> tuple[str, ...]:
     """Return the backends that have all of these."""
     wanted = tuple(capabilities)
-    return tuple(each for each in BACKENDS if all(each in WHERE[capability] for capability in wanted))
+    return tuple(backend for backend in BACKENDS if all(backend in WHERE.get(name, ()) for name in wanted))

@@ -26,7 +26,7 @@ from splitbrain.systems.node import ADMINISTRATOR
 from splitbrain.systems.runtime.streams import Stream, connect
 from splitbrain.systems.runtime.wire import credential
 
-from ..agent.link_policy import Counts, Link, total
+from ..agent.link_policy import Counts, Link, lift_all, total
 from .base import (
     CLIENTS,
     ActionDone,
@@ -97,7 +97,7 @@ class ClientConnections:
             link.lines += 1
             connection.stream.write(line)
         else:
-            link.admit(connection.stream.write, line, self._clock())
+            self._admit(link, connection, connection.stream.write, line)
             self._pump(link)
 
     def retire(self, client: str) -> None:
@@ -125,6 +125,12 @@ class ClientConnections:
             if not link.plain:
                 self._pump(link)
 
+    def _admit(self, link: Link, connection: _Connection, sink: Callable[[bytes], None], line: bytes) -> None:
+        striker = link.admit(sink, line, self._clock())
+        if striker is not None and not striker.silent:
+            connection.stream.close()
+            self.broken(connection)
+
     def _pump(self, link: Link) -> None:
         for sink, lines in link.take(self._clock()):
             sink(lines)
@@ -135,11 +141,11 @@ class ClientConnections:
             self._links[ends].lay(fault, policy, self._clock())
             self._pump(self._links[ends])
 
-    def lift(self, fault: str) -> None:
-        """Remove a fault's policies from all client links."""
-        for link in self._links.values():
-            if link.lift(fault, self._clock()):
-                self._pump(link)
+    def lift(self, fault: str) -> dict[str, Any]:
+        """Remove a fault's policies from all client links, and return the evidence of its strikes."""
+        evidence = lift_all(self._links.values(), fault, self._clock())
+        self.pump()
+        return evidence
 
     @property
     def counts(self) -> Counts:
@@ -181,10 +187,9 @@ class ClientConnections:
             link.lines += lines.count(b"\n")
             self._hand_over(connection, lines)
             return
-        now = self._clock()
         sink = partial(self._hand_over, connection)
         for line in lines.split(b"\n")[:-1]:
-            link.admit(sink, line + b"\n", now)
+            self._admit(link, connection, sink, line + b"\n")
         self._pump(link)
 
     def _hand_over(self, connection: _Connection, lines: bytes) -> None:

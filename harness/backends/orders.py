@@ -34,11 +34,11 @@ class Orders:
         self._settle(ticket)
 
     def reported(self, host: str, ticket: int, outcome: Mapping[str, Any], error: str | None) -> None:
-        """Record a host's report. Numbers from several hosts are summed."""
+        """Record a host's report. Numbers from several hosts are summed, and lists joined."""
         order = self._open[ticket]
         order.hosts.discard(host)
         for name, value in outcome.items():
-            counted = name in order.outcome and isinstance(value, int)
+            counted = name in order.outcome and isinstance(value, int | list)
             order.outcome[name] = order.outcome[name] + value if counted else value
         if error is not None:
             order.errors.append(error)

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from splitbrain.systems.contract import SECOND
 
+from ..agent.strikes import dated
 from ..errors import HarnessError, UsageError
 from .base import (
     CLIENTS,
@@ -318,8 +319,8 @@ class ProcessCluster(ABC):
                 concerned = {host: command for host, command in commands.items() if command["links"]}
                 self._order(ticket, action, concerned, {"links": len(links)})
             case ClearLinks(fault):
-                self._connections.lift(fault)
-                cleared = {"links": len(self._laid.pop(fault, ()))}
+                struck = dated(self._connections.lift(fault), self.now())
+                cleared = {"links": len(self._laid.pop(fault, ())), **struck}
                 self._order(ticket, action, {host: {"fault": fault} for host in self._agents}, cleared)
             case LinkCounters():
                 everywhere: dict[str, dict[str, Any]] = {host: {} for host in self._agents}
@@ -346,7 +347,7 @@ class ProcessCluster(ABC):
         (kind, what), *_ = message.items()
         match kind:
             case "done":
-                self._orders.reported(host, **what)
+                self._orders.reported(host, **{**what, "outcome": dated(what["outcome"], self.now())})
             case "noted":
                 self._events.append(NodeNoted(what["node"], what["kind"], what["fields"]))
             case "probed":

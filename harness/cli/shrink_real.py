@@ -21,6 +21,7 @@ from ..errors import INVALID, UNKNOWN, UndecidedError, UsageError
 from ..faults.crash_points import at_one_point
 from ..report.real_search import render_shrunk, size_in_words
 from ..runner.judge import judge_and_keep
+from ..runner.lost_replies import Strike, aimed_strikes, suspect_strikes
 from ..runner.prepare import prepare_again
 from ..runner.record import read_record
 from ..runner.run import execute
@@ -105,13 +106,13 @@ def shrink_run(
     if spec.on == NETNS:
         become_root()
     violations = [each for each in directory.read("verdict.json")["violations"] if each["kind"] == kind]
-    records = _suspects(directory, violations)
+    records, strikes = _suspects(directory, violations)
     with tempfile.TemporaryDirectory(prefix="splitbrain-shrink-") as store:
         trials = _Trials(spec, kind, {*map(_anomaly, violations)}, Path(store))
         shrunk = PlanShrinker(
             trials,
             suspects=list(dict.fromkeys(each.series or each.id for each in records)),
-            points=_points(spec.plan, records),
+            points=[*_points(spec.plan, records), *aimed_strikes(spec.plan, strikes)],
             recovery=recovery,
             seconds=seconds,
             runs=runs,
@@ -138,16 +139,19 @@ def shrink_run(
     }
 
 
-def _suspects(directory: RunDirectory, violations: Sequence[Mapping[str, Any]]) -> list[FaultRecord]:
-    """Return a run's faults, the likeliest cause of its violation first."""
+def _suspects(
+    directory: RunDirectory, violations: Sequence[Mapping[str, Any]]
+) -> tuple[list[FaultRecord], list[Strike]]:
+    """Return a run's faults and its struck messages, the likeliest cause of its violation first."""
     outcome = read_record(directory).outcome
     try:
         history = read_history(directory.history, format="jsonl", tolerate_torn=True)
     except HistoryError as error:
         raise UsageError(str(error)) from error
     if outcome is None or not violations:
-        return []
-    return suspects(outcome.faults, violations[0].get("evidence") or {}, history)
+        return [], []
+    evidence = [violation.get("evidence") or {} for violation in violations]
+    return suspects(outcome.faults, evidence[0], history), suspect_strikes(outcome.faults, evidence, history)
 
 
 def _points(plan: Plan, records: Sequence[FaultRecord]) -> list[PlannedFault]:

@@ -3,6 +3,7 @@
 from ..backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
 from .base import Draw, Fault, Injection
 from .evidence import Evidence, links_alive, links_silent
+from .kinds.network import LinkFault
 from .targets import leader
 
 __all__ = [
@@ -12,6 +13,7 @@ __all__ = [
     "Evidence",
     "Fault",
     "Injection",
+    "LinkFault",
     "LinkPolicy",
     "SetLinks",
     "leader",

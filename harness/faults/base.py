@@ -21,7 +21,7 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass, field, fields, is_dataclass
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Self
 
-from ..backends.capabilities import backends_with
+from ..backends.capabilities import WHERE, backends_with
 from ..errors import UsageError
 from ..plugins import registry
 from ..support.typed_json import from_json
@@ -141,6 +141,11 @@ class Fault(ABC):
 
 def check_usable(name: str, fault: Fault, backend: str, system: type[System]) -> None:
     """Raise `UsageError` unless both the backend and the system support a fault."""
+    for capability in sorted(set(fault.capabilities()).difference(WHERE)):
+        raise UsageError(
+            f"The fault {name} asks for {capability!r}, which no backend has; `asks` may name "
+            f"{', '.join(sorted(WHERE))}."
+        )
     able = backends_with(fault.capabilities())
     if backend not in able:
         raise UsageError(
@@ -164,12 +169,17 @@ def capabilities_for(plan: Plan, faults: Mapping[str, Fault]) -> frozenset[str]:
 ALWAYS_TOLERATED = ("hostile-clients", "upgrade")
 """Faults that every system implicitly promises to survive."""
 
+IMPLIED_BY_PARTITION = ("lost-reply", "connection-reset")
+"""A partition can begin between a request and its reply, so a system that tolerates it tolerates these."""
+
 
 def not_promised(system: type[System], faults: Collection[str]) -> str:
     """Return a sentence on the faults that a system's `tolerates` doesn't list, "" if there are none."""
     beyond = sorted(set(faults).difference(registry.references(system, system.tolerated()), ALWAYS_TOLERATED))
     if "power-cut" in system.tolerates:
         beyond = [name for name in beyond if name not in ("blackout", "strict-power-cut")]
+    if "partition" in system.tolerates:
+        beyond = [name for name in beyond if name not in IMPLIED_BY_PARTITION]
     if not beyond:
         return ""
     named = " and ".join(name.rpartition(":")[2] for name in beyond)

@@ -200,6 +200,12 @@ def packets_hit(observations: Sequence[Observation]) -> bool:
     return all(each.get(kind) != 0 for each in lifted for kind in ("server_packets", "client_packets"))
 
 
+def messages_struck(observations: Sequence[Observation]) -> bool | None:
+    """Judge lost replies and resets: by its end, the fault had struck."""
+    lifted = [seen.outcome for seen in observations if isinstance(seen.action, ClearLinks)]
+    return any(outcome.get("strikes") for outcome in lifted) if lifted else None
+
+
 def every(*judges: Judge) -> Judge:
     """Combine judges: refuted if any refutes, and confirmed if all confirm."""
 

@@ -31,6 +31,7 @@ from ..support.typed_json import to_json
 from ..verdict import Gate, Requirement, Verdict, conclude
 from .checks import RecordedRun, as_run, check_run
 from .context import context_of
+from .lost_replies import remarks_on_lost_replies
 from .measurements import measure, parse_requirements
 from .record import Outcome, altered, damage, read_record
 from .resolve import LINEARIZABLE, resolve
@@ -150,6 +151,7 @@ def judge(
         remarks=[
             *remarks,
             *remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
+            *remarks_on_lost_replies(outcome.faults, violations, history),
             *remarks_on_exits(outcome.excused),
             *_hints(history, notes),
             *_stopped_serving(history, gates),

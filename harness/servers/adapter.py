@@ -10,6 +10,8 @@ from splitbrain.systems.contract import Client, Complete, Invoke, Received, Send
 from splitbrain.systems.system import Leader, System
 from splitbrain.systems.topology import Role
 
+from ..agent.link_policy import LINK_CAPABILITIES
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
     from pathlib import PurePosixPath
@@ -232,7 +234,7 @@ class Servers(System):
             return "it needs nodes that speak splitbrain's own protocol"
         if {"duplicate", "reorder"}.intersection(abilities):
             return "TCP removes duplicates and restores the order before a server sees its messages"
-        if on == "local" and {"cut", "loss", "delay", "hold"}.intersection(abilities):
+        if on == "local" and LINK_CAPABILITIES.intersection(abilities):
             return "with --on local the servers share this machine's network; use --on netns"
         return ""
 

@@ -17,6 +17,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from ..agent.disk.crash_points import ANY_POINT
+from ..faults.base import IMPLIED_BY_PARTITION
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -135,7 +136,7 @@ class PlanShrinker:
         faults = sorted(plan.faults, key=lambda each: rank.get(each.id, len(rank)))
         if not faults:
             return
-        if any(each.when is not None and each.when.effect == ANY_POINT for each in faults):
+        if any(_is_unaimed(fault) for fault in faults):
             yield from (compact(plan, [each], self._recovery) for each in self._points)
         choices = [faults[:1], [], _overlapping(faults), faults[:2], faults[: (len(faults) + 1) // 2]]
         choices += [[each] for each in faults[1:]]
@@ -185,6 +186,13 @@ def compact(plan: Plan, kept: Sequence[PlannedFault], gap: float) -> Plan:
             moved.append(replace(fault, when=replace(fault.when, after=start, until=round(until - saved, 3))))
         end = max(end, _until(moved[-1]) or start + fault.lasts)
     return replace(plan, faults=tuple(moved), duration=min(plan.duration, round(end + TAIL, 3)))
+
+
+def _is_unaimed(fault: PlannedFault) -> bool:
+    """Return whether a fault strikes many times, at any crash point or at any message."""
+    if fault.when is not None:
+        return fault.when.effect == ANY_POINT
+    return fault.fault in IMPLIED_BY_PARTITION and "strikes" not in fault.parameters
 
 
 def _overlapping(faults: Sequence[PlannedFault]) -> list[PlannedFault]:

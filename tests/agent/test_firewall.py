@@ -27,7 +27,8 @@ def network():
         with Network(["a", "b", "c"]) as made:
             with made.inside("b"):  # whose owner lets everything in
                 subprocess.run(["iptables", "-I", "INPUT", "-j", "ACCEPT"], check=True)
-                subprocess.run(["iptables", "-t", "raw", "-I", "PREROUTING", "-j", "ACCEPT"], check=True)
+                for hook in ("PREROUTING", "OUTPUT"):
+                    subprocess.run(["iptables", "-t", "raw", "-I", hook, "-j", "ACCEPT"], check=True)
             yield made
     except UsageError as error:
         pytest.skip(str(error))
@@ -111,3 +112,18 @@ def test_the_host_is_asked_which_tool_works(network, tmp_path, monkeypatch):
     monkeypatch.setattr(commands, "WHERE", "")
     with pytest.raises(OSError, match="Links can't be cut here"):
         find_firewall("splitbrain-test", UndoJournal(tmp_path))
+
+
+def test_named_counters_count_each_direction_and_an_accepted_packet_meets_no_later_rule(network, firewall):
+    peer = network.addresses["a"]
+    firewall.replace(
+        [
+            Rule(peer, PORT, action="count", counter="answers", leaving=True),
+            *(Rule(peer, action="accept", header_words=words) for words in range(5, 16)),
+            Rule(peer),
+        ]
+    )
+    assert connects(network, "a", "b", PORT, OPEN_SECONDS)  # a handshake has no data
+    counts = firewall.counts()
+    assert counts["answers"] >= 1
+    assert counts["dropped"] == 0

@@ -259,7 +259,9 @@ class MemoryCluster:
         self.done(ticket, {"links": len(action.links)})
 
     def _clear_links(self, ticket, action):
-        self.done(ticket, {"links": len(self.policies.pop(action.fault, {}))})
+        lifted = self.policies.pop(action.fault, {}).values()
+        strikes = sum(policy.strikes is not None for policy in lifted)
+        self.done(ticket, {"links": len(lifted)} | ({"strikes": strikes} if strikes else {}))
 
     def _link_counters(self, ticket, _action):
         self.done(ticket, dict(self.counters))

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.program_protocol import Message, is_client
 
-from ..link_policy import Counts, Link, LinkPolicy, total
+from ..link_policy import Counts, Link, LinkPolicy, lift_all, total
 from ..links import Links
 from .services import new_services
 
@@ -139,12 +139,11 @@ class Network(Links):
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:
         for source, destination, policy in links:
             link = self._link(source, destination)
-            link.lay(fault, LinkPolicy(**policy), self._clock())
+            link.lay(fault, LinkPolicy.of(policy), self._clock())
             self._impaired[link] = None
 
-    def lift(self, fault: str) -> None:
-        for link in self._links.values():
-            link.lift(fault, self._clock())
+    def lift(self, fault: str) -> dict[str, Any]:
+        return lift_all(self._links.values(), fault, self._clock())
 
     def counts(self) -> dict[str, int]:
         return (total(self._links.values()) if self._links else Counts())._asdict()

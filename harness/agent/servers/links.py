@@ -9,29 +9,28 @@ direction, and the cut would not be one-way.
 
 from __future__ import annotations
 
-import hashlib
-import json
 import os
 from typing import TYPE_CHECKING, Any
 
-from ..commands import UndoJournal, run
-from ..firewall import MILLION, PRIORITY
-from ..link_policy import NO_POLICY, LinkPolicy, combine
+from ..commands import UndoJournal
+from ..firewall import Rule, find_firewall, name_for
+from ..link_policy import CLIENTS, LINK_CAPABILITIES, NO_POLICY, LinkPolicy, combine
 from ..links import Links
 from ..real_links import EVERYWHERE
-from .delay import DelayQueue
+from ..strikes import evidence_of
+from .delay import DelayedLink
+from .packet_queue import PacketQueue
+from .tcp_strikes import TcpStrikes
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Mapping
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
     from pathlib import Path
 
     from ..event_loop import Loop
+    from ..firewall import Firewall
+    from .packet_queue import Packet
 
-CLIENTS = "clients"
-"""All clients, as one end of a link."""
-
-WITHOUT_DATA = tuple(f"tcp doff {words} ip length {20 + 4 * words}" for words in range(5, 16))
-"""Matches for a TCP segment that ends with its header, one for each length of that header."""
+TCP_HEADER_WORDS = range(5, 16)
 
 
 class ServerLinks(Links):
@@ -41,15 +40,18 @@ class ServerLinks(Links):
         self, addresses: Mapping[str, tuple[str, int, int]], node: str, folder: Path, loop: Loop
     ) -> None:
         self._addresses = addresses
+        self._peers = {host: peer for peer, (host, _, _) in addresses.items()}
         self._node = node
         self._loop = loop
-        self._name = f"splitbrain-{hashlib.sha256(str(folder).encode()).hexdigest()[:12]}"
+        self._name = name_for(folder)
         self._journal = UndoJournal(folder)
         self._faults: dict[str, dict[tuple[str, str], LinkPolicy]] = {}
         self._counters: dict[str, str] = {}
         """The name of each fault's counter. A fault's own id is the user's text."""
-        self._queue: DelayQueue | None = None
-        self._prepared = False
+        self._firewall: Firewall | None = None
+        self._queue: PacketQueue | None = None
+        self._strikes: TcpStrikes | None = None
+        self._delayed = {peer: DelayedLink() for peer in addresses}
         self._ssh_port = os.environ.get("SSH_CONNECTION", "").rpartition(" ")[2]
         """The controller may log in from, or through, the host of another node."""
 
@@ -60,119 +62,125 @@ class ServerLinks(Links):
 
     def prepare(self, needs: Collection[str]) -> None:
         """Try the firewall and the packet queue, as far as the run's faults need them."""
-        if not {"cut", "loss", "delay", "hold"}.intersection(needs):
+        if LINK_CAPABILITIES.isdisjoint(needs):
             return
-        self._journal.add(["nft", "delete", "table", "inet", self._name])
+        self._firewall = find_firewall(self._name, self._journal)
         try:
-            run(["nft", "-f", "-"], self._script())
+            if {"delay", "hold", "strike"}.intersection(needs):
+                self._queue = PacketQueue(self._name, self._journal, self._loop.selector, self._queued)
+            if "strike" in needs:
+                self._strikes = TcpStrikes(self._node)
         except OSError as error:
-            raise OSError(f"Network faults for servers need nftables. {error}") from None
-        self._prepared = True
-        if {"delay", "hold"}.intersection(needs):
-            self._queue = DelayQueue(self._name, self._journal, self._loop.selector, self._loop.clock)
+            raise OSError(
+                f"Packets can't be delayed or struck here ({str(error).removesuffix('.')}): that needs root, "
+                "iptables and a kernel with NFQUEUE."
+            ) from None
 
     def need_root(self) -> bool:
         """Return whether the firewall will be used."""
-        return self._prepared
+        return self._firewall is not None
 
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:
         """Apply a fault's policies to links."""
-        policies = {(source, destination): LinkPolicy(**fields) for source, destination, fields in links}
+        policies = {(source, destination): LinkPolicy.of(fields) for source, destination, fields in links}
         for link, policy in policies.items():
-            if not self._prepared or (_waits(policy) and self._queue is None):
+            needed = (self._firewall, not policy.waits or self._queue, not policy.strikes or self._strikes)
+            if not all(needed):
                 raise OSError("The fault changes links in a way that its `asks` does not declare.")
-            if policy.duplicate or (_waits(policy) and CLIENTS in link):
+            if policy.duplicate or (policy.waits and CLIENTS in link):
                 raise OSError(
                     "For a real server, packets can't be duplicated, and client traffic can't be delayed."
                 )
         self._faults[fault] = policies
         self._counters.setdefault(fault, f"fault{len(self._counters)}")
         self._apply()
+        if self._strikes is not None:
+            self._strikes.catch_up()
+            for link, policy in policies.items():
+                self._strikes.strikers.lay(fault, link, policy.strikes)
 
-    def lift(self, fault: str) -> dict[str, int]:
-        """Remove a fault's policies, and return how many packets of servers and of clients they hit."""
+    def lift(self, fault: str) -> dict[str, Any]:
+        """Remove a fault's policies. Return its strikes, and the packets of servers and clients it hit."""
         links = self._faults.pop(fault, None)
-        if links is None:
+        if links is None or self._firewall is None:
             return {}
         self._apply()
-        counted, counter = self._read_counters(), self._counters[fault]
-        kinds = {"client_packets" if CLIENTS in link else "server_packets" for link in links}
-        return {kind: counted[f"{counter}_{kind}"] for kind in kinds}
+        counted = self._firewall.counts()
+        hit = {kind: counted[f"{self._counters[fault]}_{kind}"] for kind in map(_packets_of, links)}
+        lifted = [] if self._strikes is None else self._strikes.strikers.lift(fault)
+        return hit | evidence_of(lifted, self._loop.clock())
 
     def counts(self) -> dict[str, int]:
         """Return how many of the server's packets were `dropped` by cuts and `lost` by chance."""
-        counted = self._read_counters() if self._prepared else {}
+        counted = {} if self._firewall is None else self._firewall.counts()
         return {name: counted.get(name, 0) for name in ("dropped", "lost")}
 
     def pump(self, now: int) -> int | None:
         """Let delayed packets through when they are due."""
-        return None if self._queue is None else self._queue.pump(now)
+        if self._queue is None:
+            return None
+        for link in self._delayed.values():
+            for packet in link.take(now):
+                self._queue.decide(packet, accept=True)
+        return min((due for link in self._delayed.values() if (due := link.due()) is not None), default=None)
 
-    def _read_counters(self) -> dict[str, int]:
-        listed = json.loads(run(["nft", "-j", "list", "counters", "table", "inet", self._name]))["nftables"]
-        return {each["counter"]["name"]: each["counter"]["packets"] for each in listed if "counter" in each}
+    def _queued(self, packet: Packet) -> None:
+        assert self._queue is not None
+        peer, now = self._peers.get(packet.peer, CLIENTS), self._loop.clock()
+        passes = self._strikes is None or self._strikes.passes(packet, peer, now)
+        link = None if packet.leaving else self._delayed.get(peer)
+        if passes and link is not None and (link.waiting or link.policy.waits):
+            link.admit(packet, now)
+        else:
+            self._queue.decide(packet, accept=passes)
 
     def _policy(self, link: tuple[str, str]) -> LinkPolicy:
         return combine(links.get(link, NO_POLICY) for links in self._faults.values())
 
     def _apply(self) -> None:
-        run(["nft", "-f", "-"], self._script())
+        assert self._firewall is not None
+        self._firewall.replace(list(self._rules(self._dropping)))
         if self._queue is not None:
-            arriving = {
-                host: self._policy((peer, self._node)) for peer, (host, _, _) in self._addresses.items()
-            }
-            exempt = f"-p tcp --dport {self._ssh_port}" if self._ssh_port else ""
-            self._queue.replace({host: each for host, each in arriving.items() if _waits(each)}, exempt)
+            for peer, link in self._delayed.items():
+                link.policy = self._policy((peer, self._node))
+            self._queue.firewall.replace(list(self._rules(self._queueing)))
 
-    def _script(self) -> str:
-        """Return one transaction that replaces our rules. Counters are named, so they go on counting."""
-        table = f"inet {self._name}"
-        counters = ["dropped", "lost"]
-        counters += [
-            f"{each}_{whose}_packets" for each in self._counters.values() for whose in ("server", "client")
-        ]
-        lines = [f"add table {table}", *(f"add counter {table} {name}" for name in counters)]
-        for chain, hook in (("arriving", "prerouting"), ("leaving", "postrouting")):
-            lines += [
-                (
-                    f"add chain {table} {chain} {{ type filter hook {hook}"
-                    f" priority {PRIORITY}; policy accept; }}"
-                ),
-                f"flush chain {table} {chain}",
-            ]
+    def _rules(self, of_link: Callable[[tuple[str, str], Rule], Iterable[Rule]]) -> Iterator[Rule]:
+        """Yield the rules of all links. `of_link` gets a link, and a rule that matches its packets."""
         if self._ssh_port:
-            lines.append(f"add rule {table} arriving tcp dport {self._ssh_port} accept")
-        for peer in (*self._addresses, CLIENTS):
-            lines += [f"add rule {table} arriving {rule}" for rule in self._rules(peer, self._node)]
-        lines += [f"add rule {table} leaving {rule}" for rule in self._rules(self._node, CLIENTS)]
-        return "\n".join(lines) + "\n"
+            yield Rule(None, int(self._ssh_port), action="accept")
+            yield Rule(None, int(self._ssh_port), action="accept", leaving=True)
+        for host, peer in self._peers.items():
+            yield from of_link((peer, self._node), Rule(host))
+            yield from of_link((self._node, peer), Rule(host, leaving=True))
+            # What is left for the rules below comes from clients.
+            yield from (Rule(host, action="accept"), Rule(host, action="accept", leaving=True))
+        if port := self._addresses[self._node][1]:
+            yield from of_link((CLIENTS, self._node), Rule(None, port))
+            yield from of_link((self._node, CLIENTS), Rule(None, port, leaving=True))
 
-    def _rules(self, source: str, destination: str) -> Iterator[str]:
-        """Yield the rules for one directed link."""
-        policy = self._policy((source, destination))
-        if not policy.impairs:
+    def _dropping(self, link: tuple[str, str], match: Rule) -> Iterator[Rule]:
+        policy = self._policy(link)
+        if not policy.impairs or (match.leaving and CLIENTS not in link):
             return
-        _, port, probe_port = self._addresses[self._node]
-        nodes = ", ".join(host for host, _, _ in self._addresses.values())
-        if source == CLIENTS:
-            match, whose = f"ip saddr != {{ {nodes} }} tcp dport {port}", "client"
-        elif destination == CLIENTS:
-            match, whose = f"ip daddr != {{ {nodes} }} tcp sport {port}", "client"
-        else:
-            match, whose = f"ip saddr {self._addresses[source][0]}", "server"
-        chance = "" if policy.cut else f"numgen random mod {MILLION} < {round(policy.loss * MILLION)}"
-        if whose == "server":
-            if policy.cut or policy.loss:
-                yield f"{match} udp dport {probe_port} {chance} drop"
-            yield f"{match} udp dport {probe_port} accept"
-        if policy.cut and not self._policy((destination, source)).cut:
-            yield from (f"{match} {empty} accept" for empty in WITHOUT_DATA)
+        drops = [match._replace(loss=1.0 if policy.cut else policy.loss)] if policy.cut or policy.loss else []
+        if CLIENTS not in link:
+            probes = match._replace(protocol="udp", port=self._addresses[self._node][2], counter="")
+            yield from (probes._replace(loss=drop.loss) for drop in drops)
+            yield probes._replace(action="accept")
+        if policy.cut and not self._policy(link[::-1]).cut:
+            yield from (match._replace(action="accept", header_words=words) for words in TCP_HEADER_WORDS)
         for fault, links in self._faults.items():
-            if (source, destination) in links:
-                yield f"{match} counter name {self._counters[fault]}_{whose}_packets"
-        if policy.cut or policy.loss:
-            yield f"{match} {chance} counter name {'dropped' if policy.cut else 'lost'} drop"
+            if link in links:
+                yield match._replace(action="count", counter=f"{self._counters[fault]}_{_packets_of(link)}")
+        yield from (drop._replace(counter="dropped" if policy.cut else "lost") for drop in drops)
+
+    def _queueing(self, link: tuple[str, str], match: Rule) -> Iterator[Rule]:
+        policy = self._policy(link)
+        # A reply is known by the request before it, so strikes need to see both directions.
+        if policy.strikes or self._policy(link[::-1]).strikes or (policy.waits and not match.leaving):
+            yield match._replace(action="queue")
 
 
-def _waits(policy: LinkPolicy) -> bool:
-    return bool(policy.hold or policy.delay or policy.jitter or policy.rate)
+def _packets_of(link: tuple[str, str]) -> str:
+    return "client_packets" if CLIENTS in link else "server_packets"

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
+from ...agent.strikes import evidence_of
 from ...errors import HarnessError
 from ..base import ActionDone
 from .trace import PROBE
@@ -65,7 +66,7 @@ class Actions:
         lifted = self._network.links.lift(action.fault)
         self._network.update()
         self._queue.tell("links", action.fault, fields=[])
-        return {"links": lifted}
+        return {"links": lifted, **evidence_of(self._network.links.strikers.lift(action.fault))}
 
     def _do_LinkCounters(self, _action: base.LinkCounters, _ticket: int) -> Mapping[str, Any]:  # noqa: N802  as above
         return {"lines": self._schedule.messages, **self._network.links.counters}

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.node import ADMINISTRATOR
 
-from ..base import ActionDone, ClientMessage, ClientUnreachable
+from ..base import ActionDone, ClientDisconnected, ClientMessage, ClientUnreachable
 from .json_copy import json_copy
 
 if TYPE_CHECKING:
@@ -91,6 +91,10 @@ class Clients:
             return
         self._queue.tell("answer", client, source, number, fields=body)
         self._hear(client, body, ClientMessage(client, source, body))
+
+    def disconnect(self, client: str, node: str) -> None:
+        """Tell a client that its connection to a node was reset."""
+        self._hear(client, None, ClientDisconnected(client, node))
 
     def _request(self, client: str, node: str, body: Any, number: int) -> None:
         """Deliver a request to a node, or refuse it if the node is down."""

@@ -108,6 +108,7 @@ class SimulatedCluster:
             else Clients(queue, network, processes)
         )
         network.to_node, network.to_client = processes.receive, clients.receive
+        network.disconnect = clients.disconnect
         self.reach = network.reach
         self.send, self.retire = clients.send, clients.retire
         self.perform = Actions(queue, network, self.schedule, processes, clients).perform

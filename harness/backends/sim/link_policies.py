@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...agent.link_policy import combine
+from ...agent.strikes import Strikers
 from ..base import CLIENTS
 
 if TYPE_CHECKING:
@@ -28,12 +29,15 @@ class Links:
         """The links that are cut."""
         self.busy: dict[Link, int] = {}
         """The time until which each rate-limited link is busy."""
+        self.strikers = Strikers()
         self._by_fault: dict[str, Mapping[Link, LinkPolicy]] = {}
         self.counters = dict.fromkeys(("dropped", "lost", "duplicated", "delayed", "held", "reordered"), 0)
 
     def lay(self, fault: str, links: Mapping[Link, LinkPolicy]) -> None:
         """Apply a fault's policies, replacing its earlier ones."""
         self._by_fault[fault] = dict(links)
+        for link, policy in links.items():
+            self.strikers.lay(fault, link, policy.strikes)
         self._combine()
 
     def lift(self, fault: str) -> int:

@@ -11,8 +11,10 @@ from itertools import permutations
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.library.connections import HEADER
 
 from ...support.random_streams import below
+from ..base import CLIENTS
 from .adversary import Message
 from .json_copy import json_copy
 from .latency import POLICY_DUPLICATE, POLICY_JITTER, POLICY_LOSS, POLICY_REORDER, SLOTS
@@ -38,6 +40,8 @@ class Network:
     to_node: Receive
     to_client: Receive
     """The callback for messages to clients. It takes source, destination, body and message number."""
+    disconnect: Callable[[str, str], None]
+    """Resets the connection of a client to a node."""
 
     def __init__(self, queue: EventQueue, schedule: Schedule, hosts: Mapping[str, Host]) -> None:
         self.links = Links()
@@ -85,6 +89,9 @@ class Network:
                 message = Message(source, destination, kind, number, body, receive)
                 arrivals = self.interceptor.intercept(message, arrivals)
         if policy is not None:
+            if policy.strikes and arrivals and not policy.cut and self._is_struck(source, destination, body):
+                queue.tell("lost", source, destination, number, fields="struck")
+                return
             lane = self._schedule.lane(source, destination, kind)
             arrivals = self._under(policy, link, lane, arrivals, body)
             if policy.hold and arrivals:
@@ -94,6 +101,19 @@ class Network:
             if not arrivals:
                 queue.tell("lost", source, destination, number, fields="policy")
         self._arrive(arrivals, receive, source, destination, body, number)
+
+    def _is_struck(self, source: str, destination: str, body: Any) -> bool:
+        """Return whether a message is struck, as on real processes (`agent/link_policy.py`).
+
+        Segments have their strikes in `tcp.py`, which would only send again what was lost here.
+        """
+        link, is_reply = (end(source, self._hosts), end(destination, self._hosts)), "in_reply_to" in body
+        if HEADER in body or not (is_reply or CLIENTS in link):
+            return False
+        striker = self.links.strikers.strike(link, self._queue.time, is_reply=is_reply)
+        if striker is not None and not striker.silent and CLIENTS in link:
+            self.disconnect(*((source, destination) if link[0] == CLIENTS else (destination, source)))
+        return striker is not None
 
     def _arrive(  # noqa: PLR0917  the arguments of `receive`
         self, times: tuple[int, ...], receive: Receive, source: str, destination: str, body: Any, number: int

@@ -13,12 +13,15 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import MILLISECOND, SECOND
 from splitbrain.systems.library.connections import HEADER
+from splitbrain.systems.library.node import BYTES
 
 from .json_copy import json_copy
+from .link_policies import end as link_end
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -45,6 +48,8 @@ class _End:
     port: int
     closed: bool = False
     """Whether its process has closed it."""
+    request_bytes: int | None = None
+    """On the end that accepted: the data that it received since it last sent any."""
     sent: int = 0
     delivered: int = 0
     missing: dict[int, Any] = field(default_factory=dict)
@@ -76,8 +81,40 @@ class Tcp:
         end.closed = kind in ("close", "reset")
         if kind == "close" and 0 in end.missing and end.missing[0][HEADER][3] == "connect":
             self._forget(end)  # it gave up connecting
-        else:
+        elif kind != "data" or not self._is_struck(end, body):
             self._enqueue(end, body)
+
+    def _is_struck(self, end: _End, body: Any) -> bool:
+        """Lose a segment and its connection if a fault strikes, as `agent/servers/tcp_strikes.py` does."""
+        queue, request_bytes = self._queue, end.request_bytes or None
+        if request_bytes:
+            end.request_bytes = 0
+        link = (link_end(end.node, self._hosts), link_end(end.peer, self._hosts))
+        striker = self._network.links.strikers.strike(
+            link, queue.time, is_reply=bool(request_bytes), port=end.port, request_bytes=request_bytes
+        )
+        if striker is None:
+            return False
+        message = queue.count()
+        queue.tell("send", end.node, end.peer, message, fields=body)
+        queue.tell("lost", end.node, end.peer, message, fields="struck")
+        self._forget(end)
+        self._reset(end.peer, end.node, end, partial(self._deliver_reset, end))
+        reset_peer = partial(self._reset, end.node, end.peer, end, self._arrive_reset)
+        if striker.silent:
+            striker.at_end.append(reset_peer)
+        else:
+            reset_peer()
+        return True
+
+    def _reset(self, source: str, destination: str, end: _End, receive: Any) -> None:
+        """Send a reset at once, though after the step that the process is in."""
+        body, message = _control(end.name, end.port, "reset"), self._queue.count()
+        self._queue.tell("send", source, destination, message, fields=body)
+        self._queue.at(self._queue.time, receive, source, destination, body, message)
+
+    def _deliver_reset(self, end: _End, _source: str, _destination: str, _body: Any, message: int) -> None:
+        self._abort(end, "reset", message)
 
     def process_ended(self, node: str, *, power_cut: bool) -> None:
         if power_cut:
@@ -121,7 +158,7 @@ class Tcp:
         end = self._ends[destination].get(name)
         is_new = end is None and kind == "connect" and number in sender.missing
         if is_new and self._is_listening(destination, port):
-            end = self._ends[destination][name] = _End(destination, source, name, port)
+            end = self._ends[destination][name] = _End(destination, source, name, port, request_bytes=0)
             self._enqueue(end, _control(name, port, "accept"))
         if end is None or (end.closed and kind == "data" and number >= end.delivered):
             if kind in ("close", "reset"):
@@ -132,6 +169,8 @@ class Tcp:
             return
         self._acknowledge(sender, number)
         if number >= end.delivered:
+            if kind == "data" and end.request_bytes is not None and number not in end.early:
+                end.request_bytes += len(body[BYTES])
             end.early.setdefault(number, (body, message))
         while end.delivered in end.early:
             end.delivered += 1

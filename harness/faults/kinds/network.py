@@ -7,14 +7,23 @@ from __future__ import annotations
 
 from abc import abstractmethod
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated, ClassVar
+from typing import TYPE_CHECKING, Annotated
 
 from msgspec import Meta
 
 from ...backends.base import ClearLinks, LinkCounters, LinkPolicy, SetLinks
 from ...support.typed_json import Seconds  # noqa: TC001  the type of a parameter, read when a plan is
 from ..base import Draw, Fault, Injection
-from ..evidence import Evidence, counter_rose, every, fast_again, links_alive, packets_hit, slower_than
+from ..evidence import (
+    Evidence,
+    counter_rose,
+    every,
+    fast_again,
+    links_alive,
+    links_silent,
+    packets_hit,
+    slower_than,
+)
 from ..targets import draw_target, resolve
 from .partition import links_of
 
@@ -22,6 +31,7 @@ if TYPE_CHECKING:
     from random import Random
 
     from ..base import Room
+    from ..evidence import Link
     from ..plan import PlannedFault
     from ..targets import ClusterView
 
@@ -32,30 +42,35 @@ PROBE_SLACK_SECONDS = 0.5
 MAX_DELAY_SECONDS = 0.5
 """The maximum packet delay in seconds. Nodes close a connection that is silent for one second."""
 
+COUNTERS = {"cut": "dropped", "loss": "lost", "duplicate": "duplicated", "reorder": "reordered"}
+"""The counter that rises when each part of a policy hits a message."""
 
-class _BadLinks(Fault):
-    """The base of link faults."""
+
+class LinkFault(Fault):
+    """A fault that applies a `policy` to links. What it needs of a backend, and its evidence, follow."""
 
     minimum_nodes = 2
 
-    def _hit(self, entry: PlannedFault, view: ClusterView, random: Random) -> tuple[str, ...]:
-        return resolve(entry, view, random, default=len(view.nodes))
+    @abstractmethod
+    def policy(self) -> LinkPolicy:
+        """Return what happens to the messages on the links."""
 
-    def _injection(
-        self,
-        entry: PlannedFault,
-        view: ClusterView,
-        random: Random,
-        policy: LinkPolicy,
-        evidence: tuple[Evidence, Evidence],
-    ) -> Injection:
-        """Apply the policy. `evidence` lacks the links, which are filled in here."""
-        nodes = self._hit(entry, view, random)
+    def capabilities(self) -> tuple[str, ...]:
+        """Return what the policy needs. A delay that would close connections needs buffering instead."""
+        policy = self.policy()
+        is_long = policy.delay + policy.jitter > MAX_DELAY_SECONDS
+        return tuple("hold" if name == "delay" and is_long else name for name in policy.capabilities)
+
+    def draw(self, random: Random, room: Room) -> Draw:
+        """Draw a target that the system can spare."""
+        return Draw(draw_target(random, room), {})
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Apply the policy. Counters or probes show its effect."""
+        policy = self.policy()
+        nodes = resolve(entry, view, random, default=len(view.nodes))
         links = sorted(links_of(nodes, view.nodes))
-        candidates = tuple(random.sample(links, len(links)))
-        took_effect, has_ended = (
-            Evidence(each.judge, candidates, each.within, each.counters) for each in evidence
-        )
+        took_effect, has_ended = _evidence(policy, tuple(random.sample(links, len(links))))
         # Read the counters before applying the policy, so that any increase is due to this fault.
         counters = (LinkCounters(),) if took_effect.counters else ()
         return Injection(
@@ -67,8 +82,21 @@ class _BadLinks(Fault):
         )
 
 
+def _evidence(policy: LinkPolicy, links: tuple[Link, ...]) -> tuple[Evidence, Evidence]:
+    """Return how to see that a policy took effect on these links, and that it has ended."""
+    alive = Evidence(links_alive, links)
+    for name, counter in COUNTERS.items():
+        if getattr(policy, name):
+            return Evidence(counter_rose(counter), links, counters=True), alive
+    if policy.hold:
+        return Evidence(every(links_silent, packets_hit), links), alive
+    within = policy.delay + policy.jitter + PROBE_SLACK_SECONDS
+    slow = Evidence(every(slower_than(policy.delay), packets_hit), links, within)
+    return slow, Evidence(fast_again(policy.delay), links, within) if policy.delay else alive
+
+
 @dataclass(frozen=True)
-class Slow(_BadLinks):
+class Slow(LinkFault):
     """Delay every line on the links by `delay` seconds and up to `jitter` more (uniform)."""
 
     name = "slow"
@@ -80,9 +108,8 @@ class Slow(_BadLinks):
     rate: Annotated[float, Meta(ge=1e-9)] | None = None
     """Bytes a second that each link carries at most."""
 
-    def capabilities(self) -> tuple[str, ...]:
-        """Return the required kind of delay: in the network, or by buffering messages."""
-        return self.asks if self.delay + self.jitter <= MAX_DELAY_SECONDS else ("hold",)
+    def policy(self) -> LinkPolicy:
+        return LinkPolicy(delay=self.delay, jitter=self.jitter, rate=self.rate)
 
     def draw(self, random: Random, room: Room) -> Draw:
         """Draw a delay from a tenth of an election to about one."""
@@ -90,19 +117,9 @@ class Slow(_BadLinks):
         delay = round(random.uniform(0.03, 0.2), 3)
         return Draw(target, {"delay": delay, "jitter": round(delay * random.uniform(0, 0.5), 3)})
 
-    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Delay the links. Probes measure the effect."""
-        within = self.delay + self.jitter + PROBE_SLACK_SECONDS
-        evidence = (
-            Evidence(every(slower_than(self.delay), packets_hit), within=within),
-            Evidence(fast_again(self.delay), within=within),
-        )
-        policy = LinkPolicy(delay=self.delay, jitter=self.jitter, rate=self.rate)
-        return self._injection(entry, view, random, policy, evidence)
-
 
 @dataclass(frozen=True)
-class Lossy(_BadLinks):
+class Lossy(LinkFault):
     """Lose each line on the links with probability `loss`."""
 
     name = "lossy"
@@ -110,41 +127,28 @@ class Lossy(_BadLinks):
     asks = ("loss",)
     loss: Probability = 0.2
 
+    def policy(self) -> LinkPolicy:
+        return LinkPolicy(loss=self.loss)
+
     def draw(self, random: Random, room: Room) -> Draw:
         """Draw a loss that leaves some lines to arrive."""
         target = draw_target(random, room)
         return Draw(target, {"loss": round(random.uniform(0.1, 0.5), 2)})
 
-    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Drop lines on the links. The counters confirm the loss."""
-        evidence = Evidence(counter_rose("lost"), counters=True), Evidence(links_alive)
-        return self._injection(entry, view, random, LinkPolicy(loss=self.loss), evidence)
-
 
 @dataclass(frozen=True)
-class _Tolerable(_BadLinks):
+class _Tolerable(LinkFault):
     """The base of faults that any system on an asynchronous network must tolerate without losing a node.
 
     Each line on the links is affected with probability `probability`.
     """
 
-    counter: ClassVar[str]
-    """The counter that rises when it happens."""
     probability: Probability = 0.3
-
-    @abstractmethod
-    def policy(self) -> LinkPolicy:
-        """Return the policy for the links."""
 
     def draw(self, random: Random, room: Room) -> Draw:
         """Draw a probability; every link is hit."""
         del room
         return Draw("all", {"probability": round(random.uniform(0.1, 0.9), 2)})
-
-    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Apply the policy to the links. The counters confirm its effect."""
-        evidence = Evidence(counter_rose(self.counter), counters=True), Evidence(links_alive)
-        return self._injection(entry, view, random, self.policy(), evidence)
 
 
 class Duplicate(_Tolerable):
@@ -153,7 +157,6 @@ class Duplicate(_Tolerable):
     name = "duplicate"
     summary = "deliver messages twice, each with a probability"
     asks = ("duplicate",)
-    counter = "duplicated"
 
     def policy(self) -> LinkPolicy:
         return LinkPolicy(duplicate=self.probability)
@@ -168,7 +171,6 @@ class Reorder(_Tolerable):
     name = "reorder"
     summary = "reorder messages, each with a probability"
     asks = ("reorder",)
-    counter = "reordered"
 
     def policy(self) -> LinkPolicy:
         return LinkPolicy(reorder=self.probability)

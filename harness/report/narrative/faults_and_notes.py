@@ -160,6 +160,8 @@ def policy_in_words(policy: Mapping[str, Any]) -> str:
         return "cuts"
     if policy.get("hold"):
         return "holds back"
+    if strikes := policy.get("strikes"):
+        return "loses replies on" if strikes["replies_only"] else "resets connections on"
     told = ", ".join(f"{name} {value:g}" for name, value in policy.items() if value)
     return f"impairs ({told})"
 

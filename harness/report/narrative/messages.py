@@ -192,6 +192,7 @@ REASONS = {
     "cut": "the link drops it",
     "loss": "random loss",
     "refused": "refused",
+    "struck": "a fault strikes it",
 }
 """Descriptions of the reasons for message loss in the trace."""
 

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.program import TOLERATED
+from splitbrain.systems.service import Service
 
 from ...backends.sim.trace import PROBE, performed
 from ...errors import UsageError
@@ -279,6 +280,9 @@ def _faults(described: type[System], bugs: Sequence[str], limits: Limits) -> Map
     """
     tolerated = TOLERATED if issubclass(described, Executable) else described.tolerates
     names = set(tolerated if limits.faults is None else limits.faults)
+    speaks_tcp = any(issubclass(role.node, Service) for role in described.roles.values())
+    if limits.faults is None and "partition" in names and speaks_tcp:
+        names.add("lost-reply")  # other nodes lose replies under `lossy`, but TCP sends those again
     for bug in named_bugs(described, bugs) if limits.faults is None else ():
         if bug.plan:
             names.update(each.fault for each in plan_of(described, bug).faults)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...errors import UsageError
 from ...faults.base import check_usable
+from ...faults.kinds.connections import strikes_for
 from ...faults.lookup import find_fault
 from ...faults.random_plan import rooms_of
 from ...maelstrom.system import ProgramSystem
@@ -77,7 +78,8 @@ def open_space(options: RunOptions) -> Space:
 def _faults(asked: Sequence[str] | None, run: Prepared) -> dict[str, Fault]:
     """Return the faults that were asked for, or else those that the system tolerates and that can work."""
     system, faults = run.resolved.system, {}
-    for name in (*(_claimed(system) if asked is None else asked), *implied_faults(system, run.spec.settings)):
+    named = (*_claimed(system), *strikes_for(system, run.spec.on)) if asked is None else asked
+    for name in (*named, *implied_faults(system, run.spec.settings)):
         found = find_fault(system, name, beside=system if asked is None else None)
         fault: Fault = found.make()
         try:

@@ -2,7 +2,12 @@
 
 import random
 
+import pytest
+
 from splitbrain.backends.base import LinkPolicy
+from splitbrain.errors import UsageError
+from splitbrain.faults import LinkFault
+from splitbrain.faults.base import check_usable
 from splitbrain.faults.kinds.partition import links_of
 from splitbrain.faults.occurrence import disturbance
 from splitbrain.faults.plan import PlannedFault
@@ -38,3 +43,28 @@ def test_each_bad_link_is_bad_in_its_own_way(faults):
     assert laid(entry("lossy", loss=0.2)) == {LinkPolicy(loss=0.2)}
     assert laid(entry("slow", delay=0.2, jitter=0.1)) == {LinkPolicy(delay=0.2, jitter=0.1)}
     assert laid(entry("slow", delay=0.2, rate=5000)) == {LinkPolicy(delay=0.2, rate=5000)}
+
+
+class Flaky(LinkFault):
+    name, summary = "flaky", "slow and lossy at once"
+
+    def policy(self):
+        return LinkPolicy(delay=0.3, loss=0.1)
+
+
+def test_a_link_fault_of_ones_own_needs_only_its_policy():
+    assert Flaky().capabilities() == ("delay", "loss")
+    injection = begin({"flaky": Flaky()}, entry("flaky", ("n1",)))
+    assert set(injection.begin[-1].links) == links_of(("n1",), NODES)
+    assert injection.took_effect.counters
+
+
+def test_a_capability_that_no_backend_has_is_refused_by_name():
+    class Mangle(Flaky):
+        def capabilities(self):
+            return ("mangle",)
+
+    with pytest.raises(
+        UsageError, match="asks for 'mangle', which no backend has; `asks` may name clocks, cut"
+    ):
+        check_usable("mangle", Mangle(), "sim", RaftSystem)

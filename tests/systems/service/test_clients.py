@@ -5,6 +5,7 @@ import socket
 
 import pytest
 
+from splitbrain.agent.strikes import Strikes
 from splitbrain.backends.base import CLIENTS, ClearLinks, Kill, LinkPolicy, Pause, PowerCut, Resume, SetLinks
 from splitbrain.errors import UsageError
 from splitbrain.systems.errors import CRASH, TEMPORARILY_UNAVAILABLE
@@ -100,3 +101,14 @@ def test_a_client_can_use_datagrams(scripts):
 def test_an_answer_that_is_not_json_is_a_sentence(scripts):
     with pytest.raises(UsageError, match=r"after a call of `request`: .*bytes"):
         scripts("", request=lambda _node, _operation: {"value": b"raw"}).at(1, READ).run()
+
+
+@pytest.mark.parametrize(("silent", "error"), [(False, "ConnectionResetError"), (True, "TimeoutError")])
+def test_a_lost_reply_is_not_sent_again_although_the_server_heard_the_request(scripts, silent, error):
+    server = SLOW_SERVER.replace("connection.recv(9)", "print(connection.recv(9).decode(), flush=True)")
+    lost = LinkPolicy(strikes=Strikes(silent=silent, limit=1, request_bytes=4))
+    run = scripts(server, request=blocking).at(0.5, SetLinks("f", {("n1", CLIENTS): lost}))
+    run = run.at(1, READ).at(5, READ).at(8, ClearLinks("f")).run(9)
+    assert run.printed["n1"] == ["read", "read"]
+    assert error in outcomes(run)[0]
+    assert outcomes(run)[1:] == [CLIENT_ADDRESS]

@@ -1,0 +1,132 @@
+"""Faults of single connections: a reply is lost although its request took effect, or a connection is reset.
+
+A partition seldom falls between a request and its reply. These faults strike there many times in one
+occurrence (`agent/strikes.py`), and so test what a program does when it can't know if it was heard.
+"""
+
+from __future__ import annotations
+
+import shutil
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Annotated, Any
+
+from msgspec import Meta
+
+from ...agent.commands import WHERE
+from ...agent.strikes import Strikes
+from ...backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
+from ...backends.capabilities import NETNS, SSH
+from ...errors import UsageError
+from ..base import IMPLIED_BY_PARTITION, Draw, Fault, Injection
+from ..evidence import Evidence, messages_struck
+from ..targets import resolve
+from .partition import links_of
+
+if TYPE_CHECKING:
+    from random import Random
+
+    from splitbrain.systems.system import System
+
+    from ..base import Room
+    from ..plan import PlannedFault
+    from ..targets import Cluster, ClusterView
+
+Positive = Annotated[int, Meta(gt=0)]
+
+CLIENTS_SLOWER = 5
+"""Our clients are struck this much less often, since each operation of unknown outcome weakens the check."""
+
+SILENT_SHARE = 0.25
+"""Most generated strikes reset: a silent one keeps its connection waiting, and so leaves time for fewer."""
+
+
+@dataclass(frozen=True)
+class _Striking(Fault):
+    """Strikes the links of the target, to nodes and to clients, or else the directed `links`.
+
+    On each link, strikes are about `every` seconds apart, and there are at most `strikes`.
+    """
+
+    asks = ("strike",)
+    every: Annotated[float, Meta(ge=0.001)] = 0.1
+    strikes: Positive | None = None
+    links: tuple[tuple[str, str], ...] | None = None
+
+    def rule(self) -> dict[str, Any]:
+        """Return the fields of `Strikes` that say what is struck, and how."""
+        raise NotImplementedError
+
+    def draw(self, random: Random, room: Room) -> Draw:
+        """Aim at every link: nobody knows in advance which ones carry requests."""
+        del random, room
+        return Draw("all", {})
+
+    def check(self, entry: PlannedFault, cluster: Cluster) -> None:
+        if self.links is not None and (entry.target is not None or not self.links):
+            raise UsageError(f"{entry.id}: give either a `target`, or at least one link in `links`.")
+        for link in self.links or ():
+            if link[0] == link[1] or not {*cluster.nodes, CLIENTS}.issuperset(link):
+                ends = ", ".join((*cluster.nodes, CLIENTS))
+                raise UsageError(f"{entry.id}: {list(link)} is no link; its ends must be two of {ends}.")
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Lay the strikes on the links. They are counted when they are lifted."""
+        if self.links is None:
+            nodes = resolve(entry, view, random, default=len(view.nodes))
+            links = sorted(links_of(nodes, (*view.nodes, CLIENTS)))
+        else:
+            links = list(self.links)
+            nodes = tuple(node for node in view.nodes if any(node in link for link in links))
+        seed = random.getrandbits(32)
+
+        def policy(link: tuple[str, str]) -> LinkPolicy:
+            every = self.every * (CLIENTS_SLOWER if CLIENTS in link and self.links is None else 1)
+            return LinkPolicy(strikes=Strikes(every=every, limit=self.strikes, seed=seed, **self.rule()))
+
+        return Injection(
+            nodes=nodes,
+            begin=(SetLinks(entry.id, {link: policy(link) for link in links}),),
+            end=(ClearLinks(entry.id),),
+            took_effect=Evidence(messages_struck),
+        )
+
+
+@dataclass(frozen=True)
+class LostReply(_Striking):
+    """A request reaches its server, and the reply is lost. A link goes from the server to whoever asked.
+
+    The connection is reset, or with `silent` says nothing until the fault ends. `request_bytes` picks the
+    replies to requests of that size, such as commits.
+    """
+
+    name = "lost-reply"
+    summary = "lose replies after their requests took effect; the connection is reset, or stays silent"
+    silent: bool = False
+    request_bytes: Positive | None = None
+
+    def rule(self) -> dict[str, Any]:
+        return {"silent": self.silent, "request_bytes": self.request_bytes}
+
+    def draw(self, random: Random, room: Room) -> Draw:
+        """Aim at every link. The first occurrence resets, and some later ones are silent."""
+        return Draw("all", {"silent": True} if room.turn and random.random() < SILENT_SHARE else {})
+
+
+class ConnectionReset(_Striking):
+    """Connections are reset at both ends while they are in use. The message under way is lost."""
+
+    name = "connection-reset"
+    summary = "reset connections in the middle of requests and replies"
+
+    def rule(self) -> dict[str, Any]:
+        return {"replies_only": False}
+
+
+def strikes_for(system: type[System], backend: str) -> tuple[str, ...]:
+    """Return those of these faults that a search uses unasked.
+
+    They need more of a host than a partition does, and their absence must not keep a search from running. So
+    over ssh, where the hosts are not known yet, they have to be named.
+    """
+    is_missing = backend == SSH or (backend == NETNS and not shutil.which("iptables-restore", path=WHERE))
+    return () if is_missing or "partition" not in system.tolerates else IMPLIED_BY_PARTITION

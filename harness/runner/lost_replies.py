@@ -1,0 +1,132 @@
+"""The strikes of `lost-reply` and `connection-reset` in a run: which one mattered, and how to repeat it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from math import inf
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from msgspec.structs import replace
+
+from splitbrain.systems.contract import SECOND
+
+from ..backends.base import CLIENTS
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.checkers.result import Violation
+    from splitbrain.histories import History
+
+    from ..faults.occurrence import FaultRecord
+    from ..faults.plan import Plan, PlannedFault
+
+MOST_WITNESSES = 20
+MOST_AIMS = 8
+"""How many kinds of strike a shrinker tries alone."""
+
+AIMED_STRIKES, AIMED_SECONDS = (1, 3), 2.0
+"""How often a fault that is aimed at one kind of strike may strike, and how long it waits for them."""
+
+
+class Strike(NamedTuple):
+    """One lost message. `fault` is the id of its occurrence, and `time` is in nanoseconds of the run."""
+
+    fault: str
+    time: int
+    link: Sequence[str]
+    is_reply: bool
+    port: int | None = None
+    request_bytes: int | None = None
+
+    @property
+    def kind(self) -> object:
+        """What tells it from other strikes. Replicas get the same requests, so the link counts last."""
+        return self.port, self.request_bytes or tuple(self.link)
+
+    def describe(self) -> str:
+        source, destination = ("a client" if end == CLIENTS else end for end in self.link)
+        what = f"{'a reply' if self.is_reply else 'a message'} from {source} to {destination}"
+        port = f" on port {self.port}" if self.port else ""
+        request = f", after a request of {self.request_bytes:,} bytes" if self.request_bytes else ""
+        return f"{what}{port}{request}, at {self.time / SECOND:.3f} s ({self.fault})"
+
+
+def strikes_of(records: Sequence[FaultRecord]) -> list[Strike]:
+    """Return the strikes that the evidence of these faults lists."""
+    return [
+        Strike(record.id, **strike)
+        for record in records
+        for seen in record.evidence
+        for strike in seen["outcome"].get("struck", ())
+    ]
+
+
+def suspect_strikes(
+    records: Sequence[FaultRecord], witnesses: Sequence[Mapping[str, Any]], history: History
+) -> list[Strike]:
+    """Return the strikes before the first of some violations, given their evidence; the likeliest first.
+
+    A lost reply does its harm through the operation that waited for it, so a strike is suspect if an
+    operation of the witness was open. If there are several violations, the kind of strike that most of their
+    witnesses have in common goes first. Then the latest does, since a witness ends soon after the harm.
+    """
+    strikes = strikes_of(records)
+    if not strikes or not witnesses:
+        return []
+    spans = [_spans(witness, history) for witness in witnesses[:MOST_WITNESSES]]
+    suspects = [
+        [strike for strike in strikes if any(start <= strike.time <= end for start, end in own)]
+        for own in spans
+    ]
+    shared = Counter(kind for own in suspects for kind in {strike.kind for strike in own})
+    seen = witnesses[0].get("time") or max((end for _, end in spans[0]), default=inf)
+    before = suspects[0] or [strike for strike in strikes if strike.time <= seen]
+    return sorted(before, key=lambda strike: (-shared[strike.kind], -strike.time))
+
+
+def _spans(witness: Mapping[str, Any], history: History) -> list[tuple[int, int]]:
+    """Return when each operation of a witness was open."""
+    shown = (*witness.get("operations", ()), *witness.get("cited_operations", ()))
+    positions = {operation.get("position") for operation in shown}
+    return [
+        (operation.time, operation.end_time or operation.time)
+        for operation in history
+        if operation.invoke in positions and operation.time is not None
+    ]
+
+
+def remarks_on_lost_replies(
+    records: Sequence[FaultRecord], violations: Sequence[Violation], history: History
+) -> list[str]:
+    """Return a sentence that counts the strikes, and names those that may have caused the first violation."""
+    count = sum(seen["outcome"].get("strikes", 0) for record in records for seen in record.evidence)
+    if not count:
+        return []
+    counted = f"Connections were struck {'once' if count == 1 else f'{count:,} times'}."
+    suspects = suspect_strikes(records, [violation.evidence for violation in violations], history)
+    if len(suspects) <= 1:
+        return [
+            counted
+            + "".join(f" The strike at the violation lost {strike.describe()}." for strike in suspects)
+        ]
+    likeliest = f"Of the {len(suspects):,} strikes near the violation, the likeliest cause lost"
+    return [f"{counted} {likeliest} {suspects[0].describe()}. `splitbrain shrink` tries each kind alone."]
+
+
+def aimed_strikes(plan: Plan, suspects: Sequence[Strike]) -> list[PlannedFault]:
+    """Return faults that each repeat one kind of suspect: a reply on one link to a request of one size."""
+    entries = {entry.id: entry for entry in plan.faults if entry.at is not None}
+    kinds: dict[object, Strike] = {}
+    for strike in suspects:
+        if strike.fault in entries:
+            kinds.setdefault(strike.kind, strike)
+    aimed = []
+    for count in AIMED_STRIKES:
+        for strike in list(kinds.values())[:MOST_AIMS]:
+            entry = entries[strike.fault]
+            parameters = {**entry.parameters, "links": [list(strike.link)], "strikes": count}
+            if strike.request_bytes and entry.fault == "lost-reply":
+                parameters["request_bytes"] = strike.request_bytes
+            aimed.append(replace(entry, target=None, lasts=AIMED_SECONDS, parameters=parameters))
+    return aimed
