@@ -46,7 +46,7 @@ def test_every_case_and_every_mutant_can_be_run(system):
 def test_sixty_cases_try_each_choice(etcd):
     made = cases(etcd, 60)
     faults = [fault for case in made for fault in case.plan(etcd).faults]
-    assert {each.fault for each in faults} == {*etcd.system.tolerated()}
+    assert {each.fault for each in faults} == {*etcd.system.tolerated(), "lost-reply", "connection-reset"}
     assert {each.workload for each in made} == {*etcd.system.workloads}
     assert {(each.nodes, bool(each.settings)) for each in made} >= {(None, False), (None, True), ("5", True)}
     assert min(each.lasts for each in faults) < 0.5

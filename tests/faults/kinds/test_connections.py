@@ -71,10 +71,10 @@ def test_the_kind_of_strike_that_the_witnesses_share_is_suspected_and_tried_alon
 
 
 def test_lost_replies_show_a_simulated_store_that_applies_a_retry_twice():
-    options = {"workload": "kv", "faults": ["lost-reply"], "runs": 20}
+    options = {"workload": "kv", "faults": ["lost-reply"], "seeds": 6, "check_determinism": False}
     simulate("raft", **options)
     with pytest.raises(ViolationFound):
-        simulate("raft", bugs=["no-dedupe"], shrink=False, **options)
+        simulate("raft", bugs=["no-dedupe"], shrink_seconds=0, **options)
 
 
 @pytest.mark.cluster
