@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import signal
 from collections import defaultdict, deque
-from typing import TYPE_CHECKING, Any
+from functools import partial
+from typing import TYPE_CHECKING, Any, cast
 
 from .clock_readings import ClockReadings
 from .disk.crash_points import is_disk_effect
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from .node_process import Incarnation, NodeProcess
+    from .servers.process import ServerProcess
     from .supervisor import Supervisor
 
 
@@ -58,6 +60,7 @@ class Actions:
     def _end(self, ticket: int, node: NodeProcess, how: str, cut: dict[str, Any] | None) -> None:
         incarnation = node.incarnation
         if incarnation is None:
+            node.is_due = False  # the fault holds it down, whatever its restart policy says
             outcome: dict[str, Any] = {"pid": node.last_pid}
             if cut is not None:
                 outcome |= {"unsynced": 0, "kept": 0, "torn": False}
@@ -138,6 +141,16 @@ class Actions:
                 node.signal(signal.SIGSTOP if stopped else signal.SIGCONT)
                 return
             waiting.popleft()
+
+    def _ChangeBuild(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
+        self._server(command).change_build(partial(self._done, ticket), upgraded=command["upgraded"])
+
+    def _RunCommand(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
+        self._server(command).run_fault(command, partial(self._done, ticket))
+
+    def _server(self, command: dict[str, Any]) -> ServerProcess:
+        """Return the node of an action that the controller sends to servers only."""
+        return cast("ServerProcess", self._node(command))
 
     # Triggers
 

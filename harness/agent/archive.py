@@ -2,7 +2,7 @@
 
     python3 -I -S agent.pyz          the supervisor, with its orders on standard input
     python3 -I -S agent.pyz node     one node, with its configuration there
-    python3 -I -S agent.pyz programs      the supervisor of programs that speak on standard input and output
+    python3 -I -S agent.pyz launch   one incarnation of a server, or one command beside it
     python3 -I -S agent.pyz serve DIR     the agent of a remote host
     python3 -I -S agent.pyz clean DIR     removes the leftovers of earlier runs
     python3 -I -S agent.pyz examine DIR   reports the host's properties and supported faults
@@ -51,12 +51,8 @@ if sys.argv[1:] == ["node"]:
     from splitbrain.systems.runtime.main import main
 elif sys.argv[1:2] == ["disk"]:
     from splitbrain.agent.disk.faulty_disk import main
-elif sys.argv[1:2] == ["programs"]:
-    from splitbrain.agent.programs.supervisor import main
 elif sys.argv[1:2] == ["serve"]:
     from splitbrain.agent.host import main
-elif sys.argv[1:2] == ["servers"]:
-    from splitbrain.agent.servers.agent import main
 elif sys.argv[1:2] == ["launch"]:
     from splitbrain.agent.servers.launcher import main
 elif sys.argv[1:2] == ["clean"]:

@@ -6,8 +6,8 @@
 
 The controller may vanish without an EOF, so the run has a lease, which each request for the time renews. When
 it expires, the guard kills all processes, undoes every fault and removes every file of the run
-(`leftovers.py`). The same happens when the run ends in any other way. After a `close`, the nodes' notes and
-logs are sent first:
+(`leftovers.py`). The same happens when the run ends in any other way. After a `close` or a failed
+start, the nodes' notes and logs are sent first:
 
     {"file": {name, data}} ...    in pieces, zlib in base64       {"closed": {}}    nothing is left
 """
@@ -26,14 +26,11 @@ from typing import TYPE_CHECKING, Any
 
 from .guard import Guard
 from .leftovers import CLOSED, clean, end
-from .links import ProxiedLinks
-from .real_links import EVERYWHERE, RealLinks
+from .real_links import EVERYWHERE
 from .supervisor import Supervisor, raise_open_file_limit
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
-
-    from .links import Links
 
 LEASE_SECONDS = 10.0
 """Seconds that a run continues without a renewal from its controller."""
@@ -93,11 +90,6 @@ class HostAgent(Supervisor):
                     numbers.append(number)
         self.pipe.write({"reserved": reserved})
 
-    def _link(self, what: Mapping[str, Any]) -> Links:
-        addresses = {node: tuple(address) for node, address in what["addresses"].items()}
-        proxied = partial(ProxiedLinks, self.loop.selector, self.loop.clock, what["nodes"], what["seed"])
-        return RealLinks(addresses, what["nodes"], self._directory, proxied)
-
     def _open(self, what: Mapping[str, Any]) -> None:
         archive = str(self._directory / "agent.pyz")
         command = [sys.executable, "-I", "-S", archive]
@@ -107,15 +99,16 @@ class HostAgent(Supervisor):
     def run(self) -> None:
         """Serve until the run is closed or the controller is gone."""
         super().run()
-        if self._in_order:
+        if self._in_order or self._refused:
             (self._directory / CLOSED).touch()
-            for name in self.nodes:
-                for kept in COLLECTED_FILES:
-                    with suppress(FileNotFoundError):
-                        self._send(f"{name}/{kept}")
+            for node in self.nodes.values():
+                logs = {name: node.directory / name for name in COLLECTED_FILES}
+                for name, path in (logs | node.left_behind()).items():
+                    with suppress(FileNotFoundError, PermissionError):
+                        self._send(f"{node.name}/{name}", path)
 
-    def _send(self, name: str) -> None:
-        with (self._directory / "nodes" / name).open("rb") as file:
+    def _send(self, name: str, path: Path) -> None:
+        with path.open("rb") as file:
             while piece := file.read(CHUNK_BYTES):
                 data = base64.b64encode(zlib.compress(piece, 1)).decode()
                 self.pipe.write({"file": {"name": name, "data": data}})
@@ -131,13 +124,13 @@ def identity(folder: Path) -> tuple[str, str]:
     return socket.gethostname(), str(folder)
 
 
-def main(kind: type[HostAgent] = HostAgent) -> None:
+def main() -> None:
     """Run the agent over standard input and output, in the folder that its argument names."""
     directory = Path(sys.argv[2])
     guard = Guard(LEASE_SECONDS, partial(end, directory))
     raise_open_file_limit()
     clean(directory)  # a partition that an earlier run left would be taken for one of this run
-    agent = kind(guard, directory)
+    agent = HostAgent(guard, directory)
     try:
         agent.run()
     finally:

@@ -14,6 +14,7 @@ import json
 import os
 import shutil
 import signal
+import subprocess
 import sys
 import time
 from contextlib import suppress
@@ -28,13 +29,16 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 SERVE = ("serve", "servers")
-"""The modes of an agent that serves a run. The others, `clean` and `examine`, end at once."""
+"""The modes of an agent that serves a run, the second in earlier releases. All others end at once."""
 
 CLOSED = "closed"
 """A file in the folder of a run that its controller has ended."""
 
 OUTSIDE = "outside"
 """A link in the folder of a run, to the folder of its server."""
+
+UNDO = "undo-fault-"
+"""Begins the name of a file with the launcher's order that ends a fault of the user's, while that lasts."""
 
 KILL_TIMEOUT_SECONDS = 5.0
 """Seconds that killed processes may take to be gone."""
@@ -75,10 +79,22 @@ def undo(run: Path) -> None:
             with suppress(OSError):
                 os.kill(pid, signal.SIGKILL)
         time.sleep(0.01)
+    for order in run.glob(f"{UNDO}*"):
+        _end_fault(run, order)
     undo_all(run)
     with suppress(OSError):
         shutil.rmtree((run / OUTSIDE).readlink(), ignore_errors=True)
     shutil.rmtree(run, ignore_errors=True)
+
+
+def _end_fault(run: Path, order: Path) -> None:
+    command = [sys.executable, "-I", "-S", str(run / "agent.pyz"), "launch"]
+    pipe = subprocess.PIPE
+    with suppress(OSError), subprocess.Popen(command, stdin=pipe, stdout=pipe, bufsize=0) as launcher:  # noqa: S603  our own archive
+        assert launcher.stdin is not None
+        assert launcher.stdout is not None
+        launcher.stdin.write(order.read_bytes() + b"\n")
+        launcher.stdout.readline()  # its one message says that the command has ended
 
 
 def clean(run: Path) -> dict[str, list[str]]:

@@ -12,20 +12,25 @@ import random
 import signal
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.runtime.log import DISK
 
 from .exits import excerpt
 from .json_pipe import JsonPipe
+from .links import ProxiedLinks
+from .real_links import RealLinks
 
 if TYPE_CHECKING:
     import selectors
-    from collections.abc import Callable, Mapping, Sequence
-    from pathlib import Path
+    from collections.abc import Callable, Mapping
 
     from .devices import NodeDevices
+    from .launch import Launch, Site
+    from .links import Links
 
-START_SECONDS = 30.0
-"""The timeout for a node to become ready."""
 LOG_BYTES = 1 << 20
 """How much of a log's end is searched for the cause of an exit. A dump of all stacks may follow that."""
 LOG_LINE_CHARACTERS = 800
@@ -86,29 +91,31 @@ class Incarnation:
 
 
 class NodeProcess:
-    """A node that can be started, signalled and restarted. It has at most one incarnation at a time."""
+    """A node that can be started, signalled and restarted. It has at most one incarnation at a time.
 
-    def __init__(
-        self,
-        name: str,
-        directory: Path,
-        command: Sequence[str],
-        config: Mapping[str, Any],
-        *,
-        seed: int,
-        devices: NodeDevices,
-    ) -> None:
-        self.name = name
-        self.directory = directory
+    This class runs a node that speaks our control protocol, to which it sends `config`.
+    """
+
+    mode = "node"
+    """What the agent's archive is started as."""
+    writes_own_files = False
+    """Whether it uses its disk without our runtime, so that only its exit tells of a failed call."""
+
+    def __init__(self, site: Site, launch: Launch, devices: NodeDevices, config: Mapping[str, Any]) -> None:
+        self.launch = launch
+        self.name = launch["name"]
+        self.directory = Path(site.directory, self.name)
         self.incarnation: Incarnation | None = None
         self.last_pid: int | None = None
         self.devices = devices
-        self.start_seconds = START_SECONDS
+        self.first_started = 0
+        self.is_due = False
+        """Whether its restart policy is about to start it."""
         self.armed: dict[str, dict[str, Any]] = {}
         """Triggers by name; they stay armed over restarts until they fire or are disarmed."""
-        self._command = tuple(command)
-        self._config = dict(config)
-        self._seed = seed
+        self._site = site
+        self._command = (*site.command, self.mode)
+        self._config = {**site.config, **config, "name": self.name, "directory": str(self.directory)}
         self._incarnations = 0
 
     @property
@@ -155,7 +162,9 @@ class NodeProcess:
         pipe = JsonPipe(selector, report_read, control_write, on_message, lambda: None)
         self.incarnation = Incarnation(pid, pipe, log_start)
         self.last_pid = pid
-        incarnation_seed = random.Random(f"{self._seed}:{self.name}:{self._incarnations}").getrandbits(53)
+        incarnation_seed = random.Random(f"{self._site.seed}:{self.name}:{self._incarnations}").getrandbits(
+            53
+        )
         self._incarnations += 1
         pipe.write({"config": {**self._config, "seed": incarnation_seed}})
         for trigger in self.armed.values():
@@ -174,9 +183,25 @@ class NodeProcess:
         """Return further observations of the last signal, for the outcome of an action."""
         return {}
 
-    def overdue(self) -> str:
-        """Return the error message for a start timeout."""
-        return f"{self.name} was not ready within {self.start_seconds:.0f} s of its start."
+    def overdue(self, incarnation: Incarnation) -> None:
+        """Record why an incarnation is about to be killed: it did not come up in time."""
+        incarnation.failure = f"{self.name} was not ready within {self.launch['startup']:.0f} s of its start."
+
+    def came_up(self) -> None:
+        """Take note that it is up. Raises LaunchError if that shows that it can't be tested."""
+
+    def failed_start(self, status: str, log: str, error: str) -> dict[str, Any]:  # noqa: ARG002  for subclasses
+        """Return the message that tells the controller of an exit before the run."""
+        sentence = with_log(f"{self.name} did not come up: {status}.", log)
+        return {"refused": {"sentence": sentence, "blame": "harness"}}
+
+    def breach(self, status: str, error: str) -> str:  # noqa: ARG002  for subclasses
+        """Return why an exit shows that the run tests nothing, and so is no crash; usually ""."""
+        return ""
+
+    def left_behind(self) -> dict[str, Path]:
+        """Return the files to keep beside its log, by their path in its folder of the run."""
+        return {}
 
     def tell(self, message: dict[str, Any]) -> bool:
         """Send a control message; return whether there is a process to receive it."""
@@ -207,6 +232,23 @@ class NodeProcess:
         if incarnation.failure and incarnation.failure not in text:
             lines.append(incarnation.failure)
         return "\n".join(lines)
+
+
+def deploy(site: Site) -> tuple[Links, dict[str, NodeProcess]]:
+    """Return the links and the nodes of a site. Raises OSError if this host can't have the run's faults."""
+    here = list(site.launches)
+    proxied = partial(ProxiedLinks, site.loop.selector, site.loop.clock, here, site.seed)
+    links = proxied() if site.addresses is None else RealLinks(site.addresses, here, site.folder, proxied)
+    devices = site.equip({name: Path(site.directory, name, DISK) for name in here}, links)
+    return links, {
+        name: NodeProcess(site, launch, devices[name], links.config(name))
+        for name, launch in site.launches.items()
+    }
+
+
+def with_log(sentence: str, log: str) -> str:
+    """Append the end of a log to a message."""
+    return f"{sentence} The end of its log:\n{log}" if log else f"{sentence} Its log is empty."
 
 
 def killed(status: int) -> bool:

@@ -2,8 +2,10 @@
 
 It reads commands as JSON lines from its standard input and writes events to its standard output:
 
-    {"open": {...}}                     -> {"opened": true} or {"refused": {node, sentence, log}}
-                                           {"refused": {sentence}}: this host can't have the faults
+    {"open": {fields of `Site`}}        -> {"opened": true} once every node is up, or
+                                           {"refused": {sentence, blame}}; "harness" is to blame, the "user",
+                                           or the "faults" that this host can't have
+    {"start": node}                     starts a node whose launch waits for other roles
     {"do": {ticket, action, fields...}} -> {"done": {ticket, outcome, error}}
     {"probe": {id, source, dest}}       -> {"probed": {node, id, src}} from the agent where it arrives
     {"close": true}                     nodes are asked to stop, then killed
@@ -11,7 +13,10 @@ It reads commands as JSON lines from its standard input and writes events to its
 
 and without being asked: {"up": {node, pid, client}}, {"down": {node}}, {"noted": {node, kind, fields}},
 {"exited": {node, status, log, error}}, {"gave_up": {node, status, disk, reason}},
-{"triggered": {node, trigger, effect}}, {"points": {node, seen}}.
+{"restarted": {node, status, reason}}, {"triggered": {node, trigger, effect}}, {"points": {node, seen}},
+{"program": {node, path, image, version}}, {"aborted": {sentence, log}}.
+
+What differs between the protocols of nodes is in their subclass of `NodeProcess`.
 
 It is a session leader, so that a terminal's Ctrl-C reaches the controller alone, which then decides.
 One thread; whatever must wait for a child or a message leaves a continuation and returns.
@@ -26,27 +31,30 @@ import sys
 import time
 from contextlib import suppress
 from functools import partial
+from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.systems.runtime.log import DISK
+from splitbrain.systems.contract import SECOND
 
 from . import exits
 from .actions import Actions
-from .devices import HostDevices
 from .event_loop import CHILD_POLL_INTERVAL_NS, Loop, changed_children
 from .guard import Guard
 from .json_pipe import JsonPipe
-from .links import ProxiedLinks
-from .node_process import NodeProcess, describe_status, killed
+from .launch import LaunchError, Site
+from .node_process import describe_status, killed
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from .devices import NodeDevices
     from .links import Links
-    from .node_process import Incarnation
+    from .node_process import Incarnation, NodeProcess
 
+PROTOCOLS = {"steps": ".node_process", "maelstrom": ".programs.process", "own": ".servers.process"}
+"""The module whose `deploy` makes the links and the nodes of a site. Only one is imported, to start fast."""
+RESTART_SECONDS = 0.5
+"""The pause before a restart policy starts a node again, so that a crash loop leaves the others some CPU."""
 OPEN_FILE_LIMIT = 10_240
 """The open file limit to request. It is the most that macOS grants any user."""
 GRACE_SECONDS = 0.5
@@ -65,8 +73,8 @@ class Supervisor:
         self._actions = Actions(self)
         self._opened = False
         self._closing = False
-        self._archive: Path | None = None
-        self._devices: HostDevices | None = None
+        self._refused = False
+        self._site: Site | None = None
 
     def run(self) -> None:
         """Serve until the cluster is closed or the controller is gone; nothing of it is left then."""
@@ -88,10 +96,11 @@ class Supervisor:
                 self._reap()
         finally:
             self._kill_all()
-            if self._devices is not None:
-                self._devices.remove()
-            if self._archive is not None:
-                self._archive.unlink(missing_ok=True)
+            if self._site is not None:
+                if self._site.devices is not None:
+                    self._site.devices.remove()
+                if not self._site.addresses:  # on a host the guard still needs it, and then deletes it
+                    Path(self._site.archive).unlink(missing_ok=True)
 
     def _command(self, message: dict[str, Any]) -> None:
         if "do" in message:
@@ -100,47 +109,37 @@ class Supervisor:
             self._probe(**message["probe"])
         elif "open" in message:
             self._open(message["open"])
+        elif "start" in message and not self._closing:
+            self.start(self.nodes[message["start"]])
         elif "close" in message:
             self._close()
 
     # Opening
 
     def _open(self, what: Mapping[str, Any]) -> None:
-        self._archive = Path(what["archive"])
-        self.links = self._link(what)
+        site = self._site = Site(self.loop, self.pipe.write, **what)
+        (protocol,) = {launch["protocol"] for launch in site.launches.values()}
         try:
-            self.links.prepare(what["needs"])
-            self.nodes = self._make_nodes(what)
+            self.links, self.nodes = import_module(PROTOCOLS[protocol], __package__).deploy(site)
         except OSError as error:
-            self.pipe.write({"refused": {"sentence": str(error)}})
-            self._abandoned()
+            blame = "user" if isinstance(error, LaunchError) else "faults"
+            self._refuse({"refused": {"sentence": str(error), "blame": blame}})
             return
         for node in self.nodes.values():
             if node.devices.disk is not None:
                 node.devices.disk.listen(self.loop.selector, partial(self._actions.forward_disk_event, node))
-            if not self._closing:
+            if not self._closing and not node.launch.get("after"):
                 self.start(node)
 
-    def _make_nodes(self, what: Mapping[str, Any]) -> dict[str, NodeProcess]:
-        """Return the nodes, with their disks and clocks. Raises OSError if this host can't have those."""
-        parent = Path(what["directory"])
-        self._devices = HostDevices(
-            what["needs"], Path(what["archive"]).parent, what["command"], sudo=self.links.need_root()
-        )
-        folders = {name: parent / name / DISK for name in what["nodes"]}
-        devices = self._devices.prepare_devices(folders, what["seed"])
-        return {name: self._node(name, parent / name, what, devices[name]) for name in what["nodes"]}
-
-    def _node(self, name: str, directory: Path, what: Mapping[str, Any], devices: NodeDevices) -> NodeProcess:
-        config = {**what["config"], **self.links.config(name), "name": name, "directory": str(directory)}
-        command = [*what["command"], "node"]
-        return NodeProcess(name, directory, command, config, seed=what["seed"], devices=devices)
-
-    def _link(self, what: Mapping[str, Any]) -> Links:
-        return ProxiedLinks(self.loop.selector, self.loop.clock, what["nodes"], what["seed"])
+    def _refuse(self, message: dict[str, Any]) -> None:
+        self._refused = True
+        self.pipe.write(message)
+        self._abandoned()
 
     def start(self, node: NodeProcess) -> None:
         """Start a node. `up` follows, or else `exited` and the failure of the tickets that wait for it."""
+        node.is_due = False
+        node.first_started = node.first_started or self.loop.clock()
         try:
             incarnation = node.start(self.loop.selector, lambda message: self._said(node, message))
         except OSError as error:
@@ -148,7 +147,7 @@ class Supervisor:
             self._lost(node, why, "", f"{node.name} ended: {why}.")
             return
         self._guard.changed(incarnation.pid)
-        self.loop.after(node.start_seconds, lambda: self._overdue(node, incarnation))
+        self.loop.after(node.launch["startup"], lambda: self._overdue(node, incarnation))
 
     def _overdue(self, node: NodeProcess, incarnation: Incarnation) -> None:
         if (
@@ -158,9 +157,9 @@ class Supervisor:
         ):
             return
         if incarnation.stopped:  # paused while it started: its time does not run
-            self.loop.after(node.start_seconds, lambda: self._overdue(node, incarnation))
+            self.loop.after(node.launch["startup"], lambda: self._overdue(node, incarnation))
             return
-        incarnation.failure = node.overdue()
+        node.overdue(incarnation)
         node.signal(signal.SIGKILL)
 
     def _probe(self, id: int, source: str, dest: str) -> None:  # noqa: A002  as the node's own message has it
@@ -189,6 +188,11 @@ class Supervisor:
             incarnation.raised = str(message["raised"])
 
     def _ready(self, node: NodeProcess, incarnation: Incarnation, ports: dict[str, Any]) -> None:
+        try:
+            node.came_up()
+        except LaunchError as error:
+            self._refuse({"refused": {"sentence": str(error), "blame": "user"}})
+            return
         incarnation.ready = ports
         self.links.locate(node.name, ports["peer"])
         self.pipe.write({"up": {"node": node.name, "pid": incarnation.pid, "client": ports["client"]}})
@@ -217,8 +221,10 @@ class Supervisor:
         node.reaped()
         self.links.locate(node.name, None)
         self.pipe.write({"down": {"node": node.name}})
-        if self._closing or (
-            incarnation.failure and self._excused(node, describe_status(status), incarnation.failure)
+        if (
+            self._closing
+            or self._restarts(node, incarnation, status)
+            or (incarnation.failure and self._excused(node, describe_status(status), incarnation.failure))
         ):
             self._actions.died(node, incarnation)
         elif incarnation.ending is None:
@@ -240,15 +246,30 @@ class Supervisor:
                 )
             self._actions.died(node, incarnation)
 
+    def _restarts(self, node: NodeProcess, incarnation: Incarnation, status: int) -> bool:
+        """Apply a node's restart policy, and tell whether that covers this exit."""
+        policy = node.launch.get("restart", "no")
+        is_covered = policy == "always" or (policy == "on-failure" and status != 0)
+        is_late = (
+            not self._opened and self.loop.clock() - node.first_started > node.launch["startup"] * SECOND
+        )
+        if not is_covered or is_late or incarnation.failure or (incarnation.ending and killed(status)):
+            return False
+        why = {"status": describe_status(status), "reason": exits.reason(node.log_end(incarnation))}
+        self.pipe.write({"restarted": {"node": node.name, **why}})
+        node.is_due = incarnation.ending is None
+        self.loop.after(
+            RESTART_SECONDS, lambda: self.start(node) if node.is_due and not self._closing else None
+        )
+        return True
+
     def _lost(self, node: NodeProcess, status: str, log: str, error: str) -> None:
         """Handle a node that exited unexpectedly, or failed to start."""
-        sentence = f"{node.name} did not come up: {status}."
         if self._opened:
             self._exited(node, status, log, error)
-            self._actions.failed_to_start(node.name, sentence)
+            self._actions.failed_to_start(node.name, f"{node.name} did not come up: {status}.")
         elif not self._closing:
-            self.pipe.write({"refused": {"node": node.name, "sentence": sentence, "log": log}})
-            self._abandoned()
+            self._refuse(node.failed_start(status, log, error))
 
     def _excused(self, node: NodeProcess, status: str, log: str) -> bool:
         """Report a deliberate stop on a bad disk, if that is what this exit was, and tell whether it was."""
@@ -260,7 +281,12 @@ class Supervisor:
         return True
 
     def _exited(self, node: NodeProcess, status: str, log: str, error: str) -> None:
-        self.pipe.write({"exited": {"node": node.name, "status": status, "log": log, "error": error}})
+        if sentence := node.breach(status, error):
+            self.pipe.write({"aborted": {"sentence": sentence, "log": log}})
+        elif not (node.writes_own_files and self._excused(node, status, log)):
+            # A SIGBUS on a damaged disk is the node's own, not a sign that this machine is short of room.
+            error = "" if node.writes_own_files and node.devices.excuse else error
+            self.pipe.write({"exited": {"node": node.name, "status": status, "log": log, "error": error}})
 
     # Shutdown
 
@@ -300,12 +326,12 @@ def raise_open_file_limit() -> None:
             resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
-def main(kind: type[Supervisor] = Supervisor) -> None:
+def main() -> None:
     """Run the supervisor over standard input and output."""
     guard = Guard()
     raise_open_file_limit()
     try:
-        kind(guard).run()
+        Supervisor(guard).run()
     except BrokenPipeError:
         sys.exit(1)
     finally:

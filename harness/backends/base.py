@@ -18,6 +18,9 @@ from ..agent.link_policy import LinkPolicy as LinkPolicy  # noqa: PLC0414, TC001
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+RESTARTED = "restarted-by-policy"
+"""The kind of the note that a node exited by itself, and its restart policy started it again."""
+
 
 # Actions: what can be done to a cluster. Each is idempotent.
 
@@ -253,6 +256,20 @@ class ChangeMembers:
     step: str
 
 
+@dataclass(frozen=True)
+class RunCommand:
+    """Run the command that a server's launch has to "begin" or "end" (`step`) the user's fault `name`.
+
+    `fault` is the occurrence. Outcome: {"status": how it ended, "output": the end of what it printed}.
+    """
+
+    node: str
+    fault: str
+    name: str
+    step: str
+    damages: bool = False
+
+
 Action: TypeAlias = (
     SetLinks
     | ClearLinks
@@ -275,6 +292,7 @@ Action: TypeAlias = (
     | Maintain
     | ChangeMembers
     | ChangeBuild
+    | RunCommand
 )
 
 

@@ -35,20 +35,82 @@ from .base import (
     ClientMessage,
     ClientUnreachable,
     LinkPolicy,
+    Probe,
+    Request,
 )
+from .parts import Clients
 
 if TYPE_CHECKING:
     import selectors
     from collections.abc import Callable, Mapping, Sequence
 
-    from .base import Request
+    from .base import Action
     from .probes import Probes
+    from .process_cluster import ProcessCluster
 
 
 LONG_NUMBER = re.compile(rb"\d{19}")
 """orjson rounds integers beyond 64 bits to floats, which would make different IDs equal."""
 
 CLIENT_EVENTS = (ClientMessage, ClientUnreachable, ClientDisconnected)
+
+
+class NodeClients(Clients):
+    """The clients of nodes that have a port for our own protocol."""
+
+    applies_policies = True
+    _connections: ClientConnections | None = None
+
+    def open(self, cluster: ProcessCluster) -> None:
+        self._requests = Requests(cluster.clock, cluster.events.append)
+
+        def emit(event: BackendEvent) -> None:
+            if not self._requests.hear(event, self._open):
+                cluster.events.append(event)
+
+        self._open = self._connections = ClientConnections(
+            cluster.selector,
+            cluster.nodes,
+            token=cluster.token,
+            seed=cluster.seed,
+            clock=cluster.clock,
+            emit=emit,
+            probes=cluster.probes,
+            addresses=cluster.listening,
+        )
+
+    def send(self, client: str, dest: str, body: Mapping[str, Any]) -> None:
+        self._open.send(client, dest, body)
+
+    def retire(self, client: str) -> None:
+        self._open.retire(client)
+
+    def close(self) -> None:
+        if self._connections is not None:
+            self._connections.close()
+
+    def perform(self, ticket: int, action: Action) -> bool:
+        if isinstance(action, Request):
+            self._requests.begin(ticket, action, self._open)
+        elif isinstance(action, Probe) and CLIENTS in (action.source, action.destination):
+            self._open.probe(ticket, action.source, action.destination, action.within)
+        else:
+            return False
+        return True
+
+    def pump(self) -> int | None:
+        self._open.pump()
+        self._requests.expire(self._open)
+        return min(filter(None, (self._open.due(), self._requests.due())), default=None)
+
+    def lay(self, fault: str, policies: Mapping[tuple[str, str], LinkPolicy]) -> None:
+        self._open.lay(fault, policies)
+
+    def lift(self, fault: str) -> dict[str, Any]:
+        return self._open.lift(fault)
+
+    def counts(self) -> Mapping[str, int]:
+        return self._open.counts._asdict()
 
 
 class ClientConnections:
@@ -64,12 +126,13 @@ class ClientConnections:
         clock: Callable[[], int],
         emit: Callable[[BackendEvent], None],
         probes: Probes,
+        addresses: dict[str, tuple[str, int] | None] | None = None,
     ) -> None:
         self._selector = selector
         self._token = token
         self._clock = clock
         self._emit = emit
-        self.addresses: dict[str, tuple[str, int] | None] = dict.fromkeys(nodes)
+        self.addresses = addresses or dict.fromkeys(nodes)
         """Where each node listens for clients, None while it is down."""
         self._requests = {node: Link(CLIENTS, node, seed) for node in nodes}
         self._replies = {node: Link(node, CLIENTS, seed) for node in nodes}

@@ -35,7 +35,8 @@ class Orders:
 
     def reported(self, host: str, ticket: int, outcome: Mapping[str, Any], error: str | None) -> None:
         """Record a host's report. Numbers from several hosts are summed, and lists joined."""
-        order = self._open[ticket]
+        if (order := self._open.get(ticket)) is None:
+            return  # its host was lost while the report waited
         order.hosts.discard(host)
         for name, value in outcome.items():
             counted = name in order.outcome and isinstance(value, int | list)

@@ -1,8 +1,8 @@
-"""The base class of backends that run real processes through agents on one or more hosts.
+"""The `Backend` for real processes, made of a placement, launches and clients (`parts.py`).
 
-An agent supervises the nodes of its host (`splitbrain.agent`). This class turns actions into orders for
-agents and their messages into events, and holds the client connections. Only `open`, `poll` and `close`
-block. Subclasses start and stop the agents.
+An agent supervises the nodes of its host (`splitbrain.agent`). This class starts the roles in their order,
+and turns actions into orders for agents and their messages into events. Only `open`, `poll` and `close`
+block.
 """
 
 from __future__ import annotations
@@ -10,17 +10,20 @@ from __future__ import annotations
 import secrets
 import selectors
 import time
-from abc import ABC, abstractmethod
-from collections import deque
+from collections import defaultdict, deque
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any, Self
 
-from splitbrain.systems.contract import SECOND
+from splitbrain.systems.contract import SECOND, Note
+from splitbrain.systems.runtime.notes_file import NotesFile
 
+from ..agent.launch import START_SECONDS
 from ..agent.strikes import dated
-from ..errors import HarnessError, UsageError
+from ..errors import HarnessError, UndecidedError, UsageError
 from .base import (
     CLIENTS,
+    RESTARTED,
+    Aborted,
     Action,
     ActionDone,
     BackendEvent,
@@ -33,13 +36,15 @@ from .base import (
     NodeNoted,
     NodeUp,
     Probe,
-    Request,
+    ServerProgram,
     SetLinks,
     Triggered,
 )
-from .client_connections import ClientConnections, Requests
+from .client_connections import NodeClients
 from .orders import Orders
+from .parts import Setup
 from .probes import Probes
+from .reachability import await_links
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -47,76 +52,71 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import Member
 
-    from ..agent.json_pipe import JsonPipe
+    from ..agent.launch import Launch
     from ..plugins.registry import Shipment
+    from .parts import Placement
 
-OPEN_SECONDS = 60.0
+SILENCE_SECONDS = 30.0
+"""How long past a node's `startup` its agent may take to say that it did not come up."""
+ABORT_LOG_LINES = 4
+"""Lines of a program's log that the verdict of an aborted run quotes."""
 
 
-class ProcessCluster(ABC):
+def stepped(
+    system: Shipment, members: Sequence[Member], bugs: Sequence[str] = (), watch: Sequence[str] = ()
+) -> Setup:
+    """Return the setup of nodes that our runtime steps. `watch` lists the note kinds that `poll` forwards."""
+    launches: dict[str, Launch] = {
+        member.name: {"name": member.name, "role": member.role, "protocol": "steps", "startup": START_SECONDS}
+        for member in members
+    }
+    config = {"members": members, "system": system.reference, "bugs": bugs, "watch": watch}
+    return Setup(launches, NodeClients(), system, config)
+
+
+class ProcessCluster:
     """A cluster of processes.
 
-    `directory` is the run's `nodes/` folder. `system` names the code that nodes load, and the source shipped
-    with it. `watch` lists the note kinds that `poll` forwards, and `needs` the capabilities that faults
-    require (`capabilities.py`). `homes` maps nodes to hosts. `clock` is a monotonic clock in nanoseconds.
+    `directory` is the run's `nodes/` folder, `needs` has the capabilities that faults require
+    (`capabilities.py`), and `clock` is a monotonic clock in nanoseconds. The placement and the clients use
+    the selector, `turn` and `events` too.
     """
-
-    open_seconds = OPEN_SECONDS
-    policed_here = True
-    """Whether the policies of clients' links are applied in this process, or by the hosts."""
 
     def __init__(
         self,
-        system: Shipment,
-        members: Sequence[Member],
+        placement: Placement,
+        setup: Setup,
         *,
-        homes: Mapping[str, str],
-        bugs: Sequence[str],
         directory: Path,
         seed: int,
-        watch: Sequence[str],
         needs: Collection[str] = (),
         clock: Callable[[], int] = time.monotonic_ns,
     ) -> None:
-        self.nodes: Sequence[str] = tuple(each.name for each in members)
+        self.placement, self.launches, self.clients = placement, setup.launches, setup.clients
+        self.directory, self.seed, self.clock = directory, seed, clock
+        self.nodes: Sequence[str] = tuple(self.launches)
+        self.startup = max(launch["startup"] for launch in self.launches.values())
         self.origin = clock()
-        token = secrets.token_hex(16)
-        self._config: dict[str, Any] = {
-            "members": [[*each] for each in members],
-            "system": system.reference,
-            "bugs": list(bugs),
-            "watch": list(watch),
-            "token": token,
-        }
-        self._source, self._siblings = system.source, system.siblings
-        self._directory = directory
-        self._seed = seed
-        self._needs = sorted(needs)
-        self._clock = clock
-        self._homes = homes
-        self._agents: dict[str, JsonPipe] = {}
-        self._opened: set[str] = set()
-        self._refusal: Mapping[str, str] | None = None
+        self.token = secrets.token_hex(16)
+        self.selector = selectors.DefaultSelector()
+        self.events: deque[BackendEvent] = deque()
+        self.orders = Orders(self.events.append)
+        self.probes = Probes(clock, self.events.append)
+        self.listening: dict[str, tuple[str, int] | None] = dict.fromkeys(self.nodes)
+        """Where each node takes clients, None while it is down."""
+        self.gave_up: list[NodeGaveUp] = []
+        """Deliberate exits caused by disk faults."""
+        self.programs: list[ServerProgram] = []
+        self._setup, self._needs = setup, sorted(needs)
+        self._came_up: set[str] = set()
+        self._failure: Exception | None = None
+        """Why an agent has given up."""
         self._closed = False
         self._tickets = 0
         self._points: dict[str, list[DiskPoint]] = {}
-        self.gave_up: list[NodeGaveUp] = []
-        """Deliberate exits caused by disk faults."""
         self._laid: dict[str, Collection[tuple[str, str]]] = {}
-        self._events: deque[BackendEvent] = deque()
-        self._selector = selectors.DefaultSelector()
-        self._orders = Orders(self._events.append)
-        self._probes = Probes(clock, self._events.append)
-        self._connections = ClientConnections(
-            self._selector,
-            self.nodes,
-            token=token,
-            seed=seed,
-            clock=clock,
-            emit=self._tell,
-            probes=self._probes,
-        )
-        self._requests = Requests(clock, self._events.append)
+        self._notes: dict[str, list[tuple[int, Note]]] = defaultdict(list)
+        placement.cluster = self
 
     def __enter__(self) -> Self:
         self.open()
@@ -128,67 +128,106 @@ class ProcessCluster(ABC):
     # Opening and closing
 
     def open(self) -> None:
-        """Deploy and wait until every node is ready.
+        """Deploy, and wait until every node is ready. After an error the cluster is torn down.
 
         Raises:
-            HarnessError: a node did not start. The message includes the end of its log, and the cluster
-                is torn down.
+            HarnessError: one of our own nodes did not start. The message includes the end of its log.
+            UsageError: the user's program or server did not, or a host can't have the run's faults.
+            UndecidedError: the nodes are up, but don't serve.
         """
         try:
-            self._deploy()
-            self._await_nodes()
+            self.placement.enter()
+            self.clients.open(self)
+            site = {
+                **self.placement.start_agents(self._setup.shipment),
+                "seed": self.seed,
+                "needs": self._needs,
+            }
+            site["config"] = {**self._setup.config, "token": self.token}
+            for host, agent in self.placement.agents.items():
+                launches = {node: self.launches[node] for node in self.placement.nodes_of(host)}
+                agent.write({"open": {**site, "launches": launches}})
+            self._start_roles()
         except BaseException:
             self.close()
             raise
-        self.origin = self._clock()
+        self.origin = self.clock()
 
-    @abstractmethod
-    def _deploy(self) -> None:
-        """Start an agent on each host, and have it open its nodes."""
-
-    @abstractmethod
-    def _dismantle(self) -> None:
-        """End the agents, and with them everything that they started."""
-
-    @abstractmethod
-    def _check(self) -> None:
-        """Check the agents. Raises HarnessError if the cluster is gone."""
-
-    def _await_nodes(self) -> None:
-        deadline = self._clock() + round(self.open_seconds * SECOND)
-        while not self._opened.issuperset(self._agents):
-            self._raise_refusal()
-            self._check()
-            if self._clock() >= deadline:
+    def _start_roles(self) -> None:
+        """Start each node once the roles that it waits for are that far, until all roles serve."""
+        roles: dict[str, set[str]] = defaultdict(set)
+        for node, launch in self.launches.items():
+            roles[launch["role"]].add(node)
+        waiting = {node: launch["after"] for node, launch in self.launches.items() if launch.get("after")}
+        serving: Collection[str] = ()
+        deadline, are_linked = self._start_deadline(), False
+        while len(serving) < len(roles):
+            self.turn(0.05)
+            self._check_start()
+            reached = {
+                "started": [role for role in roles if roles[role].isdisjoint(waiting)],
+                "ready": serving,
+            }
+            for node, after in tuple(waiting.items()):
+                if all(role in reached[state] for role, state in after.items()):
+                    self.placement.agents[self.placement.homes[node]].write({"start": node})
+                    del waiting[node]
+                    deadline = self._start_deadline()
+            are_all_up = self._came_up.issuperset(set(self.nodes).difference(waiting))
+            if not are_all_up and self.clock() >= deadline:
                 raise HarnessError(
-                    f"The nodes were not ready within {self.open_seconds:.0f} s; their machine may be too "
-                    "busy."
+                    f"The nodes were not ready within {self.startup + SILENCE_SECONDS:.0f} s; their machine "
+                    "may be too busy."
                 )
-            self._turn(0.1)
+            if are_all_up and not waiting and not are_linked:
+                are_linked = (
+                    True  # before the cluster is formed, which a blocked link would keep from serving
+                )
+                await_links(self)
+            up = [role for role, nodes in roles.items() if nodes <= self._came_up]
+            serving = self.clients.form(up, are_all_up=are_all_up)
 
-    def _raise_refusal(self) -> None:
-        """Raise the error of an agent that could not start its nodes."""
-        if self._refusal is None:
-            return
-        if "log" in self._refusal:
-            raise HarnessError(with_log(self._refusal["sentence"], self._refusal["log"]))
-        raise UsageError(f"{self._refusal['sentence']} Leave out the faults that need it, or use --on sim.")
+    def _start_deadline(self) -> int:
+        return self.clock() + round((self.startup + SILENCE_SECONDS) * SECOND)
+
+    def _check_start(self) -> None:
+        # An abort once all nodes are up belongs to the run, which records it.
+        is_of_run = isinstance(self._failure, UndecidedError) and self._came_up.issuperset(self.nodes)
+        if self._failure is not None and not is_of_run:
+            raise self._failure
+        self.placement.check(is_starting=True)
 
     def close(self) -> None:
         """Tear everything down: no process and no port outlives it. Idempotent."""
         if self._closed:
             return
-        self._connections.close()
-        self._dismantle()
-        self._selector.close()
+        self.clients.close()
+        self.placement.close()
+        self._write_notes()
+        self.selector.close()
         self._closed = True
+
+    def note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:
+        """Record a note on behalf of a node that writes none itself."""
+        self._notes[node].append((self.clock(), Note(kind, fields)))
+
+    def _write_notes(self) -> None:
+        """Add those notes to each node's `notes.jsonl`, dated by the clock of its host."""
+        ahead = {node: clock.origin - self.origin for clock in self.clocks for node in clock.nodes}
+        for node, notes in self._notes.items():
+            (self.directory / node).mkdir(exist_ok=True)
+            file = NotesFile(self.directory / node)
+            for noted, note in notes:
+                file.add(noted + ahead.get(node, 0), note)
+            file.flush()
+            file.close()
 
     # The runner's side
 
     @property
     def clocks(self) -> Sequence[HostClock]:
         """The clocks of all hosts but the controller's own."""
-        return ()
+        return self.placement.clocks()
 
     @property
     def crash_points(self) -> Sequence[DiskPoint]:
@@ -197,15 +236,15 @@ class ProcessCluster(ABC):
 
     def now(self) -> int:
         """Return nanoseconds since `open` returned (monotonic)."""
-        return self._clock() - self.origin
+        return self.clock() - self.origin
 
     def send(self, client: str, dest: str, body: Mapping[str, Any]) -> None:
         """Send a client's message on its own connection, opening it if need be. Never blocks."""
-        self._connections.send(client, dest, body)
+        self.clients.send(client, dest, body)
 
     def retire(self, client: str) -> None:
         """Close the connections of a client session that has ended."""
-        self._connections.retire(client)
+        self.clients.retire(client)
 
     def poll(self, until: int) -> list[BackendEvent]:
         """Wait until something happened or `now() >= until`, and return what happened, in order.
@@ -214,37 +253,29 @@ class ProcessCluster(ABC):
             HarnessError: the cluster is gone.
         """
         first = True
-        while first or not self._events:
+        while first or not self.events:
             wait = until - self.now()
             if not first and wait <= 0:
                 break
             first = False
-            for due in (self._connections.due(), self._requests.due(), self._probes.due(), self._due()):
+            for due in (self.clients.pump(), self.probes.due(), self.placement.pump()):
                 if due is not None:
-                    wait = min(wait, due - self._clock())
-            self._turn(0.0 if self._events else max(0, wait) / SECOND)
-            if not self._events:
-                self._check()
-        events = list(self._events)
-        self._events.clear()
+                    wait = min(wait, due - self.clock())
+            self.turn(0.0 if self.events else max(0, wait) / SECOND)
+            if not self.events and self._failure is None:
+                self.placement.check(is_starting=False)
+        events = list(self.events)
+        self.events.clear()
         return events
 
-    def _due(self) -> int | None:
-        """Return the time of the next internal deadline."""
-        return None
-
-    def _turn(self, seconds: float) -> None:
-        looked = self._clock()
-        for key, mask in self._selector.select(seconds):
+    def turn(self, seconds: float) -> None:
+        """Wait that long at most for a pipe or a socket, and handle what is ready or due."""
+        looked = self.clock()
+        for key, mask in self.selector.select(seconds):
             key.data(mask)
-        self._connections.pump()
-        self._requests.expire(self._connections)
-        self._probes.expire(looked)
-
-    def _tell(self, event: BackendEvent) -> None:
-        """Route a client event to its administrative request, or else to the runner."""
-        if not self._requests.hear(event, self._connections):
-            self._events.append(event)
+        self.clients.pump()
+        self.placement.pump()
+        self.probes.expire(looked)
 
     # Actions
 
@@ -252,18 +283,17 @@ class ProcessCluster(ABC):
         """Begin an action and return its ticket. Never blocks."""
         self._tickets += 1
         ticket = self._tickets
-        problem = self._problem(action) if self._agents else "The cluster is not open."
+        problem = self._problem(action) if self.placement.agents else "The cluster is not open."
         if problem is not None:
-            self._events.append(ActionDone(ticket, {}, problem))
+            self.events.append(ActionDone(ticket, {}, problem))
+        elif self.clients.perform(ticket, action):
+            pass
         elif isinstance(action, Probe):
             self._probe(ticket, action)
-        elif isinstance(action, Request):
-            self._requests.begin(ticket, action, self._connections)
         elif isinstance(action, SetLinks | ClearLinks | LinkCounters):
             self._of_links(ticket, action)
         else:
-            home = self._homes[action.node]
-            self._order(ticket, action, {home: asdict(action)})
+            self._order(ticket, action, {self.placement.homes[action.node]: asdict(action)})
         return ticket
 
     def _order(
@@ -274,57 +304,41 @@ class ProcessCluster(ABC):
         outcome: Mapping[str, Any] | None = None,
     ) -> None:
         """Give each host its part of an action; what they report is added to `outcome`."""
-        self._orders.begin(ticket, commands, outcome or {})
+        self.orders.begin(ticket, commands, outcome or {})
         for host, command in commands.items():
-            if host in self._agents:
+            if host in self.placement.agents:
                 order = {"ticket": ticket, "action": type(action).__name__, **command}
-                self._agents[host].write({"do": order})
+                self.placement.agents[host].write({"do": order})
             else:
-                self._orders.lost(host)
+                self.orders.lost(host)
 
     def _probe(self, ticket: int, probe: Probe) -> None:
-        ends = (probe.source, probe.destination)
-        if CLIENTS in ends:
-            self._connections.probe(ticket, *ends, probe.within)
-            return
-        lag = self._lag(self._homes[probe.source], self._homes[probe.destination])
-        self._probes.begin(ticket, ends, probe.within, lag)
-        order = {"id": ticket, "source": probe.source, "dest": probe.destination}
-        agent = self._agents.get(self._homes[probe.source])
-        if agent is not None:
-            agent.write({"probe": order})
-
-    def _lag(self, source: str, destination: str) -> int:  # noqa: ARG002  negligible locally
-        """Return about how long it takes to give one host an order and to hear from another."""
-        return 0
+        ends, placement = (probe.source, probe.destination), self.placement
+        source, destination = (placement.homes[node] for node in ends)
+        self.probes.begin(ticket, ends, probe.within, placement.lag(source, destination))
+        if source in placement.agents:
+            placement.agents[source].write({"probe": {"id": ticket, "source": ends[0], "dest": ends[1]}})
 
     def _of_links(self, ticket: int, action: SetLinks | ClearLinks | LinkCounters) -> None:
-        """Apply policies to client links here, and to links between nodes on the hosts of both ends."""
+        """Have the hosts at both ends of each link apply its policy, or else the clients."""
+        hosts, homes = self.placement.agents, self.placement.homes
         match action:
             case SetLinks(fault, links):
                 self._laid[fault] = links.keys()
-                self._connections.lay(fault, {ends: links[ends] for ends in links if CLIENTS in ends})
-                commands = {
-                    host: {
-                        "fault": fault,
-                        "links": [
-                            [*ends, asdict(policy)]
-                            for ends, policy in links.items()
-                            if host in map(self._homes.get, ends)
-                            and not (self.policed_here and CLIENTS in ends)
-                        ],
-                    }
-                    for host in self._agents
-                }
-                concerned = {host: command for host, command in commands.items() if command["links"]}
-                self._order(ticket, action, concerned, {"links": len(links)})
+                self.clients.lay(fault, {ends: links[ends] for ends in links if CLIENTS in ends})
+                commands: dict[str, dict[str, Any]] = {}
+                for ends, policy in links.items():
+                    if not (self.clients.applies_policies and CLIENTS in ends):
+                        for host in hosts.keys() & map(homes.get, ends):
+                            command = commands.setdefault(host, {"fault": fault, "links": []})
+                            command["links"].append([*ends, asdict(policy)])
+                self._order(ticket, action, commands, {"links": len(links)})
             case ClearLinks(fault):
-                struck = dated(self._connections.lift(fault), self.now())
+                struck = dated(self.clients.lift(fault), self.now())
                 cleared = {"links": len(self._laid.pop(fault, ())), **struck}
-                self._order(ticket, action, {host: {"fault": fault} for host in self._agents}, cleared)
+                self._order(ticket, action, {host: {"fault": fault} for host in hosts}, cleared)
             case LinkCounters():
-                everywhere: dict[str, dict[str, Any]] = {host: {} for host in self._agents}
-                self._order(ticket, action, everywhere, self._connections.counts._asdict())
+                self._order(ticket, action, {host: {} for host in hosts}, self.clients.counts())
 
     def _problem(self, action: Action) -> str | None:
         """Return why an action is invalid, so that it is never sent to an agent."""
@@ -343,46 +357,64 @@ class ProcessCluster(ABC):
 
     # The agents' side
 
-    def _heard(self, host: str, message: dict[str, Any]) -> None:
+    def heard(self, host: str, message: Mapping[str, Any]) -> None:
+        """Handle a message of a host's supervisor (`agent/supervisor.py`)."""
         (kind, what), *_ = message.items()
+        if self.clients.heard(kind, what):
+            return
         match kind:
             case "done":
-                self._orders.reported(host, **{**what, "outcome": dated(what["outcome"], self.now())})
+                self.orders.reported(host, **{**what, "outcome": dated(what["outcome"], self.now())})
             case "noted":
-                self._events.append(NodeNoted(what["node"], what["kind"], what["fields"]))
+                self.events.append(NodeNoted(what["node"], what["kind"], what["fields"]))
             case "probed":
-                self._probes.arrived(what["id"], (what["src"], what["node"]))
-            case "up":
-                self._connections.addresses[what["node"]] = (self._address(host), what["client"])
-                self._events.append(NodeUp(what["node"], what["pid"]))
-            case "down":
-                self._connections.addresses[what["node"]] = None
-            case "exited":
-                self._events.append(NodeExited(**what))
-            case "opened":
-                self._opened.add(host)
-            case "refused":
-                self._refusal = what
+                self.probes.arrived(what["id"], (what["src"], what["node"]))
+            case "triggered":
+                self.events.append(
+                    Triggered(what["node"], what["trigger"], what["effect"], what.get("where"))
+                )
+            case "points":
+                self._points[what["node"]] = [DiskPoint(*point) for point in what["seen"]]
+            case "program" if ServerProgram(**what) not in self.programs:
+                self.programs.append(ServerProgram(**what))
+            case "refused" | "aborted":
+                self._given_up(host, what)
             case _:
-                self._heard_of_faults(kind, what)
+                self._heard_of_process(host, kind, what)
 
-    def _heard_of_faults(self, kind: str, what: dict[str, Any]) -> None:
-        if kind == "triggered":
-            self._events.append(Triggered(what["node"], what["trigger"], what["effect"], what.get("where")))
-        elif kind == "gave_up":
-            self.gave_up.append(NodeGaveUp(**what))
-            self._events.append(self.gave_up[-1])
-        elif kind == "points":
-            self._points[what["node"]] = [DiskPoint(*each) for each in what["seen"]]
+    def _heard_of_process(self, host: str, kind: str, what: Any) -> None:
+        match kind:
+            case "up":
+                self._came_up.add(what["node"])
+                self.listening[what["node"]] = (self.placement.address(host), what["client"])
+                self.events.append(NodeUp(what["node"], what["pid"]))
+            case "down":
+                self.listening[what["node"]] = None
+            case "exited":
+                self.events.append(NodeExited(**what))
+            case "restarted":
+                self.note(what["node"], RESTARTED, {"status": what["status"], "reason": what["reason"]})
+            case "gave_up":
+                self.gave_up.append(NodeGaveUp(**what))
+                self.events.append(self.gave_up[-1])
 
-    @abstractmethod
-    def _address(self, host: str) -> str:
-        """Return the address at which clients reach a host."""
-
-
-def with_log(sentence: str, log: str) -> str:
-    """Append the end of a log to a message."""
-    return f"{sentence} The end of its log:\n{log}" if log else f"{sentence} Its log is empty."
+    def _given_up(self, host: str, what: Mapping[str, str]) -> None:
+        """Record the first reason why an agent can't start its nodes, or has aborted the run."""
+        if self._failure is not None:
+            return
+        sentence, blame = what["sentence"], what.get("blame")
+        if blame is None:
+            last = " | ".join(line.strip()[:200] for line in what["log"].splitlines()[-ABORT_LOG_LINES:])
+            sentence += f" Its standard error ends with `{last}`." if last else ""
+            self._failure = UndecidedError(sentence)
+            self.events.append(Aborted(sentence))
+            return
+        if self.placement.addresses and not sentence.startswith(f"{host} "):
+            sentence = f"{host}: {sentence}"
+        if blame == "faults":
+            can_be_simulated = self.launches[self.nodes[0]]["protocol"] == "steps"
+            sentence += f" Leave out the faults that need it{', or use --on sim' * can_be_simulated}."
+        self._failure = (HarnessError if blame == "harness" else UsageError)(sentence)
 
 
 def _names(action: Action) -> list[str]:

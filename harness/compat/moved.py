@@ -217,6 +217,17 @@ for _module, _names in _RENAMED.items():
         {old: f"splitbrain.{_module}:{new}" for old, new in _names.items()}
     )
 
+# Moves after release 8cbafac.
+
+MODULES |= {
+    "splitbrain.runner.programs": ("splitbrain.runner.deployment",),
+    "splitbrain.runner.servers": ("splitbrain.runner.deployment", "splitbrain.backends.capabilities"),
+    **{
+        f"splitbrain.backends.{place}.cluster": (f"splitbrain.backends.{place}.placement",)
+        for place in ("local", "hosts", "netns")
+    },
+}
+
 MEMBERS = {
     "splitbrain.backends.base": {"NodeExited": {"trouble": "error"}},
     "splitbrain.faults.base": {"Fault": {"abilities": "capabilities"}},

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from splitbrain.systems.contract import SECOND
 
-from ..backends.base import Harass, LinkCounters, Maintain, Probe, Request
+from ..backends.base import Harass, LinkCounters, Maintain, Probe, Request, Restart
 
 if TYPE_CHECKING:
     from ..backends.base import Action, ActionDone, Backend
@@ -54,6 +54,11 @@ class _Ordered:
     give_up: int = 0
 
 
+def restart_allowance(backend: Backend) -> int:
+    """Return the nanoseconds that a restart may take: `startup` for the node, and again for its hook."""
+    return round(2 * getattr(backend, "startup", 0.0) * SECOND)
+
+
 class Performer:
     """Passes actions to a backend, and their outcomes to the callers' callbacks."""
 
@@ -69,8 +74,8 @@ class Performer:
         return not self._open
 
     def next_wake(self) -> int | None:
-        """Return the earliest timeout. All actions have the same limit, so it is that of the oldest."""
-        return next(iter(self._open.values())).give_up if self._open else None
+        """Return the earliest timeout."""
+        return min(ordered.give_up for ordered in self._open.values()) if self._open else None
 
     def submit(self, action: Action, done: Done, now: int) -> None:
         """Perform an action, after those on the same node that were submitted before."""
@@ -102,12 +107,20 @@ class Performer:
             name = type(ordered.action).__name__
             where = f" of {ordered.node}" if ordered.node else ""
             self._complete(
-                ordered, {}, f"{name}{where} timed out after {ACTION_TIMEOUT_NS // SECOND} s.", now
+                ordered,
+                {},
+                f"{name}{where} timed out after {self._timeout(ordered.action) // SECOND} s.",
+                now,
             )
 
     def _perform(self, ordered: _Ordered, now: int) -> None:
         ticket = self._backend.perform(ordered.action)
-        self._open[ticket] = _Ordered(ordered.action, ordered.done, ordered.node, now + ACTION_TIMEOUT_NS)
+        self._open[ticket] = _Ordered(
+            ordered.action, ordered.done, ordered.node, now + self._timeout(ordered.action)
+        )
+
+    def _timeout(self, action: Action) -> int:
+        return ACTION_TIMEOUT_NS + (restart_allowance(self._backend) if isinstance(action, Restart) else 0)
 
     def _complete(self, ordered: _Ordered, outcome: Mapping[str, Any], error: str | None, now: int) -> None:
         if ordered.node is not None:

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ..backends.capabilities import BUILDS, can
 from ..errors import UsageError
 from ..plugins import registry
 from ..servers.adapter import Servers
-from .kinds.administration import ServerMembership, maintenance_fault
+from ..servers.roles import clients_role, command_faults, roles_of
+from .aimed import aimed, among
+from .kinds.administration import ServerMembership, command_fault, maintenance_fault
 from .kinds.upgrade import Upgrade
+from .targets import split_aim
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -22,26 +27,47 @@ def own_faults(system: type[System]) -> dict[str, type[Fault]]:
     """Return the faults that the methods of an adapter define. Other systems have none.
 
     Raises:
-        UsageError: a maintenance task has the name of a registered fault.
+        UsageError: one has the name of a registered fault.
     """
     if not issubclass(system, Servers):
         return {}
     for name in system.maintenance_tasks.keys() & registry.names("faults"):
         raise UsageError(f"The maintenance task {name} of {system.name} has the name of a fault; rename it.")
-    role = (system.clients_use or next(iter(system.roles))) if len(system.roles) > 1 else ""
-    tasks = {name: maintenance_fault(name, task, role) for name, task in system.maintenance_tasks.items()}
-    return {**tasks, **({ServerMembership.name: ServerMembership} if system.membership else {})}
+    for name in command_faults(system).keys() & registry.names("faults"):
+        raise UsageError(f"The fault {name} of {system.name} has the name of a built-in one; rename it.")
+    usual = clients_role(system) if len(system.roles) > 1 else ""
+    return {
+        **{
+            name: maintenance_fault(name, task, task.role or usual)
+            for name, task in system.maintenance_tasks.items()
+        },
+        **{name: command_fault(name, declared) for name, declared in command_faults(system).items()},
+        **({ServerMembership.name: ServerMembership} if system.membership else {}),
+    }
 
 
 def find_fault(system: type[System], name: str, *, beside: type | Path | None = None) -> registry.Plugin:
-    """Find a fault for a run of a system. `beside` is as for `registry.find`.
+    """Find a fault for a run of a system. Its name may end in an aim. `beside` is as for `registry.find`.
 
     Raises:
-        UsageError: there is no such fault.
+        UsageError: there is no such fault, or it can't be aimed like that.
     """
-    own = own_faults(system)
-    if issubclass(system, Servers):
-        own = {Upgrade.name: Upgrade, **own}
-    if name in own:
-        return registry.Plugin(name, name, None, own[name])
-    return registry.find("faults", name, beside=beside, others=own)
+    plain, aim = split_aim(name)
+    own = {**({Upgrade.name: Upgrade} if can(system, BUILDS) else {}), **own_faults(system)}
+    if plain in own:
+        found = registry.Plugin(plain, plain, None, own[plain])
+    else:
+        found = registry.find("faults", plain, beside=beside, others=own)
+    if aim is not None:
+        return replace(found, reference=f"{found.reference}@{aim}", value=aimed(found.value, system, aim))
+    if plain not in own and 0 < len(roles := _tolerating(system, plain)) < len(system.roles):
+        return replace(found, value=among(found.value, system, roles))
+    return found
+
+
+def _tolerating(system: type[System], fault: str) -> tuple[str, ...]:
+    """Return the roles that tolerate a fault, or else those that tolerate any. Only an adapter's differ."""
+    if not issubclass(system, Servers):
+        return ()
+    claims = {name: role.tolerates or () for name, role in roles_of(system).items()}
+    return tuple([name for name in claims if fault in claims[name]] or filter(claims.get, claims))

@@ -31,7 +31,7 @@ from ..compat.plans import current_plan
 from ..errors import UsageError
 from ..limits import FAULTS
 from ..support.typed_json import Count, Seconds, check_values, from_json, load_json
-from .targets import check_target, read_aim
+from .targets import check_target, links_between, read_aim
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -150,7 +150,8 @@ def validate_plan(plan: Plan, faults: Mapping[str, Fault], cluster: Cluster) -> 
                 f"{entry.id}: it would begin {entry.instant:g} s into a run of {plan.duration:g} s; "
                 "move it, or let the run last longer (--time-limit, or `duration` in the plan)."
             )
-        check_target(entry, cluster)
+        if not (hasattr(fault, "policy") and links_between(entry.target, cluster)):
+            check_target(entry, cluster)
         fault.with_parameters(entry).check(entry, cluster)
         if entry.when is not None:
             _check_trigger(entry.id, entry.when, cluster)

@@ -29,6 +29,7 @@ from splitbrain.systems.topology import Up
 from ..errors import UsageError
 from .base import Draw, Room
 from .plan import Plan, PlannedFault
+from .targets import split_aim
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -272,4 +273,5 @@ def _fill(slot: _Slot, start: float, random: Random, room: Room) -> list[Planned
 
 
 def _renamed(entry: PlannedFault, name: str) -> PlannedFault:
-    return PlannedFault(name, entry.fault, entry.lasts, entry.at, entry.when, entry.target, entry.parameters)
+    fault, _ = split_aim(entry.fault)
+    return PlannedFault(name, fault, entry.lasts, entry.at, entry.when, entry.target, entry.parameters)

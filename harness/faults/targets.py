@@ -6,6 +6,7 @@
 "leader", "leader of shard2"                    the leader (`System.leaders`), by the nodes' notes
 "triggered"                                     the node at which the trigger fired
 "others"                                        all nodes but that one, or all but the leader
+"worker/redis"                                  the links between two roles, for a `LinkFault`
 ["n1", "n3"]                                    these members
 """
 
@@ -86,6 +87,12 @@ class Aim(NamedTuple):
     kind: str | None = None
 
 
+def split_aim(fault: str) -> tuple[str, str | None]:
+    """Return the name of a generated fault and its aim (`aimed.py`). A file's path may have an `@` too."""
+    plain, at, aim = fault.rpartition("@")
+    return (plain, aim) if at and ":" not in aim else (fault, None)
+
+
 def read_aim(word: str, cluster: Cluster) -> Aim | None:
     """Parse a target string; return None if it names nothing in the cluster."""
     first, _, rest = word.partition(" of ")
@@ -97,6 +104,13 @@ def read_aim(word: str, cluster: Cluster) -> Aim | None:
     if word in cluster.nodes:
         return Aim("one", (word,))
     return Aim("one", sets[word]) if word in sets else None
+
+
+def links_between(target: object, cluster: Cluster) -> list[tuple[str, str]]:
+    """Return the links, both ways, that a target of two roles names. Any other target names none."""
+    first, second = (cluster.sets.get(role, ()) for role in str(target).partition("/")[::2])
+    pairs = [(source, node) for source in first for node in second if source != node]
+    return sorted({*pairs, *((node, source) for source, node in pairs)})
 
 
 def watched(when: Trigger, cluster: Cluster) -> tuple[str, ...]:

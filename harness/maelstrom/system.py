@@ -14,6 +14,7 @@ from splitbrain.systems.system import System, system_of
 from splitbrain.systems.topology import Role
 
 from ..agent.programs.network import LATENCIES
+from ..backends.capabilities import FOREIGN, OWN_FILES, STEPS
 from ..errors import UsageError, meant
 from ..plugins.registry import Plugin
 from .topologies import TOPOLOGIES
@@ -51,6 +52,7 @@ REPLY_TIMEOUT_SECONDS = 5.0
 class ProgramSystem(System):
     """Nodes that all run one program. Its client and its promises follow from the workload."""
 
+    splitbrain_capabilities: ClassVar[tuple[str, ...]] = (STEPS, FOREIGN)
     settings = SETTINGS
     variations = SIMULATION_VARIATIONS
 
@@ -89,6 +91,7 @@ class ProgramSystem(System):
 class Executable(ProgramSystem):
     """An executable. Nothing is known about it, so a run has no faults unless it asks for them."""
 
+    splitbrain_capabilities = (STEPS, FOREIGN, OWN_FILES)
     path: ClassVar[Path]
     summary = "a program that speaks Maelstrom's protocol"
     recovery = 5.0

@@ -20,6 +20,7 @@ from splitbrain.histories import HistoryError, read_history
 from splitbrain.histories.errors import MemoryLimitError
 from splitbrain.systems.contract import SECOND
 
+from ..backends.base import RESTARTED
 from ..compat.certificates import versioned
 from ..compat.runs import current_notes
 from ..errors import UsageError
@@ -268,11 +269,24 @@ def _hints(history: History, notes: Mapping[str, Sequence[NodeNote]]) -> list[st
         for each in own
         if each.kind == LEFT
     ]
+    hints += _restarts(notes)
     errors = Counter(map(str, history.errors.values()))
     if errors and not any(each.status == "ok" for each in history):
         error, count = errors.most_common(1)[0]
         hints.append(f"No operation succeeded. The most frequent error, {count:,} times: {error}.")
     return list(dict.fromkeys(hints))[:MAX_HINTS]
+
+
+def _restarts(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
+    """Count the exits that restart policies covered."""
+    exits = {node: [note.fields for note in own if note.kind == RESTARTED] for node, own in notes.items()}
+    return [
+        f"{node} exited by itself {'once' if len(own) == 1 else f'{len(own):,} times'}, and its restart "
+        f"policy started it again. The last exit: "
+        f"{': '.join(filter(None, map(str, own[-1].values()))).rstrip('.')}."
+        for node, own in exits.items()
+        if own
+    ]
 
 
 def _stopped_serving(history: History, gates: Sequence[Gate]) -> list[str]:

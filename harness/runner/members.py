@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.json_text import parse
 from splitbrain.systems.topology import Up
 
+from ..backends.capabilities import BUILDS, STEPS, can
 from ..errors import UsageError, check_limit, meant
 from ..limits import NODES
-from ..servers import Servers
-from ..servers.builds import BUILD_SETTINGS
+from ..servers.builds import is_build_setting
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -83,8 +83,8 @@ def read_settings(system: type[System], words: Iterable[str], sizes: str) -> dic
         name, equals, text = word.partition("=")
         if not equals:
             raise UsageError(f"--setting takes NAME=VALUE, not {word!r}.")
-        if name in BUILD_SETTINGS:
-            if not issubclass(system, Servers):
+        if is_build_setting(name):
+            if not can(system, BUILDS):
                 raise UsageError(f"{system.name} is not a real server, so it has no image or other build.")
             settings[name] = text
             continue
@@ -110,8 +110,8 @@ def _validate_settings(system: type[System], settings: Mapping[str, Any], usual:
     members = [each._replace(settings={**each.settings, **settings}) for each in usual]
     names, refusal = [each.name for each in usual], f"{system.name} can't work with {as_typed(settings)}"
     try:
-        for each in members:
-            system.roles[each.role].node(each, members)
+        for member in members if can(system, STEPS) else ():
+            system.roles[member.role].node(member, members)
         serves = system.serves(Up(members, names))
     except Exception as error:
         raise UsageError(f"{refusal}: {str(error).removesuffix('.')}.") from error

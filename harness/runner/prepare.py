@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import Client
 from splitbrain.systems.system import find_bug
 
-from ..backends.capabilities import NOT_EVERYWHERE, SIM
+from ..backends.capabilities import NOT_EVERYWHERE, OWN_CLIENT, OWN_FILES, SIM, can, usual_backend
 from ..backends.external_nodes import prepare_nodes
 from ..errors import UsageError
 from ..faults.base import check_usable
@@ -26,19 +26,18 @@ from ..faults.crash_points import aim_at_crash_points
 from ..faults.lookup import find_fault
 from ..faults.plan import Plan, read_plan, validate_plan
 from ..faults.random_plan import SLACK_GAP, draw_plan
-from ..faults.targets import Cluster
+from ..faults.targets import Cluster, split_aim
 from ..generators import lift
-from ..maelstrom.system import Executable
 from ..plugins import registry
 from ..plugins.source_files import is_ours, source_of
-from ..servers import Servers
+from ..servers.builds import UPGRADE_TO
+from ..servers.checks import check_attributes
 from ..store.directory import RunDirectory, is_run
+from .deployment import source_of_launches
 from .measurements import parse_requirements
 from .members import read_members, read_settings
-from .programs import check_programs
 from .record import read_record
 from .resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
-from .servers import check_servers, check_system, implied_faults, usual_backend, with_builds
 from .spec import RunSpec, check_limits, places
 
 if TYPE_CHECKING:
@@ -110,7 +109,7 @@ def prepare(options: RunOptions) -> Prepared:
     """
     found = registry.find("systems", options.system)
     system: type[System] = found.value
-    check_system(system)
+    check_attributes(system)
     bugs = named_bugs(system, options.bugs)
     # A bug's plan exposes it under the bug's own conditions, so a control run uses them too.
     whose = (options.plan or "").partition("bug:")[2]
@@ -162,20 +161,14 @@ def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:
     """
     check_limits(spec)
     resolved = resolve(spec)
-    spec = with_builds(resolved, spec)
-    programs = check_servers(resolved, spec)
-    check_programs(spec, resolved)
+    spec, programs = source_of_launches(resolved, spec).check()
     _usable(resolved.faults, spec.on, resolved.system)
     with _own(resolved.faults):
         validate_plan(spec.plan, resolved.faults, resolved.cluster(spec))
         for entry in spec.plan.faults:
             fault = resolved.faults[entry.fault].with_parameters(entry)
             check_usable(entry.fault, fault, spec.on, resolved.system)
-            if (
-                entry.when is not None
-                and entry.when.on_disk
-                and not issubclass(resolved.system, Servers | Executable)
-            ):
+            if entry.when is not None and entry.when.on_disk and not can(resolved.system, OWN_FILES):
                 raise UsageError(
                     f"{entry.id}: only servers and Maelstrom programs have crash points on their disks; let "
                     f"the trigger wait for `persist TYPE` instead."
@@ -246,7 +239,7 @@ def _workload(system: type[System], asked: str | None) -> str:
     # For a custom workload, only its client knows whether the system supports it.
     if is_ours(found.value) and name not in system.workloads:
         spoken = ", ".join(system.workloads)
-        who = f"The adapter of {system.name}" if issubclass(system, Servers) else system.name
+        who = f"The adapter of {system.name}" if can(system, OWN_CLIENT) else system.name
         raise UsageError(f"{who} can't run the workload {name!r}; it supports {spoken}.")
     return found.reference if found.file else name
 
@@ -313,12 +306,17 @@ def _faults(options: RunOptions, system: type[System], on: str, nodes: int) -> d
     """
     if options.faults is not None:
         return _named(system, options.faults)
-    usual = [name for name in USUAL_FAULTS if name in system.tolerates][
+    usual = [name for name in USUAL_FAULTS if name in system.tolerated()][
         :MAX_DEFAULT_FAULTS
     ] or system.tolerates
     names = system.defaults.get("faults", usual)
     found = _named(system, names, beside=system)
     return {name: fault for name, fault in found.items() if _possible(fault, system, on, nodes)}
+
+
+def implied_faults(settings: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return the faults that a run's settings ask for."""
+    return ("upgrade",) if UPGRADE_TO in settings else ()
 
 
 def _named(system: type[System], names: Sequence[str], beside: type | None = None) -> dict[str, Fault]:
@@ -355,7 +353,7 @@ def _plan(
             _check_fits(plan, bugs[0], spec)
         return replace(plan, duration=_first(options.time_limit, plan.duration))
     faults = _faults(options, system, spec.on, len(spec.members))
-    faults |= _named(system, implied_faults(system, spec.settings))
+    faults |= _named(system, implied_faults(spec.settings))
     if not faults:
         return Plan(seed=spec.seed, duration=time_limit, recovery=0.0)
     _usable(faults, spec.on, system)
@@ -372,7 +370,8 @@ def _plan(
             serves=system.serves,
             clock_bound=system.clock_bound,
         )
-    aimed = aim_at_crash_points(plan, faults, cluster) if issubclass(system, Servers | Executable) else plan
+    by_plain_name = {split_aim(name)[0]: fault for name, fault in faults.items()}
+    aimed = aim_at_crash_points(plan, by_plain_name, cluster) if can(system, OWN_FILES) else plan
     if system.defaults.get("end_under_faults"):
         # Operations after the last fault could repair what only a retry should.
         others, last = aimed.faults[:-1], plan.faults[-1]
@@ -402,6 +401,10 @@ def _read_plan(path: Path, system: type[System]) -> Plan:
     plan = read_plan(path, system.name)
     faults = []
     for entry in plan.faults:
+        if split_aim(entry.fault)[1] is not None:
+            raise UsageError(
+                f"{entry.id}: in a plan, a fault is aimed by its `target` or `links`, not by `@`."
+            )
         found = find_fault(system, entry.fault, beside=path)
         faults.append(replace(entry, fault=found.reference) if found.file else entry)
     return replace(plan, faults=tuple(faults))

@@ -4,31 +4,25 @@ from __future__ import annotations
 
 import contextlib
 import random
-import secrets
+import shutil
 import signal
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories import Journal
 from splitbrain.systems.contract import SECOND
-from splitbrain.systems.service import Service
 
-from ..agent.real_links import OWN_SOCKETS
 from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError
-from ..faults.base import capabilities_for
 from ..faults.nemesis import Nemesis
 from ..generators import stagger
-from ..plugins import registry
 from ..plugins.revisions import revision_of
-from ..servers import Servers
 from ..store.directory import RunDirectory, create_run, withdraw
+from .deployment import cluster_for
 from .interpreter import Interpreter
 from .judge import judge_and_keep
 from .live_check import LiveCheckProcess
 from .loop import drive
-from .programs import program_cluster, runs_directly
 from .record import Outcome, RunRecord, finish, write_record
 from .run_code import copy_code
-from .servers import server_cluster
 from .strikes import with_hits
 
 if TYPE_CHECKING:
@@ -36,7 +30,6 @@ if TYPE_CHECKING:
     from datetime import datetime
     from pathlib import Path
 
-    from ..backends.base import Backend
     from ..generators import Liftable
     from ..verdict import Verdict
     from ..workloads.base import Workload
@@ -60,13 +53,26 @@ def execute(
     try:
         with interrupts() as interrupted:
             outcome = _perform(prepared, directory, interrupted, watch, fail_fast=fail_fast)
-    except (UsageError, UndecidedError):
+    except (UsageError, UndecidedError) as error:
         if not directory.history.exists() or not directory.history.stat().st_size:
             directory.release()
+            kept = _keep_failed_start(directory)
             withdraw(directory)
+            error.args = (f"{error}\nThe nodes' logs and files are in {kept}.",) if kept else error.args
         raise
     finish(directory, record, outcome)
     return judge_and_keep(directory), directory
+
+
+def _keep_failed_start(directory: RunDirectory) -> Path | None:
+    """Move the nodes' folder out of a run that never began, if any was started. It replaces the last such."""
+    if not any(directory.nodes.glob("*/node.log")) and not any(directory.nodes.glob("*/*/*")):
+        return None
+    kept = directory.path.with_name("failed-start")
+    shutil.rmtree(kept, ignore_errors=True)
+    with contextlib.suppress(OSError):  # another run of a search has just put its own there
+        directory.nodes.rename(kept)
+    return kept
 
 
 def begin_record(prepared: Prepared, store: Path, started: datetime) -> tuple[RunDirectory, RunRecord]:
@@ -100,7 +106,7 @@ def _perform(
 ) -> Outcome:
     """Drive the cluster; return how it went."""
     spec, resolved = prepared.spec, prepared.resolved
-    backend = _backend(prepared, directory)
+    backend = cluster_for(resolved, spec, directory.nodes)
     history = Journal(directory.history)
     faults = Journal(directory.faults)
     stack = contextlib.ExitStack()
@@ -152,12 +158,12 @@ def _perform(
         stopped=found() or _first_crash(course, fail_fast=fail_fast),
         faults=tuple(nemesis.records),
         exits=tuple(course.exits),
-        excused=tuple(getattr(backend, "gave_up", ())),
-        crash_points=with_hits(getattr(backend, "crash_points", ()), nemesis.records),
+        excused=tuple(backend.gave_up),
+        crash_points=with_hits(backend.crash_points, nemesis.records),
         remarks=(*course.remarks, *interpreter.remarks),
         clock=backend.origin,
         hosts=tuple(backend.clocks),
-        programs=tuple(getattr(backend, "programs", ())),
+        programs=tuple(backend.programs),
     )
 
 
@@ -167,40 +173,6 @@ def _nothing() -> None:
 
 def _first_crash(course: Course, *, fail_fast: bool) -> str | None:
     return f"{course.exits[0].node} exited unexpectedly" if fail_fast and course.exits else None
-
-
-def _backend(prepared: Prepared, directory: RunDirectory) -> Backend:
-    spec, resolved = prepared.spec, prepared.resolved
-    options: dict[str, Any] = {
-        "bugs": spec.bugs,
-        "directory": directory.nodes,
-        "seed": spec.seed,
-        "watch": resolved.leader_notes,
-        "needs": capabilities_for(spec.plan, resolved.faults),
-    }
-    if any(issubclass(each, Service) for each in resolved.classes.values()):
-        options["needs"] |= {OWN_SOCKETS}
-    if runs_directly(spec, resolved):
-        return program_cluster(spec, resolved, **options)
-    if issubclass(resolved.system, Servers):
-        return server_cluster(resolved, spec, options)
-    system, members = registry.shipped(resolved.system, spec.system), resolved.members(spec)
-    if spec.on == "local":
-        from ..backends.local.cluster import LocalCluster  # noqa: PLC0415  one backend a run
-
-        return LocalCluster(system, members, **options)
-    if spec.on == "netns":
-        from ..backends.netns.cluster import NetnsCluster  # noqa: PLC0415  as above
-
-        return NetnsCluster(system, members, **options)
-    if spec.on == "ssh":
-        from ..backends.hosts.cluster import HostsCluster  # noqa: PLC0415  as above
-        from ..backends.hosts.ssh import reach  # noqa: PLC0415  as above
-
-        # Runs of two stores may have one name, and share hosts.
-        name = f"{directory.path.name}-{secrets.token_hex(4)}"
-        return HostsCluster(system, members, hosts=reach(spec.hosts), run=name, **options)
-    raise UsageError(f"There is no backend {spec.on!r} for a real run; use local, netns or ssh.")
 
 
 def _interpreter(prepared: Prepared, workload: Workload, journal: Journal) -> Interpreter:

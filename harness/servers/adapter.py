@@ -3,20 +3,32 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, ClassVar, Literal, NamedTuple, TypeVar, overload
+from typing import TYPE_CHECKING, Any, ClassVar, Literal, NamedTuple, overload
 
-from splitbrain.systems import contract
-from splitbrain.systems.contract import Client, Complete, Invoke, Received, Send
+from splitbrain.systems.contract import BaseNode, Client, Complete, Invoke, Received, Send
 from splitbrain.systems.system import Leader, System
 from splitbrain.systems.topology import Role
 
 from ..agent.link_policy import LINK_CAPABILITIES
+from ..backends.capabilities import BUILDS, FOREIGN, OWN_CLIENT, OWN_FILES
+from .roles import (
+    Method,
+    ServerRole,
+    clients_role,
+    command_faults,
+    declared_roles,
+    hooks_of,
+    marked,
+    roles_of,
+    summary_of,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
-    from pathlib import PurePosixPath
 
-    from splitbrain.systems.contract import ClientEffect, ClientEvent, Effect, Event, Member, Now
+    from splitbrain.systems.contract import ClientEffect, ClientEvent, Member
+
+    from .node_path import NodePath
 
 LEADS = "leads"
 """The kind of the notes that record what `Servers.leads` returned."""
@@ -44,9 +56,10 @@ class ServerNode:
     """Its position within its role, from 1."""
     address: str
     port: int
-    folder: PurePosixPath
+    """0 if its role has none."""
+    folder: NodePath
     """For its data: empty at first, its working directory, and the disk that faults hit."""
-    home: PurePosixPath
+    home: NodePath
     """For configuration files and sockets. No fault touches it."""
     first_incarnation: bool = field(default=True, compare=False)
     """False when it is restarted."""
@@ -62,37 +75,29 @@ class MaintenanceTask(NamedTuple):
     method: str
     summary: str
     on_leader: bool
-
-
-Method = TypeVar("Method", bound="Callable[..., Any]")
+    role: str = ""
+    """The role that it runs on, if not that of the clients."""
 
 
 @overload
 def maintenance(method: Method, /) -> Method: ...
 @overload
-def maintenance(*, on: Literal["any", "leader"]) -> Callable[[Method], Method]: ...
-def maintenance(method: Any = None, /, *, on: str = "any") -> Any:
+def maintenance(*, on: Literal["any", "leader"] = ..., role: str = ...) -> Callable[[Method], Method]: ...
+def maintenance(method: Any = None, /, *, on: str = "any", role: str = "") -> Any:
     """Make a method `name(self, db)` of an adapter a fault of that name, with `-` for `_`.
 
     It is called with a new connection to the fault's target, or with `on="leader"` to the leader. It is
-    repeated while it raises or returns False. What it returns is kept as the fault's evidence.
+    repeated while it raises or returns False. What it returns is kept as the fault's evidence. `role` is that
+    of the clients by default.
     """
     if on not in ("any", "leader") or not (method is None or callable(method)):
         raise ValueError('write @maintenance or @maintenance(on="leader")')
 
     def mark(function: Any) -> Any:
-        function.maintenance_on = on
+        function.splitbrain_maintenance = (on == "leader", role)
         return function
 
     return mark if method is None else mark(method)
-
-
-class Unmodified(contract.BaseNode):
-    """Stands for a server where the harness expects a node class."""
-
-    def step(self, event: Event, now: Now) -> list[Effect]:
-        """Refuse: a server runs as a process only."""
-        raise NotImplementedError("a server can't be simulated")
 
 
 class Handover(Client):
@@ -117,8 +122,9 @@ class Servers(System):
     methods run in a separate client process, a thread for each session, and may be `async`.
     """
 
-    nodes: ClassVar[int | Mapping[str, int]] = 3
-    """How many servers there are, or how many of each role."""
+    splitbrain_capabilities = (OWN_FILES, OWN_CLIENT, BUILDS, FOREIGN)
+    nodes: ClassVar[int | ServerRole | Mapping[str, int | ServerRole]] = 3
+    """How many servers there are, or how many of each role. A `ServerRole` says more than a number."""
     port: ClassVar[int | Mapping[str, int]]
     """The TCP port for clients, or that of each role. A node is up when it accepts a connection."""
     clients_use: ClassVar[str] = ""
@@ -155,17 +161,19 @@ class Servers(System):
             cls.name = cls.__name__.lower()
         if "summary" not in own:
             cls.summary = (cls.__doc__ or f"the servers of {cls.name}").strip().split("\n")[0].rstrip(".")
-        counts: Mapping[str, Any] = cls.nodes if isinstance(cls.nodes, dict) else {"server": cls.nodes}
-        cls.roles = {role: Role(Unmodified, count) for role, count in counts.items()}
-        if cls.leads is not Servers.leads:
+        # The base class of nodes has no `step`: these nodes are launched, never built.
+        cls.roles = {
+            name: Role(BaseNode, role.count if isinstance(role, ServerRole) else role)  # type: ignore[type-abstract]
+            for name, role in declared_roles(cls.nodes).items()
+        }
+        if cls.leads is not Servers.leads or (
+            cls.roles and any(event == "leads" for event, _ in hooks_of(cls))
+        ):
             cls.leaders = {"leader": Leader(LEADS, {"leads": True}, rank_by="term")}
         cls.membership = cls.remove_node is not Servers.remove_node
         cls.maintenance_tasks = {
-            name.replace("_", "-"): MaintenanceTask(
-                name, (method.__doc__ or name).strip().split("\n")[0], method.maintenance_on == "leader"
-            )
-            for name in dir(cls)
-            if hasattr(method := getattr(cls, name, cls), "maintenance_on")
+            name.replace("_", "-"): MaintenanceTask(name, summary_of(cls, name), *options)
+            for name, options in marked(cls, "splitbrain_maintenance").items()
         }
 
     # On the controller.
@@ -221,9 +229,10 @@ class Servers(System):
 
     @classmethod
     def tolerated(cls) -> tuple[str, ...]:
-        """Return `tolerates` and what the adapter has methods for: a server has to survive its own upkeep."""
-        own = (*cls.maintenance_tasks, *(["membership"] if cls.membership else []))
-        return tuple(dict.fromkeys((*cls.tolerates, *own)))
+        """Return what any role tolerates, and the adapter's own faults: it has to survive its own upkeep."""
+        own = (*cls.maintenance_tasks, *command_faults(cls), *(["membership"] if cls.membership else []))
+        of_roles = (name for role in roles_of(cls).values() for name in role.tolerates or ())
+        return tuple(dict.fromkeys((*of_roles, *own)))
 
     @classmethod
     def obstacle(cls, fault: str, abilities: Collection[str], on: str) -> str:
@@ -247,5 +256,4 @@ class Servers(System):
     @classmethod
     def served_by(cls, members: Sequence[Member]) -> tuple[str, ...]:
         """Return the members that clients connect to."""
-        role = cls.clients_use or next(iter(cls.roles))
-        return tuple(each.name for each in members if each.role == role)
+        return tuple(member.name for member in members if member.role == clients_role(cls))

@@ -1,4 +1,4 @@
-"""Performs maintenance tasks and membership changes on a running cluster, in the client process.
+"""Performs maintenance, membership changes and the hooks after restarts, in the client process.
 
 Each call of the adapter is retried on a new connection until it returns. A call that raised may still have
 taken effect, so the adapter's methods must be idempotent.
@@ -14,6 +14,7 @@ from threading import Event, Lock, Thread
 from typing import TYPE_CHECKING, Any
 
 from .launch import blame, error_text
+from .roles import clients_role, method_of, roles_of
 from .sessions import PROGRAMMING_ERRORS, Caller, Session
 
 if TYPE_CHECKING:
@@ -61,6 +62,10 @@ class Administrator:
             NotDoneError: the adapter's method did not succeed in time.
         """
         node = self._nodes[order["node"]]
+        if order["action"] == "Restarted":
+            system = type(self._adapter)
+            is_late = _after(roles_of(system)[node.role].startup or system.startup)
+            return self._repeat(str(method_of(system, "restarted", node.role)), lambda _: node, is_late)
         if order["action"] == "ChangeMembers":
             return {"remove": self._remove, "add": self._add, "await": self._await}[order["step"]](node)
         if order["stop"]:
@@ -87,7 +92,7 @@ class Administrator:
             return time.monotonic() >= deadline
 
         def choose(_attempt: int) -> ServerNode:
-            return (self._leader() or node) if task.on_leader else self.route(node)
+            return (self._leader(task.role) or node) if task.on_leader else self.route(node)
 
         try:
             while not successes or (every is not None and not stop.wait(every)):
@@ -117,7 +122,8 @@ class Administrator:
         if node != self._removed:
             return {}
         try:
-            return self._repeat("ready", lambda _: node, _after(MEMBERSHIP_SECONDS))
+            ready = method_of(type(self._adapter), "ready", node.role) or "ready"
+            return self._repeat(ready, lambda _: node, _after(MEMBERSHIP_SECONDS))
         finally:
             self._removed = None
             self._changing.release()
@@ -131,8 +137,13 @@ class Administrator:
 
         return self._repeat(method, choose, _after(MEMBERSHIP_SECONDS), node)
 
-    def _leader(self) -> ServerNode | None:
-        claims = {name: term for name, term in self.terms.items() if term is not None}
+    def _leader(self, role: str = "") -> ServerNode | None:
+        role = role or clients_role(type(self._adapter))
+        claims = {
+            name: term
+            for name, term in self.terms.items()
+            if term is not None and self._nodes[name].role == role
+        }
         return self._nodes[max(claims, key=claims.__getitem__)] if claims else None
 
     def _repeat(

@@ -15,6 +15,7 @@ from ..errors import UsageError
 from ..plugins.allowed_code import admit_build, remember_build
 from ..plugins.source_files import source_of
 from .images import Image, check_tools
+from .roles import roles_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -22,6 +23,11 @@ if TYPE_CHECKING:
     from .adapter import Servers
 
 IMAGE, PROGRAM, UPGRADE_TO = BUILD_SETTINGS = "server.image", "server.program", "server.upgrade_to"
+
+
+def is_build_setting(name: str) -> bool:
+    """Return whether a setting chooses a build. `server.image.ROLE` is for a role with its own image."""
+    return name in BUILD_SETTINGS or name.startswith(f"{IMAGE}.")
 
 
 def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str, Path | Image]:
@@ -33,6 +39,14 @@ def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str
     if IMAGE in settings and PROGRAM in settings:
         raise UsageError("--image and --program can't be combined; leave one out.")
     own = {UPGRADE_TO: system.upgrade_to} | ({} if PROGRAM in settings else {IMAGE: system.image})
+    of_roles = {f"{IMAGE}.{name}": role.image for name, role in roles_of(system).items() if role.image}
+    for name in filter(is_build_setting, settings):
+        if name not in (*of_roles, *(BUILD_SETTINGS if len(of_roles) < len(system.roles) else ())):
+            can_be = f"; the roles with an image of their own take --setting {' or '.join(of_roles)}"
+            raise UsageError(
+                f"The setting {name} applies to no role of {system.name}{can_be * bool(of_roles)}."
+            )
+    own |= of_roles
     beside = Path(source_of(system)).parent
     builds = {
         name: _parse(name, text, beside)
@@ -40,7 +54,7 @@ def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str
         if isinstance(text, str) and name not in settings
     }
     return builds | {
-        name: _parse(name, settings[name], Path()) for name in BUILD_SETTINGS if name in settings
+        name: _parse(name, settings[name], Path()) for name in filter(is_build_setting, settings)
     }
 
 
@@ -81,9 +95,11 @@ def _fetched(image: Image) -> Image:
     return pinned
 
 
-def describe_builds(system: type[Servers], settings: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Describe the first build, and any upgraded one, for the agent."""
+def describe_builds(system: type[Servers], settings: Mapping[str, Any], role: str) -> list[dict[str, Any]]:
+    """Describe the first build of a role, and any upgraded one, for the agent."""
     builds = asked_builds(system, settings)
+    if own := builds.get(f"{IMAGE}.{role}"):
+        return [_describe(own)]
     first = builds.get(IMAGE) or builds.get(PROGRAM)
     return [_describe(each) for each in ([first, builds[UPGRADE_TO]] if UPGRADE_TO in builds else [first])]
 

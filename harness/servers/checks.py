@@ -4,15 +4,21 @@ from __future__ import annotations
 
 import inspect
 import platform
+import signal
+from collections.abc import Mapping
+from graphlib import CycleError, TopologicalSorter
 from typing import TYPE_CHECKING, Any
 
-from ..backends.capabilities import SIM
+from ..backends.capabilities import SIM, STEPS, can
 from ..errors import UsageError, meant
 from ..plugins.source_files import source_of
 from .adapter import Servers
+from .roles import ServerRole, clients_role, command_faults, declared_roles, hooks_of, roles_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable
+
+    from splitbrain.systems.system import System
 
 SIGNATURES = {
     "start": "node",
@@ -39,26 +45,58 @@ KEYED = ("register", "read-write", "kv", "list-append", "rw-register", "long-for
 DEFAULTS = ("faults", "on", "time_limit", "rate", "concurrency", "operation_timeout", "workload_options")
 
 
-def check_attributes(system: type[Servers]) -> None:
-    """Check the class attributes of an adapter.
+def _are_texts(value: Any) -> bool:
+    return isinstance(value, list | tuple | set | frozenset) and all(isinstance(text, str) for text in value)
+
+
+def _is_seconds(value: Any) -> bool:
+    return isinstance(value, int | float) and not isinstance(value, bool) and 0 <= value < float("inf")
+
+
+_TEXT = ("a string", lambda value: value is None or isinstance(value, str))
+_TEXTS, _SECONDS = ("a tuple of strings", _are_texts), ("a number of seconds", _is_seconds)
+_TABLE = ("a dict", lambda value: isinstance(value, Mapping))
+FORMS: Mapping[str, tuple[str, Callable[[Any], bool]]] = {
+    **dict.fromkeys(("image", "upgrade_to", "user", "clients_use"), _TEXT),
+    **dict.fromkeys(("path", "tolerates", "promises", "skipped_gates"), _TEXTS),
+    **dict.fromkeys(("startup", "recovery", "stop_grace"), _SECONDS),
+    **dict.fromkeys(("packages", "settings", "variations", "defaults"), _TABLE),
+    "restart": ('True, False or "on-failure"', lambda value: value in (True, False, "on-failure")),
+    "once": ("True or False", lambda value: isinstance(value, bool)),
+    "stop_signal": ('a name such as "SIGINT"', lambda value: value in list(signal.Signals.__members__)),
+    "after": (
+        'a role, a tuple of roles, or a dict of "started" or "ready" by role',
+        lambda value: (
+            all(state in ("started", "ready") for state in value.values())
+            if isinstance(value, Mapping)
+            else isinstance(value, str) or _are_texts(value)
+        ),
+    ),
+}
+"""What each attribute of an adapter or of a `ServerRole` has to be."""
+OF_A_ROLE = ("image", "user", "tolerates", "startup")
+"""The attributes that both have."""
+ONLY_OF_A_ROLE = ("after", "restart", "once", "stop_signal", "stop_grace")
+
+
+def check_attributes(system: type) -> None:
+    """Check the class attributes of an adapter. Other systems pass.
 
     Raises:
         UsageError: one is missing or of the wrong kind; the message names the file and line of the class.
     """
+    if not issubclass(system, Servers):
+        return
     where = f"{system.__name__} ({_place(system)})"
-    for role, each in system.roles.items():
-        port = getattr(system, "port", None)
-        port = port.get(role) if isinstance(port, dict) else port
-        if type(port) is not int or not 0 < port < 1 << 16:
-            whose = f" for the role {role}" if len(system.roles) > 1 else ""
-            raise UsageError(f"{where} needs `port`{whose}: the number of the TCP port that clients use.")
-        if type(each.count) is not int:
-            raise UsageError(f"{where}: `nodes` must be a number, or a dict of numbers by role.")
-    if system.clients_use not in ("", *system.roles):
+    for name in FORMS:
+        # An adapter may have had a method `image` before that name got a meaning.
+        if name not in ONLY_OF_A_ROLE and not (
+            name in ("image", "upgrade_to") and callable(getattr(system, name))
+        ):
+            _check_form(where, name, getattr(system, name))
+    if system.clients_use not in ("", None, *system.roles):
         raise UsageError(f"{where}: `clients_use` has to be one of the roles {', '.join(system.roles)}.")
-    for name in ("path", "tolerates", "promises"):
-        if isinstance(value := getattr(system, name), str):
-            raise UsageError(f"{where}: `{name}` must be a tuple; write ({value!r},).")
+    _check_roles(system, where)
     _check_extras(system, where)
     for name in system.defaults.keys() - {*DEFAULTS, "nodes", "workload", "settings"}:
         raise UsageError(
@@ -66,9 +104,59 @@ def check_attributes(system: type[Servers]) -> None:
         )
 
 
+def _check_form(where: str, name: str, value: Any) -> None:
+    form, fits = FORMS[name]
+    if fits(value):
+        return
+    if form == _TEXTS[0] and isinstance(value, str):
+        raise UsageError(f"{where}: `{name}` must be a tuple; write ({value!r},).")
+    advice = f' To let it differ by role, write nodes = {{"ROLE": ServerRole(3, {name}=...), ...}}.'
+    is_by_role = name in OF_A_ROLE and isinstance(value, Mapping)
+    raise UsageError(f"{where}: `{name}` must be {form}, not {value!r}.{advice * is_by_role}")
+
+
+def _check_roles(system: type[Servers], where: str) -> None:
+    declared, roles = declared_roles(system.nodes), roles_of(system)
+    for name, role in roles.items():
+        whose = f" for the role {name}" if len(roles) > 1 else ""
+        if type(role.count) is not int:
+            raise UsageError(
+                f"{where}: `nodes` must be a number or a ServerRole, or a dict of those by role."
+            )
+        may_lack = isinstance(declared[name], ServerRole) and role.port is None
+        if not may_lack and (type(role.port) is not int or not 0 < role.port < 1 << 16):
+            raise UsageError(
+                f"{where} needs `port`{whose}: the number of the TCP port that clients use. A role without "
+                "one is a ServerRole in `nodes`."
+            )
+        for attribute in (*OF_A_ROLE, *ONLY_OF_A_ROLE):
+            _check_form(f"{where}, role {name}", attribute, getattr(role, attribute))
+    named = {
+        "`port`": system.port if isinstance(getattr(system, "port", None), Mapping) else (),
+        "`after`": [other for role in roles.values() for other in role.waits_for],
+        "@hook": [role for _, role in hooks_of(system)],
+        "@maintenance": [task.role for task in system.maintenance_tasks.values()],
+        "@fault": [fault.role for fault in command_faults(system).values()],
+    }
+    for place, names in named.items():
+        for name in set(names).difference(roles, [""]):  # type: ignore[arg-type]  # `port` is a dict here
+            raise UsageError(
+                f"{where}: {place} names the role {name!r}{meant(name, roles)}; the roles are "
+                f"{', '.join(roles)}."
+            )
+    try:
+        TopologicalSorter({name: role.waits_for for name, role in roles.items()}).prepare()
+    except CycleError as error:
+        raise UsageError(
+            f"{where}: these roles wait for each other: {', '.join(error.args[1][1:])}."
+        ) from None
+
+
 def _check_extras(system: type[Servers], where: str) -> None:
     for task in system.maintenance_tasks.values():
-        if task.on_leader and not system.leaders:
+        role = task.role or clients_role(system)
+        has_plain = role == clients_role(system) and system.leads is not Servers.leads
+        if task.on_leader and not has_plain and ("leads", role) not in hooks_of(system):
             raise UsageError(
                 f"{where}: {task.method} runs on the leader, so the adapter needs a method `leads`."
             )
@@ -118,9 +206,9 @@ def _place(value: Any) -> str:
         return source_of(value)
 
 
-def check_simulable(system: type) -> None:
+def check_simulable(system: type[System]) -> None:
     """Raise `UsageError`, with advice, if the system consists of servers, which can't be simulated."""
-    if issubclass(system, Servers):
+    if not can(system, STEPS):
         raise UsageError(
             f"{system.name} is a real server, which can't be simulated. Use `splitbrain run` or "
             "`splitbrain explore` on real processes."

@@ -4,8 +4,8 @@ It is started inside the run's network, so every thread and pool of the library 
 hangs, or holds the interpreter lock, can't delay the controller. JSON lines on standard input and output:
 
     {"deployment": {...}, "served": [node], "path": sys.path, "sessions": descriptor}     first
-    {"form": true}                                  -> {"formed": true} or {"unformed": {sentence, mistake}}
-    and once the cluster is formed, from time to time: {"leads": node, "term": number or null}
+    {"form": role}                                  -> {"formed": role} or {"unformed": {sentence, mistake}}
+    and once a role is formed, from time to time: {"leads": node, "term": number or null}
     {"ticket": n, "action": name, ...}              -> {"done": {ticket, outcome, error}}
 
 Each session has a socket of its own, so that an operation wakes one thread and no other. The controller
@@ -34,6 +34,7 @@ from ..plugins import registry
 from .adapter import Servers
 from .administration import Administrator, NotDoneError
 from .launch import Deployment, blame, error_text
+from .roles import method_of, roles_of
 from .sessions import PROGRAMMING_ERRORS, Caller, Session
 
 if TYPE_CHECKING:
@@ -68,10 +69,6 @@ class SessionPool:
         self._output = os.fdopen(output, "wb")
         self._lock = Lock()
 
-    def form(self) -> None:
-        """Begin to wait until the cluster serves."""
-        Thread(target=self._form, daemon=True).start()
-
     def accept(self, listener: socket.socket) -> None:
         """Start a thread for each session that the controller opens."""
         while True:
@@ -82,9 +79,10 @@ class SessionPool:
             Thread(target=self._serve, args=(node.decode(), descriptors[0]), daemon=True).start()
 
     def administer(self, orders: Iterable[bytes]) -> None:
-        """Carry out each administrative action on a thread of its own."""
-        for line in orders:
-            Thread(target=self._administer, args=(json.loads(line),), daemon=True).start()
+        """Form each role, and carry out each administrative action, on a thread of its own."""
+        for order in map(json.loads, orders):
+            work, what = (self._form, order["form"]) if "form" in order else (self._administer, order)
+            Thread(target=work, args=(what,), daemon=True).start()
 
     def _administer(self, order: dict[str, Any]) -> None:
         try:
@@ -121,33 +119,34 @@ class SessionPool:
 
     # Before the run.
 
-    def _form(self) -> None:
-        adapter, call = self._adapter, Caller(self._adapter.startup)
-        sessions = [Session(adapter, node, call) for node in self._served]
-        own_test = type(adapter).ready is not Servers.ready
-        deadline = time.monotonic() + adapter.startup
-
-        def ready(session: Session) -> None:
-            if call(adapter.ready, session.db()) is False and own_test:
-                raise RuntimeError("ready returned False")
+    def _form(self, role: str) -> None:
+        """Wait until the nodes of a role serve, as its `form`, `ready` and `leads` say."""
+        adapter, system = self._adapter, type(self._adapter)
+        startup = roles_of(system)[role].startup or adapter.startup
+        call, deadline = Caller(startup), time.monotonic() + startup
+        sessions = [Session(adapter, node, call) for node in self._nodes.values() if node.role == role]
+        form, ready, leads = (method_of(system, event, role) for event in ("form", "ready", "leads"))
+        if leads and getattr(system, leads) is Servers.leads:
+            leads = None
 
         try:
-            for each in sessions:
-                self._repeat("connect", [each], deadline, each.db)
-            self._repeat("form", sessions, deadline, lambda: call(adapter.form, [s.db() for s in sessions]))
-            for each in sessions:
-                self._repeat("ready", [each], deadline, ready, each)
-            if adapter.leaders:
-                self._repeat("leads", sessions, deadline, self._find_leader, sessions, call)
+            for session in sessions:
+                self._repeat("connect", [session], deadline, session.db)
+            if form:
+                step = getattr(adapter, form)
+                self._repeat(form, sessions, deadline, lambda: call(step, [s.db() for s in sessions]))
+            for session in sessions if ready else ():
+                self._repeat(str(ready), [session], deadline, self._ask_ready, ready, session, call)
+            if leads:
+                self._repeat(leads, sessions, deadline, self._find_leader, leads, sessions, call)
         except NotFormedError as error:
             self._say({"unformed": {"sentence": str(error), "mistake": error.mistake}})
             return
-        self._say({"formed": True})
-        for each in sessions:
-            if adapter.leaders:
-                Thread(target=self._watch, args=(each.node.name,), daemon=True).start()
-        for each in sessions:
-            each.disconnect()
+        self._say({"formed": role})
+        for session in sessions if leads else ():
+            Thread(target=self._watch, args=(session.node.name, leads), daemon=True).start()
+        for session in sessions:
+            session.disconnect()
         call.close()
 
     def _repeat(
@@ -159,20 +158,23 @@ class SessionPool:
             NotFormedError: it didn't before the deadline, or the adapter has a mistake.
         """
         system, errors = type(self._adapter), Counter[str]()
+        role = sessions[0].node.role
         while True:
             try:
                 step(*args)
             except BaseException as error:  # noqa: BLE001  as in an operation
                 late = time.monotonic() > deadline
-                if isinstance(error, PROGRAMMING_ERRORS) or (late and method == "form"):
+                if isinstance(error, PROGRAMMING_ERRORS) or (
+                    late and method == method_of(system, "form", role)
+                ):
                     raise NotFormedError(blame(system, method, error), mistake=True) from None
                 errors[error_text(error)] += 1
                 if late:
                     text, count = errors.most_common(1)[0]
                     raise NotFormedError(
                         f"{' and '.join(each.node.name for each in sessions)} did not serve within "
-                        f"{system.startup:g} s, so nothing was tested. The most frequent error of "
-                        f"`{method}`, {count:,} times: {text.removesuffix('.')}.",
+                        f"{roles_of(system)[role].startup:g} s, so nothing was tested. The most frequent "
+                        f"error of `{method}`, {count:,} times: {text.removesuffix('.')}.",
                         mistake=False,
                     ) from None
                 for each in sessions:
@@ -181,16 +183,21 @@ class SessionPool:
             else:
                 return
 
-    def _find_leader(self, sessions: Sequence[Session], call: Caller) -> None:
-        if all(_term(call(self._adapter.leads, each.db())) is None for each in sessions):
+    def _ask_ready(self, method: str, session: Session, call: Caller) -> None:
+        is_own = getattr(type(self._adapter), method) is not Servers.ready  # ours returns what it has read
+        if call(getattr(self._adapter, method), session.db()) is False and is_own:
+            raise RuntimeError(f"{method} returned False")
+
+    def _find_leader(self, method: str, sessions: Sequence[Session], call: Caller) -> None:
+        if all(_term(call(getattr(self._adapter, method), session.db())) is None for session in sessions):
             raise RuntimeError("no node reports being the leader")
 
-    def _watch(self, node: str) -> None:
+    def _watch(self, node: str, leads: str) -> None:
         call = Caller(self._adapter.timeout)
         session = Session(self._adapter, self._nodes[node], call)
         while True:
             try:
-                term = _term(call(self._adapter.leads, session.db()))
+                term = _term(call(getattr(self._adapter, leads), session.db()))
             except BaseException:  # noqa: BLE001  a node that doesn't answer isn't known to lead
                 term = None
                 session.disconnect()
@@ -252,8 +259,6 @@ def main() -> None:
         listener = socket.socket(fileno=first["sessions"])
         confine({address for _, _, address, _ in deployment.nodes})
         sessions = SessionPool(deployment, first["served"], output)
-        orders.readline()
-        sessions.form()
         Thread(target=sessions.administer, args=(orders,), daemon=True).start()
         sessions.accept(listener)
     except BaseException as error:  # noqa: BLE001  the controller shows the end of the log

@@ -11,40 +11,56 @@ from contextlib import suppress
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import SECOND
+
+from ..agent.disk.crash_points import is_disk_effect
+from ..agent.exits import is_crash
 from ..agent.json_pipe import JsonPipe
-from ..backends.base import ClientMessage
+from ..agent.node_process import with_log
+from ..backends import base
+from ..backends.base import CLIENTS, ActionDone, ChangeMembers, ClientMessage, HostLost, NodeExited, NodeNoted
+from ..backends.parts import Clients
+from ..errors import UndecidedError, UsageError
+from .adapter import LEADS, LEFT
+from .roles import clients_role, method_of
 
 if TYPE_CHECKING:
-    import selectors
-    from collections.abc import Callable, Mapping, Sequence
-    from pathlib import Path
+    from collections.abc import Collection, Mapping
 
-    from ..backends.base import ChangeMembers, Maintain
+    from ..backends.process_cluster import ProcessCluster
+    from .adapter import Servers
     from .launch import Deployment
 
 LOG = "clients.log"
+HUNG_SECONDS = 10.0
+"""How long after its deadline the client process may take to say that a role did not form."""
 
 
-class Clients:
-    """The sessions of a run. The process's log is in `folder`, and `emit` gets each operation's result."""
+class AdapterClients(Clients):
+    """The sessions of a run of servers, and whatever else is done through the adapter's methods."""
 
-    def __init__(
-        self, selector: selectors.BaseSelector, folder: Path, emit: Callable[[ClientMessage], None]
-    ) -> None:
-        self._selector = selector
-        self._log = folder / LOG
-        self._emit = emit
+    def __init__(self, system: type[Servers], deployment: Deployment) -> None:
+        self._system, self._deployment = system, deployment
         self._process: subprocess.Popen[bytes] | None = None
         self._sessions: dict[str, JsonPipe] = {}
+        self._forming: dict[str, int] = {}
+        """The deadline of each role that is being formed."""
+        self._formed: set[str] = set()
+        self._unformed: Mapping[str, Any] | None = None
+        self._terms: dict[str, int | None] = {}
+        self._changes: dict[int, ChangeMembers] = {}
+        self._leaving: set[str] = set()
+        """Nodes whose removal was asked for, and which have not served since."""
+        self._removed: set[str] = set()
+        self._restarts: dict[int, str] = {}
+        self._hooks: dict[str, list[Mapping[str, Any]]] = {}
+        """The nodes whose hook for "restarted" runs, each with the reports of restarts that wait for it."""
 
-    def start(
-        self,
-        deployment: Deployment,
-        served: Sequence[str],
-        heard: Callable[[dict[str, Any]], None],
-        ended: Callable[[], None],
-    ) -> None:
-        """Start the process in this thread's network namespace. `heard` gets the non-session messages."""
+    def open(self, cluster: ProcessCluster) -> None:
+        """Start the process in this thread's network. It imports its library while the servers start."""
+        self._cluster, self._selector, self._log = cluster, cluster.selector, cluster.directory / LOG
+        deployment = self._deployment
+        served = [name for name, role, _, _ in deployment.nodes if role == clients_role(self._system)]
         self._log.parent.mkdir(parents=True, exist_ok=True)
         (its_input, write), (read, its_output) = os.pipe(), os.pipe()
         self._opener, listener = socket.socketpair(type=socket.SOCK_SEQPACKET)
@@ -64,31 +80,147 @@ class Clients:
             first = {"deployment": asdict(deployment), "served": served, "sessions": listener.fileno()}
         os.close(its_input)
         os.close(its_output)
-        self._pipe = JsonPipe(self._selector, read, write, heard, ended)
+        self._pipe = JsonPipe(self._selector, read, write, self._told, self._ended)
         self._pipe.write({**first, "path": sys.path})
 
-    def form(self) -> None:
-        """Notify the process that all ports are open."""
-        self._pipe.write({"form": True})
+    def form(self, roles: Collection[str], *, are_all_up: bool) -> Collection[str]:
+        """Have the roles formed that have methods for it, once no node is still starting.
 
-    def administer(self, ticket: int, action: Maintain | ChangeMembers) -> None:
-        """Begin an action. `heard` gets {"done": ...} when it is complete."""
-        self._pipe.write({"ticket": ticket, "action": type(action).__name__, **asdict(action)})
+        Raises:
+            UsageError: a server exited, or the adapter has a mistake.
+            UndecidedError: the servers are up, but clients get only errors.
+        """
+        cluster, system = self._cluster, self._system
+        for role in set(roles).difference(self._formed, self._forming):
+            if not any(method_of(system, event, role) for event in ("form", "ready", "leads")):
+                self._formed.add(role)
+            elif are_all_up:
+                self._forming[role] = cluster.clock() + round((cluster.startup + HUNG_SECONDS) * SECOND)
+                self._pipe.write({"form": role})
+        for event in cluster.events:
+            if isinstance(event, NodeExited):
+                command = " ".join(cluster.launches[event.node]["start"])
+                told = f"{event.node} exited before it served: {event.status}. Its command was `{command}`."
+                raise UsageError(with_log(told, event.log))
+        if self._unformed is not None:
+            raise (UsageError if self._unformed["mistake"] else UndecidedError)(self._unformed["sentence"])
+        if any(cluster.clock() > deadline for deadline in self._forming.values()):
+            raise UndecidedError(
+                f"A call of {system.name}'s client hung for {cluster.startup:g} s before the run, so nothing "
+                "was tested. Pass `timeout` to the client library in `connect`."
+            )
+        return self._formed
 
-    def send(self, client: str, node: str, operation: Mapping[str, Any]) -> None:
+    # Actions
+
+    def perform(self, ticket: int, action: base.Action) -> bool:
+        if isinstance(action, base.Restart):
+            self._restarts[ticket] = action.node
+        elif isinstance(action, ChangeMembers):
+            self._changes[ticket] = action
+            self._leaving.add(action.node)
+        if isinstance(action, base.Maintain | ChangeMembers):
+            self._pipe.write({"ticket": ticket, "action": type(action).__name__, **asdict(action)})
+        elif problem := self._problem(action):
+            self._cluster.events.append(ActionDone(ticket, {}, problem))
+        else:
+            return False
+        return True
+
+    def _problem(self, action: base.Action) -> str | None:
+        if isinstance(action, base.Request | base.Harass) or (
+            isinstance(action, base.Arm) and not is_disk_effect(action.effect)
+        ):
+            return f"{type(action).__name__} works only with nodes that speak splitbrain's own protocol."
+        if (
+            isinstance(action, base.SpoilDisk)
+            and action.how == "replace"
+            and action.node not in self._removed
+        ):
+            return f"The folder of {action.node} was not emptied, because its removal was not confirmed."
+        if isinstance(action, base.Probe) and CLIENTS in (action.source, action.destination):
+            return "The links between a server and its clients can't be probed."
+        return None
+
+    def heard(self, kind: str, what: Mapping[str, Any]) -> bool:
+        """Run the hook after a restart, which is not done before that, and excuse a server that has left."""
+        if kind == "up":
+            node, role = what["node"], self._cluster.launches[what["node"]]["role"]
+            if (
+                role in self._formed
+                and node not in self._hooks
+                and method_of(self._system, "restarted", role)
+            ):
+                self._hooks[node] = []
+                self._pipe.write({"ticket": node, "action": "Restarted", "node": node})
+        elif kind == "done" and (node := self._restarts.pop(what["ticket"], None)) in self._hooks:
+            self._hooks[node].append(what)
+            return True
+        elif kind == "exited" and what["node"] in self._leaving and not is_crash(what["status"], what["log"]):
+            self._cluster.note(
+                what["node"], LEFT, {"status": what["status"]}
+            )  # if it was to join, the fault fails
+            return True
+        return False
+
+    def _told(self, message: dict[str, Any]) -> None:
+        if "leads" in message:
+            node, term = message["leads"], message["term"]
+            fields = {"leads": False} if term is None else {"leads": True, "term": term}
+            self._cluster.events.append(
+                NodeNoted(node, LEADS, fields)
+            )  # each time: a kill makes the nemesis forget
+            if self._terms.get(node) != term:
+                self._terms[node] = term
+                self._cluster.note(node, LEADS, fields)
+        elif "done" in message:
+            self._administered(**message["done"])
+        elif "formed" in message:
+            del self._forming[message["formed"]]
+            self._formed.add(message["formed"])
+        else:
+            self._unformed = message["unformed"]
+
+    def _administered(self, ticket: int | str, outcome: Mapping[str, Any], error: str | None) -> None:
+        if isinstance(ticket, str):  # the hook of that node
+            for report in self._hooks.pop(ticket):
+                home = self._cluster.placement.homes[ticket]
+                self._cluster.orders.reported(
+                    home, report["ticket"], report["outcome"], report["error"] or error
+                )
+            return
+        change = self._changes.pop(ticket, None)
+        if change is not None and change.step == "remove" and error is None:
+            self._removed.add(change.node)
+        elif change is not None and change.step == "await":
+            self._removed.discard(change.node)
+            self._leaving.discard(change.node)
+        self._cluster.events.append(ActionDone(ticket, outcome, error))
+
+    def _ended(self) -> None:
+        why = with_log("the client process exited.", self.last_words()).removesuffix(".")
+        self._unformed = self._unformed or {
+            "sentence": f"{self._system.name} can't be tested: {why}",
+            "mistake": True,
+        }
+        self._cluster.events.append(HostLost(CLIENTS, ("all sessions",), why))
+
+    # Sessions
+
+    def send(self, client: str, dest: str, body: Mapping[str, Any]) -> None:
         """Pass an operation to a session, which is opened if it is new."""
         if client not in self._sessions:
             ours, theirs = socket.socketpair()
             with theirs, suppress(OSError):  # the process is stuck or gone: the operation will time out
-                socket.send_fds(self._opener, [node.encode()], [theirs.fileno()])
+                socket.send_fds(self._opener, [dest.encode()], [theirs.fileno()])
             self._sessions[client] = JsonPipe(
                 self._selector,
                 os.dup(ours.fileno()),
                 ours.detach(),
-                lambda reply: self._emit(ClientMessage(client, node, reply)),
+                lambda reply: self._cluster.events.append(ClientMessage(client, dest, reply)),
                 lambda: None,
             )
-        self._sessions[client].write(dict(operation))
+        self._sessions[client].write(dict(body))
 
     def retire(self, client: str) -> None:
         """Have a session closed as soon as its call returns."""

@@ -11,10 +11,16 @@ from typing import TYPE_CHECKING, Any
 from ..errors import UsageError
 from ..plugins.source_files import line_of, source_of
 from .adapter import ServerNode, Servers
-from .builds import BUILD_SETTINGS, describe_builds
+from .builds import describe_builds, is_build_setting
+from .node_path import NodePath
+from .roles import command_faults, roles_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
+
+    from ..agent.launch import Launch
+
+RESTART: Mapping[object, Any] = {False: "no", True: "always", "on-failure": "on-failure"}
 
 
 @dataclass(frozen=True)
@@ -36,7 +42,7 @@ class Deployment:
         """Return an instance that knows the run's workload and settings."""
         with blaming(system, "__init__"):
             adapter = system()
-        settings = {name: value for name, value in self.settings.items() if name not in BUILD_SETTINGS}
+        settings = {name: value for name, value in self.settings.items() if not is_build_setting(name)}
         vars(adapter).update(settings=settings, workload=self.workload, timeout=self.timeout)
         return adapter
 
@@ -44,20 +50,18 @@ class Deployment:
         """Return the nodes as the adapter sees them."""
         cluster: list[ServerNode] = []
         numbers: Counter[str] = Counter()
+        roles = roles_of(system)
         for name, role, address, place in self.nodes:
             numbers[role] += 1
-            port = system.port if isinstance(system.port, int) else system.port[role]
-            folder, home = PurePosixPath(place, "data"), PurePosixPath(place, "home")
+            port, folder, home = roles[role].port or 0, NodePath(place) / "data", NodePath(place) / "home"
             cluster.append(
                 ServerNode(name, role, numbers[role], address, port, folder, home, first_incarnation, cluster)
             )
         return cluster
 
 
-def describe(system: type[Servers], deployment: Deployment) -> dict[str, dict[str, Any]]:
-    """Return the description of each node for its agent (`agent/servers/`).
-
-    `upgraded` in a node's description is a second one, for the build that the fault `upgrade` moves it to.
+def describe(system: type[Servers], deployment: Deployment) -> dict[str, Launch]:
+    """Return the launch of each node.
 
     Raises:
         UsageError: a method of the adapter raised, or returned an invalid value.
@@ -66,44 +70,73 @@ def describe(system: type[Servers], deployment: Deployment) -> dict[str, dict[st
     incarnations = zip(
         deployment.cluster(system), deployment.cluster(system, first_incarnation=False), strict=True
     )
-    first, *upgrades = describe_builds(system, deployment.settings)
-    described = {}
+    launches = {}
     for node, restarted in incarnations:
-        described[node.name] = _describe(adapter, node, restarted) | {"build": first}
+        first, *upgrades = describe_builds(system, deployment.settings, node.role)
+        launches[node.name] = _launch(adapter, node, restarted, first)
         for build in upgrades:
-            upgraded = _describe(adapter, replace(node, upgraded=True), replace(restarted, upgraded=True))
-            described[node.name]["upgraded"] = upgraded | {"build": build}
-    return described
+            upgraded = _launch(
+                adapter, replace(node, upgraded=True), replace(restarted, upgraded=True), build
+            )
+            launches[node.name]["upgraded"] = upgraded
+    return launches
 
 
-def _describe(adapter: Servers, node: ServerNode, restarted: ServerNode) -> dict[str, Any]:
+def _launch(adapter: Servers, node: ServerNode, restarted: ServerNode, build: dict[str, Any]) -> Launch:
     system = type(adapter)
     with blaming(system, "start"):
         start = _command(adapter.start(node))
         restart = _command(adapter.start(restarted))
     with blaming(system, "prepare"):
-        prepare = [_command(each) for each in adapter.prepare(node)]
+        prepare = [_command(words) for words in adapter.prepare(node)]
     with blaming(system, "files"):
         files = {_inside(node, name): _text(text) for name, text in adapter.files(node).items()}
     with blaming(system, "environment"):
         environment = {name: str(value) for name, value in adapter.environment(node).items()}
     with blaming(system, "version_command"):
         words = adapter.version_command(node)
-        version_command = _command(words) if words else words
-    return {
-        **{name: str(getattr(node, name)) for name in ("name", "address", "folder", "home")},
-        "port": node.port,
+        version_command = None if words is None else _command(words) if words else []
+    role = roles_of(system)[node.role]
+    launch: Launch = {
+        "name": node.name,
+        "role": node.role,
+        "protocol": "own",
+        "startup": role.startup or system.startup,
+        "after": role.waits_for,
+        "restart": RESTART[role.restart],
         "start": start,
-        "restart": restart,
+        "restart_command": restart,
         "prepare": prepare,
         "files": files,
         "environment": environment,
         "version_command": version_command,
+        "address": node.address,
+        "port": node.port,
+        "up_when": "finished" if role.once else "listening" if node.port else "running",
+        "may_finish": role.once,
+        "folder": str(node.folder),
+        "home": str(node.home),
+        "events": str(node.home / "events.jsonl"),
+        "stop_signal": role.stop_signal,
+        "stop_grace": role.stop_grace,
+        "user": role.user,
+        "build": build,
         "packages": dict(system.packages),
         "path": list(system.path),
-        "user": system.user,
-        "startup": system.startup,
+        "faults": _fault_commands(adapter, node),
     }
+    launch.update(role.launch)  # type: ignore[typeddict-item]  # our own, see `ServerRole.launch`
+    return launch
+
+
+def _fault_commands(adapter: Servers, node: ServerNode) -> dict[str, dict[str, list[str]]]:
+    commands: dict[str, dict[str, list[str]]] = {}
+    for name, fault in command_faults(type(adapter)).items():
+        for step, method in (("begin", fault.begin), ("end", fault.end)):
+            if method is not None and fault.role in ("", node.role):
+                with blaming(type(adapter), method):
+                    commands.setdefault(name, {})[step] = _command(getattr(adapter, method)(node))
+    return commands
 
 
 def _command(words: object) -> list[str]:
@@ -116,8 +149,10 @@ def _command(words: object) -> list[str]:
 
 
 def _inside(node: ServerNode, name: str) -> str:
-    path = node.home / name
-    if ".." in path.parts or not (node.home in path.parents or node.folder in path.parents):
+    path = PurePosixPath(node.home / name)
+    if ".." in path.parts or not any(
+        PurePosixPath(place) in path.parents for place in (node.home, node.folder)
+    ):
         raise ValueError(f"the file {name} is outside node.home and node.folder")
     return str(path)
 
@@ -125,7 +160,7 @@ def _inside(node: ServerNode, name: str) -> str:
 def _text(text: object) -> str:
     if not isinstance(text, str):
         raise TypeError(f"the content of a file must be a string, not {text!r}")
-    return text
+    return str(text)
 
 
 @contextmanager

@@ -33,8 +33,9 @@ def adapter_files(system: type[Servers]) -> list[Path]:
 
 
 def texts_of(node: Mapping[str, Any]) -> Iterator[str]:
-    """Yield what may hold a path in the description of a node (`launch.describe`)."""
-    for words in (node["start"], node["restart"], *node["prepare"], node["path"]):
+    """Yield what may hold a path in the launch of a node."""
+    of_faults = [command for commands in node["faults"].values() for command in commands.values()]
+    for words in (node["start"], node["restart_command"], *node["prepare"], *of_faults, node["path"]):
         yield from map(str, words)
     yield from node["files"].values()
     yield from node["environment"].values()

@@ -14,6 +14,7 @@ from splitbrain.systems.errors import ABORT, refusal
 
 from .adapter import Aborted, Failed
 from .launch import blame, error_text
+from .roles import clients_role, method_of
 from .streams import Stream
 
 if TYPE_CHECKING:
@@ -107,14 +108,20 @@ class Session:
     def db(self) -> Any:
         """Return the connection. Raises whatever the adapter's `connect` raises."""
         if self._db is UNCONNECTED:
-            self._db = self._call(self._adapter.connect, self.node, self._timeout)
+            # `connect` serves every role that has a port. The hooks of any other get the node itself.
+            usual = (
+                "connect" if self.node.port or self.node.role == clients_role(type(self._adapter)) else None
+            )
+            method = method_of(type(self._adapter), "connect", self.node.role) or usual
+            connect = getattr(self._adapter, method) if method else lambda node, _timeout: node
+            self._db = self._call(connect, self.node, self._timeout)
         return self._db
 
     def disconnect(self) -> None:
         """Close the connection, if there is one."""
         self._follow(None)
         db, self._db = self._db, UNCONNECTED
-        if db is not UNCONNECTED:
+        if db is not UNCONNECTED and db is not self.node:
             with suppress(Exception):  # it is usually broken already
                 self._call(self._adapter.close, db)
 

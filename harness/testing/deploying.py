@@ -15,13 +15,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.systems.system import System
 
 from ..api import execute_run
-from ..backends.capabilities import LOCAL, NETNS
+from ..backends.capabilities import LOCAL, NETNS, usual_backend
 from ..errors import UsageError
 from ..plugins import registry
 from ..report.verdict import render_verdict
 from ..runner.members import as_typed
 from ..runner.prepare import RunOptions, prepare
-from ..runner.servers import usual_backend
 from .failures import Inconclusive, ViolationFound
 from .simulating import reference
 

@@ -12,9 +12,10 @@ from sshd_hosts import Servers
 from splitbrain.agent.leftovers import processes_of
 from splitbrain.agent.process_tree import descendants
 from splitbrain.backends.base import ActionDone, Probe
-from splitbrain.backends.hosts.cluster import HostsCluster
+from splitbrain.backends.hosts.placement import STEP_SECONDS, Hosts
 from splitbrain.backends.hosts.remote import Host
 from splitbrain.backends.hosts.transport import CommandTransport
+from splitbrain.backends.process_cluster import ProcessCluster, stepped
 from splitbrain.errors import UsageError
 from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
@@ -45,7 +46,7 @@ def here(folder):
 class Deployed:
     """An open cluster, and how to talk to it without sleeping."""
 
-    def __init__(self, cluster: HostsCluster) -> None:
+    def __init__(self, cluster: ProcessCluster) -> None:
         self.cluster = cluster
 
     def once(self, kind, **fields):
@@ -78,19 +79,11 @@ def deploy(tmp_path):
     """Return a function that opens a cluster over hosts, with a node on each."""
     with ExitStack() as clusters:
 
-        def opened(hosts: list[Host], **options) -> Deployed:
+        def opened(hosts: list[Host], patience=STEP_SECONDS, **options) -> Deployed:
             members = [Member(f"n{number}", "server", "", {}) for number in range(1, len(hosts) + 1)]
-            cluster = HostsCluster(
-                RELAY,
-                members,
-                hosts=hosts,
-                run="test",
-                bugs=[],
-                directory=tmp_path / "nodes",
-                seed=7,
-                watch=["heard"],
-                **options,
-            )
+            placement = Hosts([member.name for member in members], hosts, "test", patience)
+            setup = stepped(RELAY, members, watch=["heard"])
+            cluster = ProcessCluster(placement, setup, directory=tmp_path / "nodes", seed=7, **options)
             return Deployed(clusters.enter_context(cluster))
 
         yield opened

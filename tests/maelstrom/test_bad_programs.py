@@ -113,7 +113,6 @@ def test_a_file_that_cannot_be_run_is_refused_before_anything_starts(run, conten
 @pytest.mark.parametrize(
     ("flags", "words"),
     [
-        ("--on netns", "--on local only"),
         ("--faults clock-skew --time-limit 9", "can't have the fault clock-skew"),
         ("--setting topology=tree5", "did you mean tree"),
         ("--setting latency=-1", "latency must be from 0"),

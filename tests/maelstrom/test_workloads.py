@@ -1,5 +1,7 @@
 """Each of Maelstrom's workloads passes a correct program and detects a wrong one."""
 
+import os
+
 import pytest
 
 pytestmark = pytest.mark.cluster
@@ -17,6 +19,15 @@ def test_a_correct_program_is_valid(run, program, workload):
     ended = run(program("all_workloads.py"), workload, *arguments(workload))
     assert ended.code == 0, ended.reason
     assert ended.measured["availability"] == 1
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(os.geteuid() != 0, reason="network namespaces need root")
+@pytest.mark.parametrize(("workload", "faults"), [("lin-kv", "none"), ("g-set", "partition,duplicate")])
+def test_programs_on_several_hosts_reach_each_other_and_the_services(run, program, workload, faults):
+    where = ("--on", "netns", "--nodes", 3, "--faults", faults, "--time-limit", 1 if faults == "none" else 8)
+    ended = run(program("all_workloads.py"), workload, *where, *arguments(workload))
+    assert ended.code == 0, ended.reason
 
 
 @pytest.mark.slow

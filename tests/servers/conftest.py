@@ -9,8 +9,8 @@ import pytest
 
 from splitbrain.agent.disks import device_problem
 from splitbrain.backends.base import ActionDone, ClientMessage
+from splitbrain.runner.deployment import cluster_for
 from splitbrain.runner.prepare import RunOptions, prepare
-from splitbrain.runner.servers import server_cluster
 from splitbrain.systems.contract import Complete
 
 TOY = Path(__file__).with_name("toy.py")
@@ -79,8 +79,7 @@ def toys(tmp_path_factory):
     def opened(name, needs=(), **options):
         prepared = prepare(RunOptions(name if ":" in name else f"{TOY}:{name}", faults=(), **options))
         directory = tmp_path_factory.mktemp("nodes")
-        given = {"bugs": (), "directory": directory, "seed": 1, "watch": (), "needs": needs}
-        with server_cluster(prepared.resolved, prepared.spec, given) as cluster:
+        with cluster_for(prepared.resolved, prepared.spec, directory, needs) as cluster:
             yield Driven(cluster)
 
     return opened

@@ -208,6 +208,6 @@ def test_a_call_that_hangs_holds_up_nothing_else(pair):
 
 
 def test_every_thread_of_the_client_process_is_in_the_network_of_the_run(pair):
-    tasks = Path(f"/proc/{pair.cluster._clients._process.pid}")
+    tasks = Path(f"/proc/{pair.cluster.clients._process.pid}")
     assert (tasks / "ns/net").readlink() == Path("/proc/thread-self/ns/net").readlink()
     assert (tasks / "ns/net").readlink() != Path(f"/proc/{os.getppid()}/ns/net").readlink()

@@ -66,7 +66,7 @@ def test_a_restarted_node_is_one_of_its_own_cluster(tmp_path):
     system = prepare(RunOptions(f"{tmp_path}/mine.py:Mine")).resolved.system
     nodes = [(name, "server", "10.0.0.1", "/x") for name in ("n1", "n2")]
     described = describe(system, Deployment("", "register", {}, 1.0, nodes))["n1"]
-    assert (described["start"], described["restart"]) == (["True", "n2"], ["False", "n2"])
+    assert (described["start"], described["restart_command"]) == (["True", "n2"], ["False", "n2"])
 
 
 def test_a_missing_client_library_is_named_with_its_package(tmp_path):

@@ -3,13 +3,15 @@
 import pytest
 
 from splitbrain.plugins import registry
-from splitbrain.servers import Servers
+from splitbrain.servers import ServerNode, Servers
 from splitbrain.servers.sessions import IGNORE_WRITE_RESULTS, WRITES, Caller, Session
+
+NODE = ServerNode("n1", "server", 1, "127.0.0.1", 1, "data", "home")
 
 
 def recorded(f, result, model="", workload="own"):
     methods = {"port": 1, "workload": workload, "connect": lambda *_: None, f: lambda *_: result}
-    session = Session(type("Mine", (Servers,), methods)(), None, Caller(1.0), model=model)
+    session = Session(type("Mine", (Servers,), methods)(), NODE, Caller(1.0), model=model)
     complete = session.perform(f, "key", 7)
     assert complete.type == "ok"
     return complete.value

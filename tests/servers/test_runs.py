@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import secrets
 import shutil
 import signal
 import socket
@@ -16,7 +17,6 @@ import pytest
 
 from splitbrain.agent import process_tree
 from splitbrain.errors import UndecidedError, UsageError
-from splitbrain.servers import cluster
 from splitbrain.testing import ViolationFound, deploy
 
 pytestmark = pytest.mark.cluster
@@ -119,7 +119,7 @@ def test_a_read_that_forgets_to_decode_is_a_mistake_and_no_violation(tmp_path):
 
 @pytest.mark.slow
 def test_a_port_that_another_program_has_is_never_tested(tmp_path, monkeypatch):
-    monkeypatch.setattr(cluster.secrets, "randbelow", lambda _: 0)
+    monkeypatch.setattr(secrets, "randbelow", lambda _: 0)
     with socket.create_server(("127.1.0.1", 0)) as other:
         mine = variant(tmp_path, f"port = {other.getsockname()[1]}")
         with pytest.raises(UsageError, match=r"another program already listens on 127.1.0.1"):

@@ -13,7 +13,6 @@ from splitbrain.systems.errors import NOT_SUPPORTED
 from splitbrain.systems.program_protocol import Message
 from splitbrain.systems.runtime.connections import ClientPort
 from splitbrain.systems.runtime.sockets import Sockets
-from splitbrain.systems.runtime.streams import LOOPBACK
 
 if TYPE_CHECKING:
     import selectors
@@ -52,11 +51,11 @@ class Clients:
         self._unanswered: dict[str, Message] = {}
         self._served: set[str] = set()
 
-    def listen(self, node: str) -> int:
+    def listen(self, node: str, address: tuple[str, int]) -> int:
         """Open a node's port and return its number."""
         port = self._ports[node] = _Port(
             self._sockets,
-            address=(LOOPBACK, 0),
+            address=address,
             me=node,
             peers=(),
             token=self._secret,

@@ -3,12 +3,15 @@
 A message between two nodes first waits for its latency and then crosses the link from the node that printed
 it, where faults apply. A node may put any name into `src`, but it can't get around a partition that way.
 Messages from or to a client's name have no latency, and faults don't touch the way to the services.
+
+On several hosts each has a `Network` for what its own nodes print. The services are on the first node's host.
 """
 
 from __future__ import annotations
 
 import heapq
 import itertools
+import json
 from collections import Counter
 from functools import partial
 from random import Random
@@ -22,7 +25,9 @@ from ..links import Links
 from .services import new_services
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping, Sequence
+
+    from .relay import Relay
 
 LATENCIES: Mapping[str, Callable[[Random], float]] = {
     "constant": lambda _random: 1.0,
@@ -55,6 +60,12 @@ class Network(Links):
         to_client: Callable[[Message], bool],
     ) -> None:
         self.nodes: dict[str, Receiver] = {}
+        """The nodes of this host."""
+        self.probed: Callable[[str, str, int], None] = lambda _source, _destination, _number: None
+        self._relay: Relay | None = None
+        self._elsewhere: set[str] = set()
+        self._services_at = ""
+        """The node whose host has the services, unless this one has."""
         self.messages: Counter[str] = Counter()
         """For each node, the messages that it sent to nodes and services, and that services sent to it."""
         self._clock = clock
@@ -69,11 +80,38 @@ class Network(Links):
         self._in_flight: list[tuple[int, int, str, Message]] = []
         self.ids = itertools.count()
 
+    def span(self, relay: Relay, names: Sequence[str]) -> None:
+        """Reach the nodes of other hosts through a relay, which passes to `relayed` what they send."""
+        self._relay, self._elsewhere = relay, set(names).difference(self.nodes)
+        self._services_at = names[0] if names[0] in self._elsewhere else ""
+
+    def relayed(self, kind: str, name: str, line: bytes) -> None:
+        """Take a line from another host, where its latency and faults were applied."""
+        if kind in ("node", "answer"):
+            self.messages[name] += kind == "answer"
+            self.nodes[name].receive(line)
+        elif kind == "probe":
+            source, number = line.split()
+            self.probed(source.decode(), name, int(number))
+        else:
+            fields = json.loads(line)
+            message = Message(fields["src"], fields["dest"], fields["body"])
+            if kind == "service":
+                self._arrive(name, message)
+            else:
+                self._to_client(message)
+
+    def _is_node(self, name: str) -> bool:
+        return name in self.nodes or name in self._elsewhere
+
     def send(self, sender: str, message: Message) -> bool:
         """Route a message of a node or service; return whether its destination exists."""
-        if message.dest not in self.nodes and message.dest not in self._services:
-            return self._to_client(message) or is_client(message.dest)
-        between_servers = message.src in self.nodes or not is_client(message.src)
+        if not self._is_node(message.dest) and message.dest not in self._services:
+            delivered = self._to_client(message)
+            if not delivered and self._relay is not None:  # any node may answer any client
+                self._relay.broadcast("client", message.line(0))
+            return delivered or is_client(message.dest)
+        between_servers = self._is_node(message.src) or not is_client(message.src)
         if between_servers:
             self.messages[sender if sender in self.nodes else message.dest] += 1
         if between_servers and self._latency:
@@ -83,22 +121,31 @@ class Network(Links):
             self._arrive(sender, message)
         return True
 
-    def probe(self, source: str, destination: str, arrived: Callable[[], None]) -> None:
+    def probe(self, source: str, destination: str, number: int) -> None:
         """Send a probe over a link. It has no latency of its own, so that it measures the faults alone."""
-        self._cross(self._link(source, destination), lambda _line: arrived(), b"\n")
+        sink = partial(self._pass_on, "probe", destination)
+        self._cross(self._link(source, destination), sink, f"{source} {number}\n".encode())
+
+    def _pass_on(self, kind: str, node: str, lines: bytes) -> None:
+        if self._relay is not None and node in self._elsewhere:
+            self._relay.send(node, kind, node, lines)
+        else:
+            for line in lines.splitlines(keepends=True):
+                self.relayed(kind, node, line)
 
     def _arrive(self, sender: str, message: Message) -> None:
-        service = self._services.get(message.dest)
-        if service is not None:
-            self.send(
-                message.dest, Message(message.dest, message.src, service.answer(message.src, message.body))
-            )
-            return
-        receive, line = self.nodes[message.dest].receive, message.line(next(self.ids))
-        if sender == message.dest or sender in self._services:
-            receive(line)
+        dest, service = message.dest, self._services.get(message.dest)
+        if service is None:
+            line, kind = message.line(next(self.ids)), "answer" if sender in self._services else "node"
+            receive = self.nodes[dest].receive if dest in self.nodes else partial(self._pass_on, kind, dest)
+            if sender == dest or sender in self._services:
+                receive(line)
+            else:
+                self._cross(self._link(sender, dest), receive, line)
+        elif self._relay is not None and self._services_at:
+            self._relay.send(self._services_at, "service", sender, message.line(0))
         else:
-            self._cross(self._link(sender, message.dest), receive, line)
+            self.send(dest, Message(dest, message.src, service.answer(message.src, message.body)))
 
     def _link(self, source: str, destination: str) -> Link:
         """Return a link, made on first use: a large cluster uses few of its pairs."""
@@ -129,6 +176,8 @@ class Network(Links):
                 del self._impaired[link]
         for node in self.nodes.values():
             node.flush()
+        if self._relay is not None:
+            self._relay.flush()
         return min(dues, default=None)
 
     def config(self, node: str) -> dict[str, Any]:

@@ -1,51 +1,101 @@
-"""The process of a node that is a Maelstrom program: start-up, input and output."""
+"""The process of a node that is a Maelstrom program: start-up, input and output.
+
+The site's `config` has the "names" of all nodes, the "setup" requests that follow `init`, the "latency" in
+seconds and its "distribution", whether the workload is "strict" about error 10, and the "digest" of an
+executable that came in the archive.
+
+A program that breaks the protocol or does not support the workload has not crashed. The run has tested
+nothing, so it is aborted and ends undecided.
+"""
 
 from __future__ import annotations
 
+import hashlib
 import os
 import signal
+import zipfile
 from collections import deque
-from typing import TYPE_CHECKING, Any, NamedTuple
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import Note, Send
 from splitbrain.systems.program import spawn
 from splitbrain.systems.program_protocol import PEER_HOLD_SECONDS, Conversation, Message, ProgramError
 from splitbrain.systems.runtime.log import DISK
 from splitbrain.systems.runtime.notes_file import NotesFile
+from splitbrain.systems.runtime.streams import LOOPBACK
 from splitbrain.systems.runtime.triggers import Triggers
 from splitbrain.systems.runtime.wire import MAX_PEER_LINE_BYTES
 
 from ..json_pipe import JsonPipe
 from ..link_policy import MAX_QUEUED_BYTES
-from ..node_process import Incarnation, NodeProcess
+from ..node_process import Incarnation, NodeProcess, with_log
+from ..real_links import EVERYWHERE
+from .clients import Clients
+from .network import Network
+from .relay import Relay
 
 if TYPE_CHECKING:
     import selectors
-    from collections.abc import Callable, Mapping, Sequence
-    from pathlib import Path
-
-    from splitbrain.systems.contract import Body
+    from collections.abc import Callable, Mapping
 
     from ..devices import NodeDevices
-    from ..event_loop import Loop
-    from .clients import Clients
-    from .network import Network
+    from ..launch import Launch, Site
 
 
 MAX_UNKNOWN_DESTINATIONS = 8
 """How many unknown destinations are noted."""
 
+UNSUPPORTED = "The program does not seem to support this workload."
 
-class Surroundings(NamedTuple):
-    """The state that all programs of a cluster share. `patience` is the start timeout in seconds."""
 
-    loop: Loop
-    network: Network
-    clients: Clients
-    names: Sequence[str]
-    setup: Sequence[Body]
-    patience: float
-    probed: Callable[[str, str, int], None]
+def deploy(site: Site) -> tuple[Network, Mapping[str, NodeProcess]]:
+    """Return the network and the programs of a site. Raises OSError if it can't have the run's faults."""
+    config, loop = site.config, site.loop
+    programs: dict[str, ProgramProcess] = {}
+
+    def unsupported(node: str, kind: str) -> None:
+        if config["strict"]:
+            sentence = f"{node} answered `{kind}` with error 10 (not supported). {UNSUPPORTED}"
+            site.tell({"aborted": {"sentence": sentence, "log": ""}})
+
+    clients = Clients(
+        loop.selector,
+        config["token"],
+        lambda sent: programs[sent.dest].conversation.request(sent),
+        unsupported,
+    )
+    network = Network(
+        loop.clock,
+        seed=site.seed,
+        latency=config["latency"],
+        distribution=config["distribution"],
+        to_client=clients.reply,
+    )
+    network.probed = lambda src, node, number: site.tell({"probed": {"node": node, "src": src, "id": number}})
+    devices = site.equip({name: Path(site.directory, name, DISK) for name in site.launches}, network)
+    for name, launch in site.launches.items():
+        if config["digest"]:
+            launch["start"][0] = _executable(site, Path(launch["start"][0]))
+        programs[name] = network.nodes[name] = ProgramProcess(site, launch, devices[name], network, clients)
+    if site.addresses is not None:
+        network.span(Relay(loop, site.addresses, programs, config["token"], network.relayed), config["names"])
+    return network, programs
+
+
+def _executable(site: Site, original: Path) -> str:
+    """Return the host's own file if it equals ours, since it may use others beside it, or else our copy."""
+    with suppress(OSError):
+        if hashlib.sha256(original.read_bytes()).hexdigest() == site.config["digest"]:
+            return str(original)
+    with zipfile.ZipFile(site.archive) as archive:
+        archive.extractall(
+            site.folder, [name for name in archive.namelist() if name.startswith("extensions/")]
+        )
+    copy = site.folder / "extensions" / original.name
+    copy.chmod(0o700)
+    return str(copy)
 
 
 class _Pipe(JsonPipe):
@@ -70,22 +120,23 @@ class _Pipe(JsonPipe):
 class ProgramProcess(NodeProcess):
     """A program that can be started, signalled and restarted."""
 
+    writes_own_files = True
+
     def __init__(
-        self,
-        name: str,
-        directory: Path,
-        command: Sequence[str],
-        around: Surroundings,
-        devices: NodeDevices,
+        self, site: Site, launch: Launch, devices: NodeDevices, network: Network, clients: Clients
     ) -> None:
-        super().__init__(name, directory, command, {}, seed=0, devices=devices)
+        super().__init__(site, launch, devices, {})
+        self._command = tuple(launch["start"])
+        self._network, self._clients = network, clients
+        self._address = (
+            (LOOPBACK, 0) if site.addresses is None else (EVERYWHERE, site.addresses[self.name][1])
+        )
         self.complaint = ""
         """How the current or last incarnation broke the protocol."""
         self.conversation: Conversation
         """The protocol state of the current or last incarnation."""
         self.unserved: str | None = None
         """The type of a request that was pending at the last exit, and that no node had ever served."""
-        self._around = around
         self._input: list[bytes] = []
         self._output: deque[bytes] = deque()
         self._triggers = Triggers()
@@ -124,24 +175,22 @@ class ProgramProcess(NodeProcess):
         for trigger in self.armed.values():
             self._triggers.arm(**trigger)
         self._note("started", {"pid": process.pid})
-        around = self._around
         talk = self.conversation = Conversation(
-            self.name, around.names, around.setup, self._input.append, around.network.ids
+            self.name, self._config["names"], self._config["setup"], self._input.append, self._network.ids
         )
-        around.loop.after(
+        self._site.loop.after(
             PEER_HOLD_SECONDS, lambda: talk.admit_peers() if self.incarnation is incarnation else None
         )
-        around.loop.after(around.patience, lambda: self._overdue(incarnation))
         return incarnation
 
     def reaped(self) -> Incarnation:
         """Route the incarnation's remaining output, note its messages, and close its port."""
         incarnation = super().reaped()
-        self.unserved = self._around.clients.never_served(self.name)
-        self._around.clients.close(self.name)
+        self.unserved = self._clients.never_served(self.name)
+        self._clients.close(self.name)
         self._input.clear()
         self._output.clear()
-        self._note("routed", {"messages": self._around.network.messages.pop(self.name, 0)})
+        self._note("routed", {"messages": self._network.messages.pop(self.name, 0)})
         return incarnation
 
     def tell(self, message: dict[str, Any]) -> bool:
@@ -157,9 +206,7 @@ class ProgramProcess(NodeProcess):
                 self._triggered = False
                 self._take([])
             case {"probe": {"id": number, "dest": dest}}:
-                self._around.network.probe(
-                    self.name, dest, lambda: self._around.probed(self.name, dest, number)
-                )
+                self._network.probe(self.name, dest, number)
             case _:
                 return False
         return True
@@ -177,21 +224,38 @@ class ProgramProcess(NodeProcess):
             self._pipe.send(b"".join(self._input))
             self._input.clear()
 
-    # Its start-up
+    # Its failures
 
-    def _overdue(self, incarnation: Incarnation) -> None:
+    def overdue(self, incarnation: Incarnation) -> None:
+        """Record which request the program has not answered, and the likely reason."""
+        del incarnation
         kind = self.conversation.awaited
-        if self.incarnation is not incarnation or not kind or incarnation.ending is not None:
-            return
-        if incarnation.stopped:  # paused while it started: its time does not run
-            self._around.loop.after(self._around.patience, lambda: self._overdue(incarnation))
-            return
         advice = "End each message with a newline." if self._pipe.unfinished else ""
         advice = advice or (
             "" if self.conversation.lines_printed else "Flush standard output after each message."
         )
-        sentence = f"{self.name} did not answer `{kind}` with `{kind}_ok` within {self._around.patience:g} s."
-        self._reject(f"{sentence} {advice}".strip())
+        sentence = (
+            f"{self.name} did not answer `{kind}` with `{kind}_ok` within {self.launch['startup']:g} s."
+        )
+        self.complaint = self.complaint or f"{sentence} {advice}".strip()
+
+    def failed_start(self, status: str, log: str, error: str) -> dict[str, Any]:
+        """Refuse a program that fails at `init`. One that fails later is made for another workload."""
+        waiting = self.conversation.awaited if self.last_pid else None
+        before = f" before it answered `{waiting}`" if waiting else ""
+        sentence = self.complaint or error or f"{self.name} ended with {status}{before}."
+        if waiting in (None, "init"):
+            return {"refused": {"sentence": with_log(sentence, log) if log else sentence, "blame": "user"}}
+        return {"aborted": {"sentence": f"{sentence} {UNSUPPORTED}", "log": log}}
+
+    def breach(self, status: str, error: str) -> str:
+        """Return how it broke the protocol, or which request it died of without ever having served it."""
+        if self.complaint or error or not self.unserved:
+            return self.complaint
+        return (
+            f"{self.name} ended with {status} when it got `{self.unserved}`, which no node has answered yet. "
+            f"{UNSUPPORTED}"
+        )
 
     # Its output
 
@@ -207,12 +271,12 @@ class ProgramProcess(NodeProcess):
             if message is not None:
                 self._route(message)
             elif awaited and not self.conversation.awaited:
-                self._report({"ready": {"client": self._around.clients.listen(self.name), "peer": 0}})
+                self._report({"ready": {"client": self._clients.listen(self.name, self._address), "peer": 0}})
         if len(self._pipe.unfinished) > MAX_PEER_LINE_BYTES:
             self._reject(f"{self.name} printed more than {MAX_PEER_LINE_BYTES >> 20} MiB without a newline.")
 
     def _route(self, message: Message) -> None:
-        if not self._around.network.send(self.name, message):
+        if not self._network.send(self.name, message):
             self._undeliverable(message)
         elif self._triggers.armed and isinstance(message.body.get("type"), str):
             fired = self._triggers.performed(Send(message.dest, message.body))
@@ -235,7 +299,7 @@ class ProgramProcess(NodeProcess):
     def _note(self, kind: str, fields: Mapping[str, Any]) -> None:
         notes = NotesFile(self.directory)
         try:
-            notes.add(self._around.loop.clock(), Note(kind, fields))
+            notes.add(self._site.loop.clock(), Note(kind, fields))
             notes.flush()
         finally:
             notes.close()

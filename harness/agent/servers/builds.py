@@ -49,7 +49,7 @@ def name_of(build: Mapping[str, Any]) -> str:
 
 def _identity(build: Mapping[str, Any]) -> tuple[str, ...]:
     digest = build["program"]["image"].partition("@")[2]
-    return digest or os.path.realpath(build["program"]["path"]), *build["restart"][1:]
+    return digest or os.path.realpath(build["program"]["path"]), *build["restart_command"][1:]
 
 
 def _own_variables(server: Mapping[str, Any]) -> dict[str, str]:
@@ -64,7 +64,7 @@ def _on_host(server: Mapping[str, Any]) -> dict[str, Any]:
     if "program" in server["build"]:
         program = _named_program(Path(server["build"]["program"]), server["start"][0])
         environment["PATH"] = os.pathsep.join([str(program.parent), environment["PATH"]])
-        build |= {name: [str(program), *server[name][1:]] for name in ("start", "restart")}
+        build |= {name: [str(program), *server[name][1:]] for name in ("start", "restart_command")}
         build["packages"] = {}
     _check_installed(build)
     name = build["start"][0]

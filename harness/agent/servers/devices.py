@@ -45,6 +45,10 @@ class ServerDevices(NodeDevices):
         """Record that the server opened its port."""
         self._installed = self._installed or now
 
+    def was_damaged(self) -> None:
+        """Record that a fault of the user's changes the server's files, so that it may refuse to run."""
+        self._damaged, self.excuse = True, "damaged"
+
     def set_disk(self, **settings: Any) -> dict[str, Any]:
         """Let the disk lose syncs, be slow or be full from now on, and return how it is.
 

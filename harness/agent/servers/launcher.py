@@ -1,4 +1,4 @@
-"""One incarnation of a server: sets its folder up, starts it, and reports when its port is open.
+"""One incarnation of a server: sets its folder up, starts it, and reports when it is up.
 
     python3 -I -S agent.pyz launch
 
@@ -7,6 +7,9 @@ orphans, so every process of the server stays among its descendants, where fault
 server's status, and it kills the server when the agent is gone.
 
 It also answers probes, as UDP packets between the addresses of the nodes.
+
+If its configuration has `only`, it runs just that command, as the server's user and in its surroundings, and
+reports {"ran": {status, output}}.
 """
 
 from __future__ import annotations
@@ -37,6 +40,13 @@ from .static_clocks import Tracer
 PORT_POLL_SECONDS = 0.02
 """Seconds between attempts to connect to a starting server."""
 
+RUNNING_SECONDS = 0.1
+"""A server without a port is up once it has run for this long: a wrong command line fails sooner."""
+
+COMMAND_TIMEOUT_SECONDS = 25.0
+"""The time for the command of a fault. The nemesis gives up an action after 30 s."""
+MAX_OUTPUT_BYTES = 2_000
+
 VERSION_TIMEOUT_SECONDS = 5.0
 MAX_VERSION_CHARACTERS = 200
 
@@ -54,7 +64,9 @@ class Launcher:
         self._commands: list[list[str]] = []
         self._child: subprocess.Popen[bytes] | None = None
         self._tracer: Tracer | None = None
-        self._is_terminating = False
+        self._is_terminating = self._is_up = False
+        self._output: IO[bytes] | None = None
+        """Where the `only` command prints, until its end is reported."""
 
     def run(self) -> NoReturn:
         """Serve until the server exits or the agent ends it."""
@@ -86,18 +98,40 @@ class Launcher:
 
     def _begin(self) -> None:
         config = self._config
-        if self._port_is_open():
+        self._account = Account(config["user"], keeps_owner=config["keeps_owner"])
+        if "only" in config:
+            self._run_only()
+            return
+        if config["port"] and self._port_is_open():
             # Clients would write to an unrelated, real database.
             self._fail(f"another program already listens on {config['address']}:{config['port']}")
         self._probes.bind((config["host"], config["ports"][1]))
         self._loop.selector.register(self._probes, selectors.EVENT_READ, self._probed)
-        self._account = Account(config["user"], keeps_owner=config["keeps_owner"])
         if config["set_up"]:
             for name, text in config["files"].items():
                 self._account.write(Path(config["home"], name), text)
             self._commands += config["prepare"]
         self._commands.append(config["command"])
         self._next()
+
+    def _run_only(self) -> None:
+        config = self._config
+        self._output = tempfile.TemporaryFile()  # noqa: SIM115  it ends with this process
+        try:
+            self._child = self._start(config["only"], config["environment"], config["folder"], self._output)
+        except (OSError, subprocess.SubprocessError) as error:
+            self._ran(f"the error {getattr(error, 'strerror', error)!r}")
+        self._loop.after(
+            COMMAND_TIMEOUT_SECONDS, lambda: self._ran(f"a timeout of {COMMAND_TIMEOUT_SECONDS:g} s")
+        )
+
+    def _ran(self, status: str) -> None:
+        output, self._output = self._output, None
+        if output is not None:
+            output.seek(max(0, output.seek(0, os.SEEK_END) - MAX_OUTPUT_BYTES))
+            self._pipe.write(
+                {"ran": {"status": status, "output": output.read().decode(errors="replace").strip()}}
+            )
 
     def _next(self) -> None:
         command, config = self._commands.pop(0), self._config
@@ -119,8 +153,10 @@ class Launcher:
             self._child = self._start(command, environment, config["folder"], sys.stderr)
         except (OSError, subprocess.SubprocessError) as error:
             self._fail(f"{command[0]} can't be started: {getattr(error, 'strerror', error)}")
-        if is_server:
+        if is_server and config["up_when"] == "listening":
             self._await_port()
+        elif is_server and config["up_when"] == "running":
+            self._loop.after(RUNNING_SECONDS, self._up)
 
     def _start(
         self, command: list[str], environment: dict[str, str], folder: str, output: IO[Any]
@@ -165,6 +201,12 @@ class Launcher:
         if not self._port_is_open():
             self._loop.after(PORT_POLL_SECONDS, self._await_port)
             return
+        self._up()
+
+    def _up(self) -> None:
+        if self._is_up:
+            return
+        self._is_up = True
         if self._tracer is not None:
             self._tracer.detach()
         self._pipe.write({"ready": {"client": self._config["port"], "peer": self._config["ports"][1]}})
@@ -195,10 +237,15 @@ class Launcher:
     def _exited(self, code: int) -> None:
         if self._config["sandbox"] and code - 128 in signal.valid_signals():
             code = 128 - code  # bubblewrap reports a signal as a shell does
-        if self._is_terminating:
-            self._pipe.write({"terminated": f"exit status {code}" if code >= 0 else f"signal {-code}"})
+        status = f"exit status {code}" if code >= 0 else f"signal {-code}"
+        if "only" in self._config:
+            self._ran(status)
+        elif self._is_terminating:
+            self._pipe.write({"terminated": status})
         elif code == 0 and self._commands:
             self._next()
+        elif code == 0 and self._config["may_finish"]:
+            self._up()  # and this process stays, to answer probes
         else:
             self._exit(code)
 

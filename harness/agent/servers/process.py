@@ -1,28 +1,66 @@
-"""A node that is an unmodified server: signals go to all of its processes, and come back with evidence."""
+"""A node that is an unmodified server: signals go to all of its processes, and come back with evidence.
+
+A server's files are not in the run's folder, which only we may enter: it may run as another user. They are in
+a folder that the controller names, which is deleted with the run (`leftovers.py`).
+"""
 
 from __future__ import annotations
 
+import hashlib
+import json
 import os
 import shlex
 import signal
+import subprocess
+import time
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from .. import process_tree
+from ..json_pipe import JsonPipe
+from ..launch import LaunchError
+from ..leftovers import OUTSIDE, UNDO
 from ..node_process import NodeProcess
-from .builds import name_of
+from .account import Account
+from .builds import configure_builds, name_of
+from .damage import files_under
+from .devices import ServerDevices
+from .links import ServerLinks
 
 if TYPE_CHECKING:
     import selectors
     from collections.abc import Callable, Mapping, Sequence
-    from pathlib import Path
 
-    from ..event_loop import Loop
+    from ..launch import Launch, Site
     from ..node_process import Incarnation
-    from .devices import ServerDevices
 
-SHUTDOWN_TIMEOUT_SECONDS = 10.0
-"""How long a server may take to stop before an upgrade, as under `docker stop`."""
+MAX_KEPT_BYTES = 32 << 20
+"""How much of the files of a server that did not come up is kept. The smallest come first."""
+
+
+def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
+    """Return the links and the one server of a site. Raises OSError if it or its faults can't be had."""
+    assert site.addresses is not None
+    ((name, launch),) = site.launches.items()
+    links, folder = ServerLinks(site.addresses, name, site.folder, site.loop), Path(launch["folder"])
+    try:
+        builds = configure_builds(launch, site.folder)
+        account = Account(builds[0]["user"], keeps_owner=builds[0]["keeps_owner"])
+        folder.parent.mkdir()  # fails if it exists, so what is deleted at the end is ours
+        (site.folder / OUTSIDE).symlink_to(folder.parent)
+        folder.parent.chmod(0o711)
+        account.make_folder(folder)
+        account.make_folder(Path(launch["home"]))
+    except OSError as error:
+        raise LaunchError(str(error)) from error
+    process_tree.adopt_orphans()  # to reap them: PostgreSQL won't start while a zombie has its old pid
+    devices = site.equip({name: folder}, links, folder.parent, ServerDevices)[name]
+    assert isinstance(devices, ServerDevices)
+    for path in folder.parent.glob("clock*"):
+        account.give(path)
+    configs = [{**build, **links.config(name)} for build in builds]
+    return links, {name: ServerProcess(site, launch, devices, configs)}
 
 
 class ServerProcess(NodeProcess):
@@ -32,26 +70,22 @@ class ServerProcess(NodeProcess):
     """
 
     devices: ServerDevices
+    mode = "launch"
+    writes_own_files = True
 
     def __init__(
-        self,
-        name: str,
-        directory: Path,
-        command: Sequence[str],
-        builds: Sequence[Mapping[str, Any]],
-        *,
-        seed: int,
-        devices: ServerDevices,
+        self, site: Site, launch: Launch, devices: ServerDevices, builds: Sequence[Mapping[str, Any]]
     ) -> None:
-        super().__init__(name, directory, command, builds[0], seed=seed, devices=devices)
-        self.start_seconds = builds[0]["startup"]
+        super().__init__(site, launch, devices, builds[0])
         self._builds = builds
         self._build = self._started_build = 0
         self._versions: dict[int, str] = {}
         self._terminated: Callable[[str], None] | None = None
         self.running = ""
         """The command that the launcher started last: one of the set-up, or the server."""
-        self._was_up = False
+        self._was_up = self._failed = False
+        self._faults: dict[str, JsonPipe] = {}
+        """The launchers of the user's own faults that are under way."""
         self._evidence: dict[str, Any] = {}
 
     def start(
@@ -69,27 +103,104 @@ class ServerProcess(NodeProcess):
             if "set_up" in message:
                 self.devices.blank = False
                 self.devices.tell_disk("installed")
-            self._was_up |= "ready" in message
             on_message(message)
 
         self._config |= self._builds[build]
         self._config |= {
             "ask_version": build not in self._versions,
             "set_up": self.devices.blank,
-            "command": self._config["restart" if self._was_up else "start"],
+            "command": self._config["restart_command" if self._was_up else "start"],
             "clock": self.devices.clock_environment,
         }
         self.running = shlex.join(self._config["command"])
         return super().start(selector, heard)
 
-    @property
-    def program(self) -> dict[str, str]:
-        """The path, image and version of the server that was started last."""
-        return {**self._config["program"], "version": self._versions.get(self._started_build, "")}
+    def came_up(self) -> None:
+        """Report what runs, and check that clock faults will reach it."""
+        clock = self.devices.clock
+        # A process without a port may just not have got that far. Each clock fault has evidence of its own.
+        if not self._was_up and self.launch["up_when"] == "listening" and clock and not clock.was_read:
+            raise LaunchError(
+                "Clock faults have no effect on this server: it never read the simulated clock. They work "
+                "on dynamically linked programs, and on Go programs on x86-64 (static ones need ptrace). "
+                "Leave out clock-skew and clock-jump."
+            )
+        self._was_up = True
+        self.devices.came_up(time.time_ns())
+        version = self._versions.get(self._started_build, "")
+        self._site.tell({"program": {"node": self.name, **self._config["program"], "version": version}})
 
-    def change_build(self, loop: Loop, done: Callable[[dict[str, Any]], None], *, upgraded: bool) -> None:
+    def failed_start(self, status: str, log: str, error: str) -> dict[str, Any]:
+        """Refuse the run, with the command that failed."""
+        del error
+        self._failed = True
+        command = f" Its command was:\n  {self.running}\n"
+        if status == "exit status 0":
+            command += "The command has to stay in the foreground. "
+        told = f"The end of its log:\n{log}" if log.strip() not in ("", status) else "Its log is empty."
+        sentence = f"{self.name} did not come up: {status}.{command}{told}"
+        return {"refused": {"sentence": sentence, "blame": "user"}}
+
+    def left_behind(self) -> dict[str, Path]:
+        """Return the folders of a server that did not come up: many servers log to a file of their own."""
+        if not self._failed:
+            return {}
+        place, room, kept = Path(self.launch["folder"]).parent, MAX_KEPT_BYTES, {}
+        files = [path for name in ("folder", "home") for path in files_under(Path(self._config[name]))]
+        for size, path in sorted((path.stat().st_size, path) for path in files):
+            if (room := room - size) >= 0:
+                kept[str(path.relative_to(place))] = path
+        return kept
+
+    def run_fault(self, order: Mapping[str, Any], done: Callable[[dict[str, Any], str | None], None]) -> None:
+        """Run the command that begins or ends a fault of the user's (the action `RunCommand`).
+
+        What the first leaves running lasts until the fault ends. The second is also written down, so that it
+        is run if the controller or the agent dies.
+        """
+        commands, occurrence = self._config["faults"][order["name"]], order["fault"]
+        undo = self._site.folder / f"{UNDO}{hashlib.sha256(occurrence.encode()).hexdigest()[:16]}"
+        is_end = order["step"] == "end"
+
+        def ran(outcome: dict[str, Any]) -> None:
+            if is_end:
+                undo.unlink(missing_ok=True)
+                self._faults.pop(occurrence, launcher).close()
+                launcher.close()
+            told = (
+                f"`{shlex.join(command)}` on {self.name} ended with {outcome['status']}: {outcome['output']}"
+            )
+            done(outcome, None if outcome["status"] == "exit status 0" else f"{told.rstrip(':. ')}.")
+
+        if is_end and "end" not in commands:
+            if occurrence in self._faults:
+                self._faults.pop(occurrence).close()
+            done({}, None)
+            return
+        if "end" in commands:
+            undo.write_text(json.dumps({"config": {**self._config, "only": commands["end"]}}))
+        if order["damages"]:
+            self.devices.was_damaged()
+        command = commands[order["step"]]
+        launcher = self.run_beside(command, ran)
+        self._faults.setdefault(occurrence, launcher)
+
+    def run_beside(
+        self, command: Sequence[str], ran: Callable[[dict[str, Any]], None], **more: Any
+    ) -> JsonPipe:
+        """Run a command as the server would be run. Closing the returned pipe kills what is left of it."""
+        (its_input, write), (read, its_output) = os.pipe(), os.pipe()
+        process = subprocess.Popen(self._command, stdin=its_input, stdout=its_output, process_group=0)  # noqa: S603  our own archive
+        process.returncode = 0  # the supervisor reaps it, so Popen must not
+        os.close(its_input)
+        os.close(its_output)
+        pipe = JsonPipe(self._site.loop.selector, read, write, lambda said: ran(said["ran"]), lambda: None)
+        pipe.write({"config": {**self._config, "only": command, **more}})
+        return pipe
+
+    def change_build(self, done: Callable[[dict[str, Any]], None], *, upgraded: bool) -> None:
         """Choose the build of the next start. Ask a running server to stop, and call `done` when it has."""
-        self._build = int(upgraded)
+        self._build = int(upgraded and len(self._builds) > 1)  # a role with its own image is not upgraded
         outcome = {"build": name_of(self._builds[self._build])}
         incarnation = self.incarnation
         if (
@@ -107,7 +218,8 @@ class ServerProcess(NodeProcess):
                 done({**outcome, "stopped": how})
 
         self._terminated = terminated
-        loop.after(SHUTDOWN_TIMEOUT_SECONDS, lambda: terminated(f"not within {SHUTDOWN_TIMEOUT_SECONDS:g} s"))
+        grace = self.launch["stop_grace"]
+        self._site.loop.after(grace, lambda: terminated(f"not within {grace:g} s"))
 
     def signal(self, number: signal.Signals) -> None:
         """Stop, resume or kill every process of the server, and then its launcher."""
@@ -129,7 +241,11 @@ class ServerProcess(NodeProcess):
         """Return how many of the server's processes the last signal reached."""
         return self._evidence
 
-    def overdue(self) -> str:
-        """Return the error message for a port that did not open."""
-        where = f"{self._config['address']}:{self._config['port']}"
-        return f"nothing listened on {where} within {self.start_seconds:g} s"
+    def overdue(self, incarnation: Incarnation) -> None:
+        """Record what the start was waiting for."""
+        launch = self.launch
+        waits = {"healthy": "its health check did not pass", "finished": "it did not finish"}
+        what = waits.get(launch["up_when"], "it did not start")
+        if launch["up_when"] == "listening":
+            what = f"nothing listened on {launch['address']}:{launch['port']}"
+        incarnation.failure = f"{what} within {launch['startup']:g} s"

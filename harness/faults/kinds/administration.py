@@ -1,4 +1,4 @@
-"""Faults that a server adapter defines: maintenance tasks and membership changes."""
+"""Faults that a server adapter defines: maintenance tasks, commands on a node, and membership changes."""
 
 from __future__ import annotations
 
@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING, Annotated, ClassVar
 
 from msgspec import Meta
 
-from ...backends.base import ChangeMembers, Kill, Maintain, Restart, SpoilDisk
+from ...backends.base import ChangeMembers, Kill, Maintain, Restart, RunCommand, SpoilDisk
 from ...errors import UsageError
 from ...servers.adapter import MaintenanceTask  # noqa: TC001  a plan's parameters are read by annotation
+from ...servers.roles import CommandFault  # noqa: TC001  as above
 from ..base import Draw, Fault, Injection
 from ..evidence import Evidence, actions_succeeded
-from ..targets import choose, resolve
+from ..targets import choose, read_aim, resolve
 from .membership import check_one_target
 
 if TYPE_CHECKING:
@@ -33,7 +34,7 @@ class Maintenance(Fault):
 
     task: ClassVar[MaintenanceTask]
     role: ClassVar[str] = ""
-    """The role that clients connect to, if there are several."""
+    """The role that it runs on, if there are several."""
     every: Annotated[float, Meta(gt=0)] | None = None
 
     def draw(self, random: Random, room: Room) -> Draw:
@@ -51,9 +52,11 @@ class Maintenance(Fault):
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Start the task on the target, a random node by default."""
         if self.task.on_leader:  # each attempt looks for the leader anew, so it can begin without one
-            nodes = view.leading[view.cluster.leaders[0]][:1] or choose(view, random, 1)
+            own = view.cluster.sets.get(self.role, view.nodes)
+            leading = tuple(node for node in view.leading[view.cluster.leaders[0]] if node in own)
+            nodes = leading[:1] or choose(view, random, 1, own)
         else:
-            nodes = resolve(entry, view, random, default=1)
+            nodes = _targets(entry, view, random, self.role)
         return Injection(
             nodes=nodes,
             begin=tuple(Maintain(node, entry.id, self.name, self.every) for node in nodes),
@@ -69,6 +72,54 @@ def maintenance_fault(name: str, task: MaintenanceTask, role: str) -> type[Maint
     attributes: dict[str, object] = {"name": name, "summary": task.summary, "task": task, "role": role}
     attributes |= {"minimum_nodes": 2 if task.on_leader else 1, "__module__": __name__}
     return type(Maintenance.__name__, (Maintenance,), attributes)
+
+
+class Command(Fault):
+    """Run the command of a `@fault` method on the target, and that of its `undo` at the end.
+
+    It took effect if the command exited with status 0.
+    """
+
+    declared: ClassVar[CommandFault]
+
+    def draw(self, random: Random, room: Room) -> Draw:
+        """Draw a node of the fault's role."""
+        del random
+        return Draw(f"one of {self.declared.role}" if self.declared.role else room.target("one"), {})
+
+    def check(self, entry: PlannedFault, cluster: Cluster) -> None:
+        """Check that the target is of the fault's role: other nodes have no command for it."""
+        role, target = self.declared.role, entry.target
+        aim = read_aim(target, cluster) if isinstance(target, str) else None
+        nodes = target if isinstance(target, tuple) else aim.names if aim else cluster.nodes
+        if role and target is not None and not set(nodes) <= set(cluster.sets[role]):
+            raise UsageError(
+                f'{entry.id}: {self.name} is a fault of the role {role}; aim it at "one of {role}".'
+            )
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Run the command on the target, a random node by default. The actions on a node are in order."""
+        nodes, declared = _targets(entry, view, random, self.declared.role), self.declared
+        begin, end = (
+            tuple(RunCommand(node, entry.id, self.name, step, declared.damages) for node in nodes)
+            for step in ("begin", "end")
+        )
+        stopped = nodes if declared.stopped else ()
+        # What a command does to its node is not known, so that node need not serve meanwhile.
+        return Injection(nodes, (*map(Kill, stopped), *begin), (*end, *map(Restart, stopped)), lost=nodes)
+
+
+@cache
+def command_fault(name: str, declared: CommandFault) -> type[Command]:
+    """Return the fault for one `@fault` method of an adapter."""
+    attributes = {"name": name, "summary": declared.summary, "declared": declared, "__module__": __name__}
+    return type(Command.__name__, (Command,), attributes | {"stops_nodes": declared.stopped})
+
+
+def _targets(entry: PlannedFault, view: ClusterView, random: Random, role: str) -> tuple[str, ...]:
+    if entry.target is None and role:
+        return choose(view, random, 1, view.cluster.sets[role])
+    return resolve(entry, view, random, default=1)
 
 
 @dataclass(frozen=True)

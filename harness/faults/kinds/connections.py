@@ -129,4 +129,4 @@ def strikes_for(system: type[System], backend: str) -> tuple[str, ...]:
     over ssh, where the hosts are not known yet, they have to be named.
     """
     is_missing = backend == SSH or (backend == NETNS and not shutil.which("iptables-restore", path=WHERE))
-    return () if is_missing or "partition" not in system.tolerates else IMPLIED_BY_PARTITION
+    return () if is_missing or "partition" not in system.tolerated() else IMPLIED_BY_PARTITION

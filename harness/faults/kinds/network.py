@@ -24,7 +24,7 @@ from ..evidence import (
     packets_hit,
     slower_than,
 )
-from ..targets import draw_target, resolve
+from ..targets import draw_target, links_between, resolve
 from .partition import links_of
 
 if TYPE_CHECKING:
@@ -68,8 +68,11 @@ class LinkFault(Fault):
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Apply the policy. Counters or probes show its effect."""
         policy = self.policy()
-        nodes = resolve(entry, view, random, default=len(view.nodes))
-        links = sorted(links_of(nodes, view.nodes))
+        if links := links_between(entry.target, view.cluster):
+            nodes = tuple(node for node in view.nodes if any(node in link for link in links))
+        else:
+            nodes = resolve(entry, view, random, default=len(view.nodes))
+            links = sorted(links_of(nodes, view.nodes))
         took_effect, has_ended = _evidence(policy, tuple(random.sample(links, len(links))))
         # Read the counters before applying the policy, so that any increase is due to this fault.
         counters = (LinkCounters(),) if took_effect.counters else ()

@@ -20,6 +20,7 @@ from msgspec import structs
 from ...faults.crash_points import as_series
 from ...faults.plan import Plan
 from ...faults.random_plan import QUIET_START_SECONDS, SLACK_GAP
+from ...faults.targets import split_aim
 from ...runner.members import as_typed
 
 if TYPE_CHECKING:
@@ -94,7 +95,7 @@ class Case:
                 entry = structs.replace(each, id=f"{name}-{numbers[name]}", at=at)
                 if episode.at_crash_points and each is episode.faults[0]:
                     entry = as_series(entry, space.faults[each.fault], cluster, round(at + each.lasts, 3))
-                faults.append(entry)
+                faults.append(structs.replace(entry, fault=split_aim(entry.fault)[0]))
             end = start + episode.seconds
             start = end + GAP_SHARE * system.recovery
         if system.defaults.get("end_under_faults"):  # later operations could repair what only a retry should

@@ -11,8 +11,7 @@ from ...faults.kinds.connections import strikes_for
 from ...faults.lookup import find_fault
 from ...faults.random_plan import rooms_of
 from ...maelstrom.system import ProgramSystem
-from ...runner.prepare import prepare
-from ...runner.servers import implied_faults
+from ...runner.prepare import implied_faults, prepare
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -79,7 +78,7 @@ def _faults(asked: Sequence[str] | None, run: Prepared) -> dict[str, Fault]:
     """Return the faults that were asked for, or else those that the system tolerates and that can work."""
     system, faults = run.resolved.system, {}
     named = (*_claimed(system), *strikes_for(system, run.spec.on)) if asked is None else asked
-    for name in (*named, *implied_faults(system, run.spec.settings)):
+    for name in (*named, *implied_faults(run.spec.settings)):
         found = find_fault(system, name, beside=system if asked is None else None)
         fault: Fault = found.make()
         try:

@@ -22,7 +22,8 @@ from splitbrain.backends.base import (
     Restart,
     SetLinks,
 )
-from splitbrain.backends.local.cluster import LocalCluster
+from splitbrain.backends.local.placement import Local
+from splitbrain.backends.process_cluster import ProcessCluster, stepped
 from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
 
@@ -34,7 +35,7 @@ RELAY = Shipment("extensions.relay_system:RelayNode", Path(__file__).parent / "r
 class Harness:
     """An open cluster and every event it gave, in order."""
 
-    def __init__(self, cluster: LocalCluster) -> None:
+    def __init__(self, cluster: ProcessCluster) -> None:
         self.cluster = cluster
         self.events: list[Any] = []
         self._messages = 0
@@ -99,7 +100,7 @@ class Harness:
         """Restart a node with an empty disk, whatever its state; remember only its start."""
         self.do(Kill(node))
         self.events.clear()
-        shutil.rmtree(self.cluster._directory / node)
+        shutil.rmtree(self.cluster.directory / node)
         self.do(Restart(node))
         self.events = [event for event in self.events if isinstance(event, NodeUp)]
 
@@ -142,9 +143,12 @@ def cluster_of(
     watch: tuple[str, ...] = ("heard",),
     bugs: tuple[str, ...] = (),
     **settings,
-) -> LocalCluster:
+) -> ProcessCluster:
     members = [Member(f"n{number + 1}", "server", "", settings) for number in range(count)]
-    return LocalCluster(system, members, bugs=bugs, directory=directory / "nodes", seed=7, watch=watch)
+    placement = Local(member.name for member in members)
+    return ProcessCluster(
+        placement, stepped(system, members, bugs, watch), directory=directory / "nodes", seed=7
+    )
 
 
 @pytest.fixture

@@ -19,7 +19,8 @@ from splitbrain.backends.base import (
     SetDisk,
     SpoilDisk,
 )
-from splitbrain.backends.local.cluster import LocalCluster
+from splitbrain.backends.local.placement import Local
+from splitbrain.backends.process_cluster import ProcessCluster, stepped
 from splitbrain.errors import UsageError
 from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
@@ -56,8 +57,8 @@ def deployed(tmp_path_factory):
     if os.geteuid() != 0 or device_problem():
         pytest.skip("needs root and /dev/fuse")
     members, directory = [Member("n1", "server", "", {})], tmp_path_factory.mktemp("run") / "nodes"
-    options = {"bugs": [], "seed": 7, "watch": [], "needs": ("clocks", "disks", "full-disk")}
-    with LocalCluster(RELAY, members, directory=directory, **options) as cluster:
+    options = {"seed": 7, "needs": ("clocks", "disks", "full-disk")}
+    with ProcessCluster(Local(["n1"]), stepped(RELAY, members), directory=directory, **options) as cluster:
         yield Deployed(cluster)
     assert "splitbrain" not in Path("/proc/mounts").read_text(encoding="utf-8")
     assert [each.name for each in directory.iterdir()] == ["n1"]
@@ -102,7 +103,7 @@ def test_a_kill_that_comes_just_after_a_full_disk_ended_the_node_makes_no_crash_
     stat = Path(f"/proc/{deployed.do(Restart('n1'))['pid']}/stat")
     deployed.do(SetDisk("n1", full=True))
     # The supervisor stands still meanwhile, so that it hears of the kill before it reaps the node.
-    supervisor = deployed.cluster._supervisor.pid
+    supervisor = deployed.cluster.placement.supervisor.pid
     os.kill(supervisor, signal.SIGSTOP)
     try:
         assert deployed.ask(type="write", value="more") is None
@@ -129,8 +130,8 @@ def test_a_disk_rots_or_is_replaced_while_its_node_is_down(deployed):
 def test_a_host_that_can_not_do_what_faults_will_ask_refuses_before_any_node_starts(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
     members = [Member("n1", "server", "", {})]
-    cluster = LocalCluster(
-        RELAY, members, directory=tmp_path / "nodes", bugs=[], seed=7, watch=[], needs=["clocks"]
+    cluster = ProcessCluster(
+        Local(["n1"]), stepped(RELAY, members), directory=tmp_path / "nodes", seed=7, needs=["clocks"]
     )
     with pytest.raises(UsageError, match=r"need a C compiler.*Leave out the faults that need it"):
         cluster.open()

@@ -30,7 +30,7 @@ def test_a_node_killed_from_outside_has_no_bug(one, number, who):
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
 def test_a_node_whose_notes_can_not_be_written_has_no_bug(one):
     one.do(Kill("n1"))
-    notes = one.cluster._directory / "n1/notes.jsonl"
+    notes = one.cluster.directory / "n1/notes.jsonl"
     notes.unlink()
     notes.symlink_to("/dev/full")
     assert "No space left on device" in one.attempt(Restart("n1")).error

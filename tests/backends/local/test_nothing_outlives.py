@@ -15,7 +15,8 @@ from pathlib import Path
 import pytest
 
 from splitbrain.backends.base import NodeUp, Pause
-from splitbrain.backends.local.cluster import LocalCluster
+from splitbrain.backends.local.placement import Local
+from splitbrain.backends.process_cluster import ProcessCluster, stepped
 from splitbrain.errors import HarnessError
 from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
@@ -28,21 +29,23 @@ CONTROLLER = """
 import json, sys
 from pathlib import Path
 from splitbrain.backends.base import ActionDone, NodeUp, Pause
-from splitbrain.backends.local.cluster import LocalCluster
+from splitbrain.backends.local.placement import Local
+from splitbrain.backends.process_cluster import ProcessCluster, stepped
 from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
 
 system = Shipment("extensions.relay_system:RelayNode", Path(sys.argv[1]))
 members = [Member(name, "server", "", {}) for name in ("n1", "n2", "n3")]
-cluster = LocalCluster(system, members, bugs=[], directory=Path(sys.argv[2]), seed=1, watch=[])
+placement = Local(["n1", "n2", "n3"])
+cluster = ProcessCluster(placement, stepped(system, members), directory=Path(sys.argv[2]), seed=1)
 try:
     cluster.open()
     pids = [event.pid for event in cluster.poll(0) if isinstance(event, NodeUp)]
     cluster.perform(Pause("n2"))
     while not any(isinstance(event, ActionDone) for event in cluster.poll(cluster.now() + 10**9)):
         pass
-    ports = [port for _, port in cluster._connections.addresses.values()]
-    print(json.dumps({"pids": [*pids, cluster._supervisor.pid], "ports": ports}), flush=True)
+    ports = [port for _, port in cluster.listening.values()]
+    print(json.dumps({"pids": [*pids, cluster.placement.supervisor.pid], "ports": ports}), flush=True)
     while True:
         cluster.poll(cluster.now() + 10**9)
 finally:
@@ -77,8 +80,8 @@ def wait_until_gone(pids: list[int], ports: list[int]) -> None:
             socket.create_connection(("127.0.0.1", port))
 
 
-def ports_of(cluster: LocalCluster) -> list[int]:
-    return [address[1] for address in cluster._connections.addresses.values() if address]
+def ports_of(cluster: ProcessCluster) -> list[int]:
+    return [address[1] for address in cluster.listening.values() if address]
 
 
 @pytest.fixture
@@ -107,7 +110,7 @@ def test_nothing_is_left_after_close_and_closing_twice_is_fine(deploy, tmp_path)
     ports = ports_of(harness.cluster)
     harness.events += harness.cluster.poll(0)
     pids = [event.pid for event in harness.events if isinstance(event, NodeUp)]
-    supervisor = harness.cluster._supervisor.pid
+    supervisor = harness.cluster.placement.supervisor.pid
     harness.do(Pause("n3"))
     harness.cluster.close()
     harness.cluster.close()
@@ -129,12 +132,12 @@ def test_nothing_is_left_after_the_supervisor_was_killed_while_a_node_was_stoppe
     harness.events += harness.cluster.poll(0)
     pids = [event.pid for event in harness.events if isinstance(event, NodeUp)]
     harness.do(Pause("n2"))
-    harness.cluster._supervisor.kill()
+    harness.cluster.placement.supervisor.kill()
     wait_until_gone(pids, ports)
     with pytest.raises(HarnessError, match="supervisor of the local cluster ended"):
         harness.cluster.poll(harness.cluster.now() + 10**10)
     harness.cluster.close()
-    assert not harness.cluster._archive.exists()
+    assert not harness.cluster.placement.archive.exists()
 
 
 def test_nothing_is_left_after_controller_and_supervisor_were_killed_together(controller):
@@ -157,9 +160,9 @@ def test_a_node_that_is_stuck_in_its_own_code_does_not_outlive_its_supervisor(de
     harness = deploy(1)
     pid = harness.once(NodeUp).pid
     harness.cluster.send("c1", "n1", {"type": "spin", "msg_id": 1})
-    log = harness.cluster._directory / "n1/node.log"
+    log = harness.cluster.directory / "n1/node.log"
     harness.settle(lambda: "spinning" in log.read_text())
-    harness.cluster._supervisor.kill()
+    harness.cluster.placement.supervisor.kill()
     wait_until_gone([pid], [])
 
 
@@ -182,8 +185,8 @@ def test_nothing_is_left_when_opening_is_interrupted(tmp_path):
     interrupts = []
 
     def clock() -> int:
-        if not interrupts and getattr(cluster, "_supervisor", None) is not None:  # nodes are starting
-            interrupts.append(cluster._supervisor.pid)
+        if not interrupts and cluster is not None and cluster.placement.agents:  # nodes are starting
+            interrupts.append(cluster.placement.supervisor.pid)
             raise KeyboardInterrupt
         return time.monotonic_ns()
 
@@ -191,8 +194,8 @@ def test_nothing_is_left_when_opening_is_interrupted(tmp_path):
 
     system = Shipment("extensions.relay_system:RelayNode", RELAY)
     members = [Member(name, "server", "", {}) for name in ("n1", "n2")]
-    cluster = LocalCluster(
-        system, members, bugs=[], directory=tmp_path / "nodes", seed=1, watch=[], clock=clock
+    cluster = ProcessCluster(
+        Local(["n1", "n2"]), stepped(system, members), directory=tmp_path / "nodes", seed=1, clock=clock
     )
     with pytest.raises(KeyboardInterrupt):
         cluster.open()
@@ -205,5 +208,5 @@ def test_the_supervisor_itself_kills_everything_when_it_is_told_to_terminate(dep
     harness.events += harness.cluster.poll(0)
     pids = [event.pid for event in harness.events if isinstance(event, NodeUp)]
     ports = ports_of(harness.cluster)
-    harness.cluster._supervisor.terminate()
+    harness.cluster.placement.supervisor.terminate()
     wait_until_gone(pids, ports)

@@ -78,7 +78,7 @@ def test_a_power_cut_tears_what_was_written_but_not_synced(one):
     assert 0 < outcome["kept"] < outcome["unsynced"]
     one.do(Restart("n1"))
     assert one.request("n1", type="read")["values"] == ["synced"]
-    notes = (one.cluster._directory / "n1/notes.jsonl").read_text().splitlines()
+    notes = (one.cluster.directory / "n1/notes.jsonl").read_text().splitlines()
     assert "torn-tail-dropped" in [json.loads(line)["kind"] for line in notes]
 
 
@@ -165,7 +165,7 @@ def test_a_node_that_exits_by_itself_is_reported_with_the_end_of_its_log(one):
 
 def test_a_kill_that_comes_after_the_node_ended_by_itself_does_not_hide_its_crash(one):
     pid = one.do(Restart("n1"))["pid"]
-    supervisor = one.cluster._supervisor.pid
+    supervisor = one.cluster.placement.supervisor.pid
     # The supervisor stands still meanwhile, so that it learns of both together.
     os.kill(supervisor, signal.SIGSTOP)
     one.cluster.send("c1", "n1", {"type": "die", "msg_id": 1})
@@ -183,7 +183,7 @@ def test_a_kill_that_comes_after_the_node_ended_by_itself_does_not_hide_its_cras
 
 def test_a_kill_between_an_exception_and_the_end_of_the_process_does_not_hide_the_crash(one):
     one.cluster.send("c1", "n1", {"type": "die", "slowly": True, "msg_id": 1})
-    log = one.cluster._directory / "n1/node.log"
+    log = one.cluster.directory / "n1/node.log"
     one.settle(lambda: "dying" in log.read_text())
     one.do(Kill("n1"))
     (exited,) = exits(one.events)

@@ -6,7 +6,8 @@ from pathlib import Path
 import pytest
 
 from splitbrain.backends.base import ActionDone, ClearLinks, LinkCounters, LinkPolicy, Probe, SetLinks
-from splitbrain.backends.netns.cluster import NetnsCluster
+from splitbrain.backends.netns.placement import Namespaces
+from splitbrain.backends.process_cluster import ProcessCluster, stepped
 from splitbrain.errors import UsageError
 from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
@@ -26,13 +27,11 @@ def cluster(tmp_path_factory):
     before = devices()
     members = [Member(f"n{number}", "server", "", {}) for number in (1, 2, 3)]
     try:
-        with NetnsCluster(
-            RELAY,
-            members,
-            bugs=[],
+        with ProcessCluster(
+            Namespaces(["n1", "n2", "n3"]),
+            stepped(RELAY, members, watch=["heard"]),
             directory=tmp_path_factory.mktemp("run") / "nodes",
             seed=7,
-            watch=["heard"],
         ) as opened:
             assert devices() != before
             yield opened

@@ -1,0 +1,115 @@
+"""`Launch`: all that an agent needs to run one node as a process, as plain data.
+
+Systems of Python nodes, Maelstrom executables, adapters, TOML files and compose files only produce launches
+(`runner/deployment.py`). Nothing that runs a process knows which of them a launch came from.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, Required, TypedDict
+
+from .devices import HostDevices
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Mapping
+
+    from .devices import NodeDevices
+    from .event_loop import Loop
+    from .links import Links
+
+START_SECONDS = 30.0
+"""The usual time that a node may take to come up."""
+
+
+class Launch(TypedDict, total=False):
+    """One node. Only a server has the fields from `restart_command` on. Paths are those on its host."""
+
+    name: Required[str]
+    role: Required[str]
+    protocol: Required[Literal["steps", "maelstrom", "own"]]
+    """What it speaks: our control protocol, Maelstrom's on standard input and output, or one of its own."""
+    startup: Required[float]
+    """Seconds that each start may take."""
+    after: dict[str, Literal["started", "ready"]]
+    """The roles that its first start waits for."""
+    restart: Literal["no", "on-failure", "always"]
+    """Whether it is started again when it exits by itself. Otherwise that is a crash."""
+    start: list[str]
+    restart_command: list[str]
+    """The command of every start after the first that came up."""
+    prepare: list[list[str]]
+    files: dict[str, str]
+    environment: dict[str, str]
+    version_command: list[str] | None
+    address: str
+    port: int
+    """The port for clients, or 0 if it has none."""
+    up_when: Literal["listening", "running", "healthy", "finished"]
+    may_finish: bool
+    """Whether exit status 0 means that its work is done."""
+    folder: str
+    home: str
+    events: str
+    """The file to which it may append events, as JSON lines."""
+    stop_signal: str
+    stop_grace: float
+    """Seconds between `stop_signal` and SIGKILL."""
+    user: str | None
+    build: dict[str, Any]
+    """The program or image to run instead of what the PATH has (`servers/builds.py`)."""
+    packages: dict[str, str]
+    path: list[str]
+    faults: dict[str, dict[str, list[str]]]
+    """The commands of the user's own faults: by fault, one to "begin" and maybe one to "end" it."""
+    upgraded: Launch
+    """The same for the build that the fault `upgrade` moves it to."""
+
+
+class LaunchError(OSError):
+    """A launch can't work on this host, whatever the run's faults are. The message has advice."""
+
+
+@dataclass
+class Site:
+    """One host's part of a cluster, as the supervisor's `open` command describes it.
+
+    `directory` has a folder for each node, `archive` is the agent's own file, and `command` runs that.
+    `addresses` has the address, client port and peer port of every node of the cluster, or is None if they
+    all share this machine's loopback. `config` is common to all nodes, and `tell` writes to the controller.
+    """
+
+    loop: Loop
+    tell: Callable[[dict[str, Any]], None]
+    launches: Mapping[str, Launch]
+    config: Mapping[str, Any]
+    needs: Collection[str]
+    seed: int
+    directory: str
+    archive: str
+    command: list[str]
+    addresses: Mapping[str, tuple[str, int, int]] | None = None
+    devices: HostDevices | None = None
+
+    @property
+    def folder(self) -> Path:
+        """The run's own folder on this host."""
+        return Path(self.archive).parent
+
+    def equip(
+        self,
+        folders: Mapping[str, Path],
+        links: Links,
+        place: Path | None = None,
+        kind: type[NodeDevices] | None = None,
+    ) -> dict[str, NodeDevices]:
+        """Prepare the links, and each node's clock and disk, given its data folder.
+
+        The files of the clocks go to `place`. Raises OSError if this host can't have the run's faults.
+        """
+        links.prepare(self.needs)
+        self.devices = HostDevices(
+            self.needs, place or self.folder, self.command, sudo=links.need_root(), kind=kind
+        )
+        return self.devices.prepare_devices(folders, self.seed)

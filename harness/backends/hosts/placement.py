@@ -1,0 +1,204 @@
+"""Places nodes on several hosts, with an agent on each.
+
+Nodes and clients communicate over the hosts' own network. Nodes work in a temporary folder on their host.
+Their notes and logs are fetched before the folder is deleted.
+"""
+
+from __future__ import annotations
+
+import base64
+import secrets
+import time
+import zlib
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.contract import SECOND
+
+from ..base import HostClock, HostLost
+from ..parts import Placement
+from .clocks import read_answer, whole_run
+from .failures import refuse
+from .logins import Logins
+from .remote import HostIdentities
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ...plugins.registry import Shipment
+    from .clocks import Answer
+    from .remote import Host, Remote
+
+STEP_SECONDS = 30.0
+"""The timeout of each setup step: login, upload and port reservation.
+
+A step takes about a second, or twenty if all hosts are one busy machine.
+"""
+CLOSE_SECONDS = 15.0
+"""The timeout for hosts to send their nodes' files and clean up."""
+RENEW = SECOND
+"""How often leases are renewed, in nanoseconds."""
+HOST_TIMEOUT_NS = 10 * SECOND
+"""A host that is silent for this long is considered lost. Its lease has expired by then."""
+LATENCY_SAMPLES = 10
+"""A host's latency is the minimum over this many recent round trips."""
+RECORDED_CLOCK_READINGS = 20
+"""How many readings of each host's clock are recorded."""
+
+
+class Hosts(Placement):
+    """Hosts to which the nodes are assigned round-robin. `run` identifies the cluster there."""
+
+    def __init__(
+        self, nodes: Sequence[str], hosts: Sequence[Host], run: str, patience: float = STEP_SECONDS
+    ) -> None:
+        super().__init__({node: hosts[number % len(hosts)].name for number, node in enumerate(nodes)})
+        self._hosts = {host.name: host for host in hosts if host.name in self.homes.values()}
+        self._run = run
+        self._patience = patience
+        self._logins: Logins | None = None
+        self._met = HostIdentities()
+        self._ports: dict[str, tuple[int, int]] = {}
+        self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
+        self._renewed = 0
+
+    def place_for(self, node: str) -> tuple[str, str]:
+        """Return a node's address, and a new folder on its host: short, for the sake of Unix sockets."""
+        host = self._hosts[self.homes[node]]
+        folder = (host.folder or "/var/tmp/splitbrain").rstrip("/")  # noqa: S108  the agent makes it, or refuses
+        return host.address, f"{folder}-server-{secrets.token_hex(5)}"
+
+    # Opening and closing
+
+    def start_agents(self, shipment: Shipment) -> Mapping[str, Any]:
+        cluster = self.cluster
+        self._logins = Logins(
+            list(self._hosts.values()),
+            run=self._run,
+            mode="serve",
+            source=shipment.source,
+            siblings=shipment.siblings,
+            folder=cluster.directory,
+            selector=cluster.selector,
+            clock=cluster.clock,
+            patience=self._patience,
+            heard=self._heard,
+            ended=self._ended,
+        )
+        while self._logins.advance():
+            cluster.turn(0.1)
+        if self._logins.failures:
+            raise refuse(self._logins.failures)
+        for node, launch in cluster.launches.items():
+            client, peer = self._ports[node]
+            # A server has a port of its own for clients, and needs the second one for probes.
+            self.addresses[node] = (self.address(self.homes[node]), launch.get("port", client), peer)
+        return {"addresses": self.addresses}
+
+    @property
+    def _remotes(self) -> Mapping[str, Remote]:
+        return {} if self._logins is None else self._logins.remotes
+
+    def address(self, host: str) -> str:
+        return self._hosts[host].address
+
+    def close(self) -> None:
+        clock = self.cluster.clock
+        self._renew(clock())  # one more reading of each clock
+        for pipe in self.agents.values():
+            pipe.write({"close": {}})
+        deadline = clock() + round(CLOSE_SECONDS * SECOND)
+        while self.agents and clock() < deadline:
+            self.cluster.turn(0.1)
+        if self._logins is not None:
+            self._logins.close()
+
+    # Messages from agents
+
+    def lag(self, source: str, destination: str) -> int:
+        recent = (self._answers[source][-LATENCY_SAMPLES:], self._answers[destination][-LATENCY_SAMPLES:])
+        return sum(min((answer.margin for answer in answers), default=0) for answers in recent)
+
+    def pump(self) -> int:
+        now = self.cluster.clock()
+        if now - self._renewed >= RENEW:
+            self._renew(now)
+        return self._renewed + RENEW
+
+    def _renew(self, now: int) -> None:
+        """Renew the leases. Each renewal also reads the host's clock."""
+        self._renewed = now
+        for pipe in self.agents.values():
+            pipe.write({"lease": {"sent": now}})
+
+    def _heard(self, host: str, message: dict[str, Any]) -> None:
+        (kind, what), *_ = message.items()
+        match kind:
+            case "host":
+                self._arrived(host, what["identity"])
+            case "reserved":
+                self._ports.update(what)
+            case "alive":
+                answer = read_answer(**what, received=self.cluster.clock(), wall_now=time.time_ns())
+                self._answers[host].append(answer)
+            case "file":
+                self._keep(**what)
+            case _:
+                self.cluster.heard(host, message)
+
+    def _arrived(self, host: str, identity: tuple[str, str]) -> None:
+        """Send a new agent its ports, unless its host already has an agent."""
+        remote = self._remotes[host]
+        failure = self._met.meet(remote.host, identity)
+        if failure is not None:
+            remote.failure = failure
+            return
+        self.agents[host] = remote.pipe
+        # The timeout counts from the last answer, so the host must answer once before it counts as up.
+        remote.pipe.write({"lease": {"sent": self.cluster.clock()}})
+        remote.pipe.write({"reserve": {"nodes": self.nodes_of(host), "ports": remote.host.ports}})
+
+    def _keep(self, name: str, data: str) -> None:
+        """Store a chunk of a node's file. A host can't write outside that node's folder."""
+        node, *parts = name.split("/")
+        if node in self.homes and parts and not {"", ".."}.intersection(parts):
+            target = self.cluster.directory / name
+            target.parent.mkdir(parents=True, exist_ok=True)
+            with target.open("ab") as out:
+                out.write(zlib.decompress(base64.b64decode(data)))
+
+    def _ended(self, host: str, why: str = "") -> None:
+        """Record that a host is gone, so its pending orders will get no answer."""
+        if self.agents.pop(host, None) is None:
+            return
+        nodes = tuple(self.nodes_of(host))
+        why = why or self._remotes[host].last_words() or "its agent exited"
+        self.cluster.events.append(HostLost(host, nodes, why))
+        self.cluster.listening.update(dict.fromkeys(nodes))
+        self.cluster.orders.lost(host)
+
+    def check(self, *, is_starting: bool) -> None:
+        """Check for agents that timed out, or exited before the nodes were up."""
+        now = self.cluster.clock()
+        for name in tuple(self.agents):
+            answers = self._answers[name]
+            if answers and now - answers[-1].received > HOST_TIMEOUT_NS:
+                self._remotes[name].close()
+                self._ended(name, f"it did not respond for {HOST_TIMEOUT_NS // SECOND} s")
+        lost = {name: remote for name, remote in self._remotes.items() if name not in self.agents}
+        if is_starting and lost:
+            raise refuse(
+                {name: remote.host.transport.failure(remote.last_words()) for name, remote in lost.items()}
+            )
+
+    def clocks(self) -> Sequence[HostClock]:
+        """Return each host's clock readings over the whole run."""
+        return [self._clock_of(name, answers) for name, answers in self._answers.items() if answers]
+
+    def _clock_of(self, host: str, answers: list[Answer]) -> HostClock:
+        offset, origin = whole_run(answers), self.cluster.origin
+        some = answers[:: max(1, len(answers) // RECORDED_CLOCK_READINGS)]
+        walls = [
+            ((answer.received - origin) / SECOND, answer.wall / SECOND, answer.margin / SECOND)
+            for answer in ([*some, answers[-1]] if some[-1] is not answers[-1] else some)
+        ]
+        return HostClock(host, tuple(self.nodes_of(host)), origin + offset.ahead, offset.margin, tuple(walls))

@@ -1,0 +1,107 @@
+"""Places all nodes on this machine, under one agent that is a child of this process.
+
+Nodes work directly in the run directory, so their files are kept however the run ends.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.contract import SECOND
+from splitbrain.systems.runtime.streams import LOOPBACK
+
+from ...agent.archive import build_archive
+from ...agent.json_pipe import JsonPipe
+from ...agent.node_process import with_log
+from ...errors import HarnessError
+from ..parts import Placement
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+    from pathlib import Path
+
+    from ...plugins.registry import Shipment
+
+CLOSE_SECONDS = 5.0
+HERE = "localhost"
+
+
+class Local(Placement):
+    """This machine's loopback. `python` runs the nodes."""
+
+    def __init__(self, nodes: Iterable[str], python: str = sys.executable) -> None:
+        super().__init__(dict.fromkeys(nodes, HERE))
+        self.supervisor: subprocess.Popen[bytes] | None = None
+        self._python = python
+        self._ended = False
+
+    @property
+    def archive(self) -> Path:
+        """The agent's file, while it runs."""
+        return self.cluster.directory.resolve() / "agent.pyz"
+
+    @property
+    def _log(self) -> Path:
+        return self.cluster.directory / "supervisor.log"
+
+    def start_agents(self, shipment: Shipment) -> Mapping[str, Any]:
+        directory, archive = self.cluster.directory, str(self.archive)
+        try:
+            directory.mkdir(parents=True, exist_ok=True)
+            build_archive(self.archive, shipment.source, shipment.siblings)
+            log = self._log.open("ab")
+        except OSError as error:
+            raise HarnessError(
+                f"The nodes' folder {directory} can't be written: {error.strerror}."
+            ) from error
+        (its_input, write), (read, its_output) = os.pipe(), os.pipe()
+        with log:
+            self.supervisor = subprocess.Popen(  # noqa: S603  # this Python, and an archive that we just wrote
+                [sys.executable, "-I", "-S", archive],
+                stdin=its_input,
+                stdout=its_output,
+                stderr=log,
+                start_new_session=True,
+            )
+        os.close(its_input)
+        os.close(its_output)
+        heard = partial(self.cluster.heard, HERE)
+        self.agents[HERE] = JsonPipe(self.cluster.selector, read, write, heard, self._supervisor_ended)
+        command = [self._python, "-I", "-S", archive]
+        return {"directory": str(directory.resolve()), "archive": archive, "command": command}
+
+    def address(self, host: str) -> str:  # noqa: ARG002  there is one
+        return LOOPBACK
+
+    def close(self) -> None:
+        if self.supervisor is None:
+            return
+        pipe = self.agents.pop(HERE, None)
+        if pipe is not None:
+            pipe.write({"close": True})
+            deadline = self.cluster.clock() + round(CLOSE_SECONDS * SECOND)
+            while not self._ended and self.cluster.clock() < deadline:
+                self.cluster.turn(0.1)
+            pipe.close()
+        try:
+            self.supervisor.wait(1.0 if self._ended else CLOSE_SECONDS)
+        except subprocess.TimeoutExpired:
+            self.supervisor.kill()  # its guard ends the nodes
+            self.supervisor.wait()
+        self.archive.unlink(missing_ok=True)  # if the supervisor couldn't
+        if self._log.stat().st_size == 0:
+            self._log.unlink()
+
+    def _supervisor_ended(self) -> None:
+        self._ended = True
+
+    def check(self, *, is_starting: bool) -> None:  # noqa: ARG002  without its one agent nothing is left
+        if self._ended:
+            tail = self._log.read_text(encoding="utf-8", errors="replace").splitlines()[-5:]
+            raise HarnessError(
+                with_log("The supervisor of the local cluster ended unexpectedly.", "\n".join(tail))
+            )

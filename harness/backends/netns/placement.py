@@ -1,0 +1,68 @@
+"""Places each node on a host of its own, all of which are this machine."""
+
+from __future__ import annotations
+
+import os
+import secrets
+from pathlib import Path
+from typing import IO, TYPE_CHECKING
+
+from ..hosts.placement import Hosts
+from ..hosts.remote import Host
+from ..hosts.transport import CommandTransport, Ends
+from .network import Network
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+
+class InsideTransport(CommandTransport):
+    """Reaches a host by entering its network namespace."""
+
+    def __init__(self, network: Network, host: str) -> None:
+        super().__init__()
+        self._network = network
+        self._host = host
+
+    def run(self, command: Sequence[str], log: IO[bytes]) -> Ends:
+        with self._network.inside(self._host):
+            return super().run(command, log)
+
+
+def hosts_of(network: Network) -> list[Host]:
+    # Root of a user namespace has a different UID outside it, where the folder is.
+    user = Path("/proc/self/uid_map").read_text(encoding="ascii").split()[1]
+    folder = f"/var/tmp/splitbrain-{user}"  # noqa: S108  the agent checks its owner
+    return [
+        Host(name, InsideTransport(network, name), address, folder=folder)
+        for name, address in network.addresses.items()
+    ]
+
+
+class Namespaces(Hosts):
+    """A network namespace for each node. While the cluster is open, this thread is in their network."""
+
+    def __init__(self, nodes: Sequence[str]) -> None:
+        self._network = Network(nodes)
+        super().__init__(nodes, hosts_of(self._network), f"netns-{secrets.token_hex(6)}")
+
+    def enter(self) -> None:
+        self._network.open()
+
+    def close(self) -> None:
+        try:
+            super().close()
+        finally:
+            self._network.close()
+
+
+def on_loopback(nodes: Sequence[str]) -> Hosts:
+    """Give each node a loopback address of a random network, for nodes that all want the same port."""
+    network = f"127.{1 + secrets.randbelow(254)}.{secrets.randbelow(256)}"
+    folder = f"/var/tmp/splitbrain-{os.getuid()}"  # noqa: S108  the agent checks its owner
+    hosts = [
+        # A folder each, or they would be taken for one host with several names.
+        Host(name, CommandTransport(), f"{network}.{number}", folder=f"{folder}-{number}")
+        for number, name in enumerate(nodes, start=1)
+    ]
+    return Hosts(nodes, hosts, f"loopback-{secrets.token_hex(6)}")

@@ -1,0 +1,124 @@
+"""The parts of a `ProcessCluster`: where its agents run, what they launch, and who its clients are."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping, Sequence
+
+    from ..agent.json_pipe import JsonPipe
+    from ..agent.launch import Launch
+    from ..plugins.registry import Shipment
+    from .base import Action, HostClock, LinkPolicy
+    from .process_cluster import ProcessCluster
+
+
+class Placement(ABC):
+    """Where the agents of a cluster run, and the pipes to them. `homes` has the host of each node."""
+
+    cluster: ProcessCluster
+
+    def __init__(self, homes: Mapping[str, str]) -> None:
+        self.homes = homes
+        self.agents: dict[str, JsonPipe] = {}
+        self.addresses: dict[str, tuple[str, int, int]] = {}
+        """Each node's address, client port and peer port, if a network that may be blocked is between."""
+
+    def nodes_of(self, host: str) -> list[str]:
+        """Return the nodes that a host runs."""
+        return [node for node, home in self.homes.items() if home == host]
+
+    def enter(self) -> None:  # noqa: B027  most places exist already
+        """Make the place, and put this thread into its network."""
+
+    @abstractmethod
+    def start_agents(self, shipment: Shipment) -> Mapping[str, Any]:
+        """Start an agent on each host. Return the fields of their `Site` that they can't know themselves."""
+
+    @abstractmethod
+    def address(self, host: str) -> str:
+        """Return the address at which clients reach a host."""
+
+    @abstractmethod
+    def check(self, *, is_starting: bool) -> None:
+        """Check the agents. Raises HarnessError if the cluster is gone."""
+
+    @abstractmethod
+    def close(self) -> None:
+        """End the agents, and with them everything that they started."""
+
+    def pump(self) -> int | None:
+        """Do what is due, and return when to be called again at the latest."""
+        return None
+
+    def lag(self, source: str, destination: str) -> int:  # noqa: ARG002  negligible locally
+        """Return about how long it takes to give one host an order and to hear from another."""
+        return 0
+
+    def clocks(self) -> Sequence[HostClock]:
+        """Return the clocks of all hosts but the controller's own."""
+        return ()
+
+
+class Clients(ABC):
+    """The client sessions of a cluster, and the actions that are carried out by talking to its nodes."""
+
+    applies_policies = False
+    """Whether the policies of clients' links are applied here, and not by the hosts."""
+
+    @abstractmethod
+    def open(self, cluster: ProcessCluster) -> None:
+        """Get ready, in the network of the nodes and before they start."""
+
+    @abstractmethod
+    def send(self, client: str, dest: str, body: Mapping[str, Any]) -> None:
+        """Send a session's message. Never blocks."""
+
+    @abstractmethod
+    def retire(self, client: str) -> None:
+        """End a session."""
+
+    @abstractmethod
+    def close(self) -> None:
+        """End all sessions. Idempotent."""
+
+    @abstractmethod
+    def perform(self, ticket: int, action: Action) -> bool:
+        """Begin or refuse an action, and return True, unless it is one for the agents."""
+
+    def heard(self, kind: str, what: Mapping[str, Any]) -> bool:  # noqa: ARG002  for subclasses
+        """See a message of an agent before the cluster does; return whether it is dealt with."""
+        return False
+
+    def form(self, roles: Collection[str], *, are_all_up: bool) -> Collection[str]:  # noqa: ARG002  for subclasses
+        """Return which roles serve, of those whose nodes are up. It is called until all do.
+
+        `are_all_up` says that no node is still starting.
+        """
+        return roles
+
+    def pump(self) -> int | None:
+        """Do what is due, and return when to be called again at the latest."""
+        return None
+
+    def lay(self, fault: str, policies: Mapping[tuple[str, str], LinkPolicy]) -> None:  # noqa: B027  see `applies_policies`
+        """Apply a fault's policies to client links."""
+
+    def lift(self, fault: str) -> dict[str, Any]:  # noqa: ARG002  as above
+        """Remove a fault's policies from all client links, and return any evidence."""
+        return {}
+
+    def counts(self) -> Mapping[str, int]:
+        """Return the counters of all client links, added up."""
+        return {}
+
+
+class Setup(NamedTuple):
+    """What a cluster runs. `shipment` is the user's code for the hosts, `config` what all nodes are told."""
+
+    launches: Mapping[str, Launch]
+    clients: Clients
+    shipment: Shipment
+    config: Mapping[str, Any]

@@ -1,0 +1,65 @@
+"""Waits until the hosts of a new cluster reach each other, so that a firewall isn't taken for a partition."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+from splitbrain.systems.runtime.streams import connect
+
+from ..errors import UsageError
+from .base import Aborted, ActionDone, NodeExited, Probe
+
+if TYPE_CHECKING:
+    from .process_cluster import ProcessCluster
+
+LINK_SECONDS = 10.0
+"""The timeout for every node to become reachable by its peers and by clients."""
+
+
+def await_links(cluster: ProcessCluster) -> None:
+    """Wait until clients and peers can reach every node. Raises UsageError if a link is blocked."""
+    addresses, events = cluster.placement.addresses, cluster.events
+    deadline = cluster.clock() + round(LINK_SECONDS * SECOND)
+    clients = {
+        node: connect(cluster.selector, address, lambda _data: None, lambda: None)
+        for node, address in cluster.listening.items()
+        if node in addresses and address and address[1]
+    }
+    missing = {(source, node) for source in addresses for node in addresses if source != node}
+    unreached = set(clients)
+    # A node that exits at once is no problem of the network. The run reports it.
+    while (missing or unreached) and not any(isinstance(event, NodeExited | Aborted) for event in events):
+        if cluster.clock() >= deadline:
+            raise UsageError(_unlinked(cluster, missing, unreached))
+        asked = {cluster.perform(Probe(*link, 0.3)): link for link in missing}
+        while asked:
+            cluster.turn(0.1)
+            cluster.placement.check(is_starting=False)
+            for done in [
+                event for event in events if isinstance(event, ActionDone) and event.ticket in asked
+            ]:
+                events.remove(done)  # all others are for the runner
+                link = asked.pop(done.ticket)
+                if done.outcome["arrived"]:
+                    missing.discard(link)
+        if unreached:
+            cluster.turn(0.05)
+        unreached = {node for node, stream in clients.items() if stream is None or not stream.connected}
+    for stream in filter(None, clients.values()):
+        stream.close()
+
+
+def _unlinked(cluster: ProcessCluster, missing: set[tuple[str, str]], unreached: set[str]) -> str:
+    """Describe the blocked links, and the ports to open."""
+    addresses, homes = cluster.placement.addresses, cluster.placement.homes
+    blocked = [("this machine", node, 1) for node in sorted(unreached)]
+    blocked += [(homes[source], node, 2) for source, node in sorted(missing)]
+    told = [
+        f"  {source} can't reach {node}: {addresses[node][0]} port {addresses[node][which]}"
+        for source, node, which in blocked
+    ]
+    return (
+        "The logins worked, but some nodes can't be reached; nothing was run. Open these ports in the "
+        "firewall, or choose others (address=IP ports=FIRST-LAST):\n" + "\n".join(told)
+    )

@@ -1,0 +1,99 @@
+"""Aims a generated fault at a role (`kill@worker`), or at the links between two (`partition@worker/redis`).
+
+Only the drawing changes. A plan has the plain name of the fault and an ordinary target, so everything that
+reads, runs or shrinks plans works as it does for any other.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ..backends.base import CLIENTS
+from ..errors import UsageError, meant
+from .base import Draw, parameters
+from .kinds.network import LinkFault
+from .random_plan import rooms_of
+from .targets import QUANTITIES
+
+if TYPE_CHECKING:
+    from random import Random
+
+    from splitbrain.systems.system import System
+
+    from .base import Fault, Room
+
+CHOOSE_LINKS = ("shape", "direction", "groups")
+"""Parameters by which a fault chooses its links in other ways than `links`."""
+
+
+def aimed(fault: type[Fault], system: type[System], aim: str) -> type[Fault]:
+    """Return a fault that draws its targets as the text after `@` says.
+
+    Raises:
+        UsageError: the system has no such role, or the fault can't be aimed at links.
+    """
+    name, roles = f"{fault.name}@{aim}", aim.split("/")
+    known = [*system.roles, *([CLIENTS] if len(roles) == 2 else [])]
+    for role in roles:
+        if role not in known:
+            raise UsageError(
+                f"{name}: {system.name} has no role {role!r}{meant(role, known)}; it has {', '.join(known)}."
+            )
+    if len(roles) == 1:
+        return among(fault, system, (aim,))
+    if len(roles) > 2 or not ("links" in parameters(fault) or issubclass(fault, LinkFault)):
+        raise UsageError(f"{name}: only a network fault can be aimed at links, and those join two roles.")
+    if CLIENTS in roles and "links" not in parameters(fault):
+        raise UsageError(f"{name}: this fault hits only links between nodes.")
+    return _between(fault, *roles)
+
+
+def among(fault: type[Fault], system: type[System], roles: tuple[str, ...]) -> type[Fault]:
+    """Return a fault that hits only nodes of these roles."""
+
+    def draw(self: Fault, random: Random, room: Room) -> Draw:
+        own = room
+        if room.aim and room.aim not in roles:
+            rooms = rooms_of(room.cluster, system.serves, room.clock_bound)
+            own = random.choice([other for other in rooms if other.aim in roles])
+            own = own._replace(spare=len(own.nodes) if room.wild else max(1, own.spare))
+        own = own._replace(turn=room.turn, wild=room.wild)
+        target, drawn = fault.draw(self, random, own)
+        if not own.aim or (isinstance(target, str) and target.endswith(f" of {own.aim}")):
+            return Draw(target, drawn)
+        if target == "all" and len(roles) > 1:
+            return Draw(tuple(node for role in roles for node in room.cluster.sets[role]), drawn)
+        if target is None or target in room.cluster.leaders:  # it would choose among all nodes
+            leaderless = type(own.cluster)(own.cluster.members, (), own.cluster.message_samples)
+            target, drawn = fault.draw(self, random, own._replace(cluster=leaderless, wild=False))
+        if isinstance(target, tuple):
+            return Draw(
+                target if set(target) <= set(own.nodes) else (own.nodes[room.turn % len(own.nodes)],), drawn
+            )
+        return Draw(own.target(target) if target in QUANTITIES else target or own.target("one"), drawn)
+
+    return _drawing(fault, draw)
+
+
+def _between(fault: type[Fault], first: str, second: str) -> type[Fault]:
+    def draw(self: Fault, random: Random, room: Room) -> Draw:
+        sets = {**room.cluster.sets, CLIENTS: (CLIENTS,)}
+        # One node is cut off from the other role, and all of them in every second turn.
+        sources = sets[first] if room.turn % 2 else (random.choice(sets[first]),)
+        pairs = [(source, node) for source in sources for node in sets[second] if source != node]
+        if not pairs:
+            raise UsageError(f"{fault.name}@{first}/{second}: the role has one node, so it has no links.")
+        links = sorted({*pairs, *(pair[::-1] for pair in pairs)})
+        drawn = fault.draw(self, random, room._replace(wild=False)).parameters
+        if "links" not in parameters(fault):
+            return Draw(f"{first}/{second}", drawn)
+        return Draw(None, {**{key: drawn[key] for key in drawn if key not in CHOOSE_LINKS}, "links": links})
+
+    return _drawing(fault, draw)
+
+
+def _drawing(fault: type[Fault], draw: Any) -> type[Fault]:
+    # It keeps the module of the fault, by which a user's file is found and kept with the run.
+    return type(
+        fault.__name__, (fault,), {"__module__": fault.__module__, "__doc__": fault.__doc__, "draw": draw}
+    )

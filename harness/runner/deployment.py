@@ -1,0 +1,278 @@
+"""Turns the system of a real run into launches, and those into a cluster.
+
+There are three sources of launches: nodes that our runtime steps, Maelstrom programs, and the roles of an
+adapter. `source_of_launches` is the one place that tells them apart.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import secrets
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+from msgspec import structs
+
+from splitbrain.systems.program import Program
+from splitbrain.systems.service import Service
+
+from ..agent.real_links import OWN_SOCKETS
+from ..backends.capabilities import LOCAL, NETNS, OWN_FILES, SIM, SSH, can
+from ..errors import UsageError
+from ..faults.base import capabilities_for
+from ..faults.kinds.process import PowerCut
+from ..faults.kinds.upgrade import Upgrade
+from ..maelstrom.system import Executable, ProgramSystem, check_executable
+from ..maelstrom.workloads import Converging, MaelstromWorkload
+from ..plugins import registry
+from ..plugins.allowed_code import admit_beside, admit_program
+from ..plugins.siblings import siblings_of
+from ..servers import Servers
+from ..servers.builds import UPGRADE_TO, fetch_builds
+from ..servers.checks import check_backend, check_methods
+from ..servers.launch import Deployment, describe
+from ..servers.local_files import adapter_files, files_beside, texts_of
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+    from pathlib import Path
+
+    from ..agent.launch import Launch
+    from ..backends.parts import Placement, Setup
+    from ..backends.process_cluster import ProcessCluster
+    from .resolve import Resolved
+    from .spec import RunSpec
+
+TIMEOUT_SHARE = 0.9
+"""A client library gets this share of the operation timeout, so that its own error is what is recorded."""
+OF_THE_SUPERVISOR = ("args", "latency", "latency_dist", "init_timeout")
+"""Settings that take effect only where the supervisor runs programs directly."""
+NEED_THE_RUNTIME = ("clock-skew", "clock-jump", "hostile-clients")
+"""Faults that are injected through the Python runtime around a node."""
+
+
+@dataclass
+class SteppedNodes:
+    """Nodes in our runtime, which steps them. It can also be around a library or a program."""
+
+    resolved: Resolved
+    spec: RunSpec
+    shares_ports = False
+    """Whether all nodes want the same ports, so that each needs an address of its own."""
+
+    def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
+        """Return the run with its builds named exactly, and the files beside the system that it runs.
+
+        Raises:
+            UsageError: the run can't work, or the user has not allowed what it would run.
+        """
+        spec, workload = self.spec, self.resolved.workload
+        nodes = len(self.resolved.system.served_by(self.resolved.members(spec)))
+        if issubclass(workload, Converging) and spec.concurrency < nodes:
+            raise UsageError(
+                f"The workload {workload.name} ends with a read of every node, so --concurrency must be at "
+                f"least {nodes}, not {spec.concurrency}."
+            )
+        return spec, ()
+
+    def setup(self, placement: Placement) -> Setup:
+        """Return what a cluster at that place runs."""
+        from ..backends.process_cluster import stepped  # noqa: PLC0415  simulations don't need it
+
+        del placement
+        resolved, spec = self.resolved, self.spec
+        shipment = registry.shipped(resolved.system, spec.system)
+        return stepped(shipment, resolved.members(spec), spec.bugs, resolved.leader_notes)
+
+
+class Programs(SteppedNodes):
+    """Maelstrom programs, as children of the supervisor, which is their network and their services."""
+
+    def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
+        if executable := self._executable:
+            check_executable(executable)
+            admit_program(executable, self.spec.settings.get("args", ()))
+        return super().check()
+
+    @property
+    def _executable(self) -> Path | None:
+        return self.resolved.system.path if issubclass(self.resolved.system, Executable) else None
+
+    def setup(self, placement: Placement) -> Setup:
+        from ..backends.client_connections import NodeClients  # noqa: PLC0415  as above
+        from ..backends.parts import Setup  # noqa: PLC0415  as above
+
+        resolved, spec, workload = self.resolved, self.spec, self.resolved.workload
+        settings = _program_settings(resolved, {**resolved.system.settings, **spec.settings})
+        classes: Any = resolved.classes
+        launches: dict[str, Launch] = {
+            name: {
+                "name": name,
+                "role": role,
+                "protocol": "maelstrom",
+                "startup": settings.get("init_timeout", 30),
+                "start": [*map(str, classes[role].command), *settings.get("args", ())],
+            }
+            for name, role, _ in spec.members
+        }
+        shipment, digest = registry.Shipment("", None), ""
+        if spec.hosts and (file := self._executable):
+            siblings = siblings_of(file, file).values() if file.suffix == ".py" else ()
+            shipment, digest = (
+                registry.Shipment("", file, (*siblings,)),
+                hashlib.sha256(file.read_bytes()).hexdigest(),
+            )
+        config = {
+            "names": list(placement.homes),
+            "setup": _setup_requests(resolved, spec),
+            "strict": issubclass(workload, MaelstromWorkload),
+            "latency": settings.get("latency", 0) / 1000,
+            "distribution": settings.get("latency_dist", "constant"),
+            "digest": digest,
+        }
+        return Setup(launches, NodeClients(), shipment, config)
+
+
+@dataclass
+class Roles(SteppedNodes):
+    """The servers of an adapter, a TOML file or a compose file."""
+
+    system: type[Servers]
+    shares_ports = True
+
+    def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
+        from ..servers.described import Described  # noqa: PLC0415  it imports an HTTP client
+
+        system, spec, workload = self.system, self.spec, self.resolved.workload
+        builds = fetch_builds(system, spec.settings, over_ssh=bool(spec.hosts))
+        if UPGRADE_TO not in builds and any(
+            isinstance(fault, Upgrade) for fault in self.resolved.faults.values()
+        ):
+            raise UsageError("The fault upgrade needs --upgrade-to, with a program, its folder or an image.")
+        spec = self.spec = structs.replace(spec, settings={**spec.settings, **builds})
+        check_backend(system, spec.on, len(spec.members), len(spec.hosts))
+        check_methods(system, workload.name, (*workload.functions, *workload.other_functions))
+        for entry in spec.plan.faults:
+            if entry.when is not None and not entry.when.on_disk:
+                raise UsageError(
+                    f"{entry.id}: a trigger (`when`) can't see what {system.name} sends; use `at`, or wait "
+                    "for a call on its disk, such as `fsync *.log`."
+                )
+        # The nodes have no hosts yet. Any addresses will do to see which files their commands name.
+        deployment = self._deployment(
+            {name: (f"10.0.0.{at}", f"/{name}") for at, name in enumerate(spec.names, 1)}
+        )
+        texts = [text for launch in describe(system, deployment).values() for text in texts_of(launch)]
+        if isinstance(adapter := deployment.adapter(system), Described):
+            texts += [word for node in deployment.cluster(system) for word in adapter.client_words(node)]
+        adapters = adapter_files(system)
+        if files := files_beside(adapters, texts):
+            admit_beside(adapters[0], files)
+        return spec, files
+
+    def setup(self, placement: Placement) -> Setup:
+        from ..backends.hosts.placement import Hosts  # noqa: PLC0415  simulations don't need these
+        from ..backends.parts import Setup  # noqa: PLC0415  as above
+        from ..servers.clients import AdapterClients  # noqa: PLC0415  as above
+
+        assert isinstance(placement, Hosts)
+        deployment = self._deployment({node: placement.place_for(node) for node in self.spec.names})
+        clients = AdapterClients(self.system, deployment)
+        return Setup(describe(self.system, deployment), clients, registry.Shipment("", None), {})
+
+    def _deployment(self, places: dict[str, tuple[str, str]]) -> Deployment:
+        spec, workload = self.spec, self.resolved.workload
+        settings, timeout = {**self.system.settings, **spec.settings}, TIMEOUT_SHARE * spec.operation_timeout
+        deployment = Deployment(spec.system, workload.name, settings, timeout, model=workload.model)
+        return replace(deployment, nodes=[(name, role, *places[name]) for name, role, _ in spec.members])
+
+
+def source_of_launches(resolved: Resolved, spec: RunSpec) -> SteppedNodes:
+    """Return what checks and launches the nodes of a run.
+
+    Raises:
+        UsageError: the run needs programs to be run directly, and its nodes or faults don't allow that.
+    """
+    system = resolved.system
+    if issubclass(system, Servers):
+        return Roles(resolved, spec, system)
+    why_not, needy = _why_not_direct(resolved, spec), _needs_the_supervisor(resolved, spec)
+    if why_not and needy:
+        raise UsageError(f"{needy} {why_not}.")
+    # A class is evaluated on its host if it can be, since its command may name that host's own paths.
+    return (SteppedNodes if why_not or (spec.hosts and not needy) else Programs)(resolved, spec)
+
+
+def cluster_for(
+    resolved: Resolved, spec: RunSpec, directory: Path, more: Collection[str] = ()
+) -> ProcessCluster:
+    """Return the cluster of a checked run. `directory` gets the nodes' files; `more` are further needs."""
+    from ..backends.process_cluster import ProcessCluster  # noqa: PLC0415  as above
+
+    needs = {*capabilities_for(spec.plan, resolved.faults), *more}
+    if can(resolved.system, OWN_FILES) and any(
+        isinstance(fault, PowerCut) for fault in resolved.faults.values()
+    ):
+        needs.add("disks")  # only our file system knows what a process has not synced
+    if any(issubclass(node, Service) for node in resolved.classes.values()):
+        needs.add(OWN_SOCKETS)
+    source = source_of_launches(resolved, spec)
+    placement = _placement(spec, directory.parent.name, shares_ports=source.shares_ports)
+    return ProcessCluster(
+        placement, source.setup(placement), directory=directory, seed=spec.seed, needs=needs
+    )
+
+
+def _placement(spec: RunSpec, run: str, *, shares_ports: bool) -> Placement:
+    if spec.on == LOCAL and not shares_ports:
+        from ..backends.local.placement import Local  # noqa: PLC0415  one placement a run
+
+        return Local(spec.names)
+    if spec.on == SSH:
+        from ..backends.hosts.placement import Hosts  # noqa: PLC0415  as above
+        from ..backends.hosts.ssh import reach  # noqa: PLC0415  as above
+
+        # Runs of two stores may have one name, and share hosts.
+        return Hosts(spec.names, reach(spec.hosts), f"{run}-{secrets.token_hex(4)}")
+    from ..backends.netns.placement import Namespaces, on_loopback  # noqa: PLC0415  as above
+
+    if place := {NETNS: Namespaces, LOCAL: on_loopback}.get(spec.on):
+        return place(spec.names)
+    raise UsageError(f"There is no backend {spec.on!r} for a real run; use local, netns or ssh.")
+
+
+def _why_not_direct(resolved: Resolved, spec: RunSpec) -> str:
+    """Return why the supervisor can't run these nodes directly, or "" if it can."""
+    if spec.on == SIM:
+        return ""  # the simulator has all that the supervisor has
+    for node in resolved.classes.values():
+        is_plain = (
+            issubclass(node, Program)
+            and isinstance(getattr(node, "command", None), tuple | list)
+            and all(getattr(node, name) is getattr(Program, name) for name in ("__init__", "step", "launch"))
+        )
+        if not is_plain:
+            return "needs nodes that are all programs, with no Python code of their own"
+    return next((f"can't have the fault {name}" for name in NEED_THE_RUNTIME if name in spec.faults), "")
+
+
+def _needs_the_supervisor(resolved: Resolved, spec: RunSpec) -> str:
+    """Name the part of a run that works only where the supervisor runs the programs directly."""
+    if can(resolved.system, OWN_FILES):
+        return f"The executable {resolved.system.name}"
+    if _setup_requests(resolved, spec):
+        return f"The workload {resolved.workload.name}"
+    changed = _program_settings(resolved, spec.settings)
+    return next((f"The setting {name}" for name in OF_THE_SUPERVISOR if name in changed), "")
+
+
+def _setup_requests(resolved: Resolved, spec: RunSpec) -> Any:
+    workload = resolved.workload
+    if not issubclass(workload, MaelstromWorkload):
+        return ()
+    return workload.setup(spec.names, workload().settle(spec.workload_options))
+
+
+def _program_settings(resolved: Resolved, settings: Any) -> Any:
+    """Return the settings if they are Maelstrom's: a custom system may use these names for something else."""
+    return settings if issubclass(resolved.system, ProgramSystem) else {}

@@ -1,0 +1,161 @@
+"""What may differ between the roles of an adapter: `ServerRole`, and the methods that `@hook` marks.
+
+Neither adds a name to `Servers`, since an existing adapter may use any name for something of its own. A
+`ServerRole` stands in `nodes` in place of a number, and a marked method may be called anything.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import KW_ONLY, dataclass, field, replace
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar, get_args
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from .adapter import Servers
+
+Method = TypeVar("Method", bound="Callable[..., Any]")
+Event = Literal["connect", "form", "ready", "leads", "restarted"]
+
+
+@dataclass(frozen=True)
+class ServerRole:
+    """`count` nodes that are launched alike. What is None is taken from the adapter's attribute."""
+
+    count: int = 1
+    _: KW_ONLY
+    port: int | None = None
+    """Without one, a node is up when its process runs. Only the clients' role takes the adapter's."""
+    after: str | tuple[str, ...] | Mapping[str, Literal["started", "ready"]] = ()
+    """The roles that have to be ready, or only started, before this one starts."""
+    restart: bool | Literal["on-failure"] = False
+    """Whether a node that exits by itself is started again, and the exit counted. Otherwise it is a crash."""
+    once: bool = False
+    """Whether it is a job, such as a migration, that is ready when it has exited with status 0."""
+    user: str | None = None
+    image: str | None = None
+    startup: float | None = None
+    tolerates: tuple[str, ...] | None = None
+    stop_signal: str = "SIGTERM"
+    stop_grace: float = 10.0
+    """Seconds between `stop_signal` and SIGKILL. The default is that of `docker stop`."""
+    launch: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    """Further fields of its nodes' `Launch`, for the sources of roles that are part of splitbrain."""
+
+    @property
+    def waits_for(self) -> dict[str, Literal["started", "ready"]]:
+        """`after`, in its longest form."""
+        if isinstance(self.after, Mapping):
+            return dict(self.after)
+        return dict.fromkeys([self.after] if isinstance(self.after, str) else self.after, "ready")
+
+
+def declared_roles(nodes: Any) -> dict[str, Any]:
+    """Return the value of an adapter's `nodes` for each role: a number, a `ServerRole`, or a mistake."""
+    return dict(nodes) if isinstance(nodes, Mapping) else {"server": nodes}
+
+
+def clients_role(system: type[Servers]) -> str:
+    """Return the role that clients connect to."""
+    return system.clients_use or next(iter(system.roles))
+
+
+def roles_of(system: type[Servers]) -> dict[str, ServerRole]:
+    """Return an adapter's roles, completed from its attributes. `image` stays the role's own."""
+    roles = {}
+    for name, declared in declared_roles(system.nodes).items():
+        role = declared if isinstance(declared, ServerRole) else ServerRole(declared)
+        port = getattr(system, "port", None)
+        if isinstance(port, Mapping):
+            port = port.get(name)
+        elif role is declared and name != clients_role(system):
+            port = None
+        usual: dict[str, Any] = {"port": port, "user": system.user, "startup": system.startup}
+        usual["tolerates"] = () if role.once else system.tolerates
+        roles[name] = replace(
+            role, **{key: value for key, value in usual.items() if getattr(role, key) is None}
+        )
+    return roles
+
+
+def hook(event: Event, /, *, role: str = "") -> Callable[[Method], Method]:
+    """Make a method the `connect`, `form`, `ready` or `leads` of a role, by default that of the clients.
+
+    A hook for "restarted" is called as `method(db)` after each restart, until it succeeds.
+    """
+    if event not in get_args(Event):
+        raise ValueError(f"@hook takes one of {', '.join(map(repr, get_args(Event)))}, not {event!r}")
+
+    def mark(method: Method) -> Method:
+        vars(method).setdefault("splitbrain_hooks", []).append((event, role))
+        return method
+
+    return mark
+
+
+def marked(system: type, mark: str) -> dict[str, Any]:
+    """Return what a decorator has left on the methods of a class, by the name of the method."""
+    found = {name: getattr(getattr(system, name, None), "__dict__", {}) for name in dir(system)}
+    return {name: marks[mark] for name, marks in found.items() if mark in marks}
+
+
+def hooks_of(system: type[Servers]) -> dict[tuple[str, str], str]:
+    """Return the name of the method for each event and role that has one marked."""
+    return {
+        (event, role or clients_role(system)): name
+        for name, hooks in marked(system, "splitbrain_hooks").items()
+        for event, role in hooks
+    }
+
+
+def method_of(system: type[Servers], event: Event, role: str) -> str | None:
+    """Return the name of a role's method for an event. The plain methods are those of the clients' role."""
+    plain = event if event != "restarted" and role == clients_role(system) else None
+    return hooks_of(system).get((event, role), plain)
+
+
+class CommandFault(NamedTuple):
+    """A fault that `@fault` declared, with the methods that return its commands."""
+
+    begin: str
+    end: str | None
+    summary: str
+    role: str
+    stopped: bool
+    damages: bool
+
+
+def fault(method: Any = None, /, *, role: str = "", stopped: bool = False, damages: bool = False) -> Any:
+    """Make a method `name(self, node)` a fault of that name, with `-` for `_`. It returns a command.
+
+    The command is run on the fault's target, as the server is. With `stopped` the node is killed before, and
+    started again when the fault ends. With `damages` it may then refuse to run, as on a bad disk. Mark
+    another method with `@name.undo`, and its command is run when the fault ends.
+    """
+    if not (method is None or callable(method)):
+        raise ValueError('write @fault or @fault(role="NAME")')
+
+    def mark(function: Any) -> Any:
+        def undo(other: Any) -> Any:
+            other.splitbrain_undoes = function.__name__
+            return other
+
+        function.splitbrain_fault, function.undo = (role, stopped, damages), undo
+        return function
+
+    return mark if method is None else mark(method)
+
+
+def command_faults(system: type[Servers]) -> dict[str, CommandFault]:
+    """Return the faults that `@fault` declared, by name."""
+    ends = {begin: end for end, begin in marked(system, "splitbrain_undoes").items()}
+    return {
+        name.replace("_", "-"): CommandFault(name, ends.get(name), summary_of(system, name), *options)
+        for name, options in marked(system, "splitbrain_fault").items()
+    }
+
+
+def summary_of(system: type, method: str) -> str:
+    """Return the first line of a method's docstring, or else its name."""
+    return str(getattr(system, method).__doc__ or method).strip().split("\n")[0]
