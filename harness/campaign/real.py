@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from ..backends.capabilities import STEPS, can
 from ..findings.fingerprint import fingerprint
 from ..plugins import registry
 from ..runner.prepare import prepare
 from ..search.real.generate import case_of
 from ..search.real.runs import run_words, write_plan
 from ..search.real.space import open_space
-from ..servers import Servers
 from ..support.subcommand import Subcommand
 from .bounds import read_bound
 from .journal import FAILED
@@ -65,7 +65,7 @@ def _options(test: Test, seed: int, store: Path) -> RunOptions:
     """
     options = test.options(seed)
     system = registry.find("systems", test.system).value
-    if test.faults is not None or test.plan or test.bounds or not issubclass(system, Servers):
+    if test.faults is not None or test.plan or test.bounds or can(system, STEPS):
         return options
     space = open_space(dataclasses.replace(options, time_limit=None, workload=prepare(options).spec.workload))
     case = case_of(space, seed, test.time_limit or float("inf"))

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.program import Program
 
+from ..backends.capabilities import STEPS, can
 from ..errors import UsageError
 from ..plugins.allowed_code import code_files
 from ..plugins.siblings import imports_of
@@ -57,7 +58,7 @@ def needs_of(found: Plugin, on: str | None, settings: Sequence[str] = ()) -> Nee
     system: type[System] = found.value
     nodes = [role.node for role in system.roles.values()]
     programs = [node.command[0] for node in nodes if issubclass(node, Program) and node.command]
-    is_server = issubclass(system, Servers)
+    is_server = not can(system, STEPS)
     privileged = is_server or (on or system.defaults.get("on")) == "netns"
     wanted = [*getattr(system, "packages", {}).values(), *filter(None, map(_package_for, programs))]
     if issubclass(system, Servers):

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..backends.capabilities import LOCAL, NETNS, SIM
+from ..backends.capabilities import LOCAL, NETNS, SIM, STEPS, can
 from ..backends.netns.network import become_root
 from ..errors import UsageError
 from ..maelstrom.system import Executable
@@ -21,7 +21,6 @@ from ..runner.prepare import RunOptions
 from ..search.real.search import Budget, Search
 from ..search.real.space import open_space
 from ..search.real.verdict import count_runs, verdict_of
-from ..servers import Servers
 from ..shrink.real import DEFAULT_TIME
 from ..simulation.programs import has_python_programs
 from ..store.directory import RunDirectory
@@ -42,7 +41,7 @@ SIMULATION_ONLY = ("every_crash", "case", "guided", "coverage")
 
 def usual_backend(system: type[System]) -> str:
     """Return where a system is explored unless `--on` says otherwise: in simulation, if it can be."""
-    if issubclass(system, Servers):
+    if not can(system, STEPS):
         return NETNS
     return LOCAL if issubclass(system, Executable) and not has_python_programs(system) else SIM
 

@@ -16,11 +16,14 @@ from .kinds.upgrade import Upgrade
 from .targets import split_aim
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
     from pathlib import Path
 
+    from splitbrain.systems.contract import Member
     from splitbrain.systems.system import System
 
     from .base import Fault
+    from .occurrence import FaultRecord
 
 
 def own_faults(system: type[System]) -> dict[str, type[Fault]]:
@@ -71,3 +74,16 @@ def _tolerating(system: type[System], fault: str) -> tuple[str, ...]:
         return ()
     claims = {name: role.tolerates or () for name, role in roles_of(system).items()}
     return tuple([name for name in claims if fault in claims[name]] or filter(claims.get, claims))
+
+
+def beyond_roles(system: type[System], records: Iterable[FaultRecord], members: Sequence[Member]) -> str:
+    """Return a sentence if a fault hit a role that doesn't tolerate it, although another one does."""
+    role_of = {member.name: member.role for member in members}
+    claimed = set(system.tolerated()).difference(own_faults(system))
+    for record in records:
+        tolerant = _tolerating(system, record.fault) if record.fault in claimed else ()
+        # A network fault is recorded with the nodes at both ends of its links.
+        if tolerant and record.nodes and not any(role_of.get(node) in tolerant for node in record.nodes):
+            why = f"{role_of.get(record.nodes[0])} doesn't tolerate {record.fault}"
+            return f"The test went beyond the fault model of {system.name}: {why}."
+    return ""

@@ -15,16 +15,15 @@ from splitbrain.checkers.result import Violation
 from splitbrain.histories import HistoryError, read_history
 from splitbrain.systems.contract import SECOND
 
+from ..backends.capabilities import FOREIGN, can
 from ..compat.versions import NewerVersionError
 from ..errors import HarnessError, UsageError
-from ..maelstrom.system import ProgramSystem
 from ..runner.context import context_of, injection_times
 from ..runner.judge import judge, judge_and_keep
 from ..runner.members import as_typed
 from ..runner.record import damage, read_record
 from ..runner.resolve import resolve
 from ..runner.run_code import find_code
-from ..servers import Servers
 from ..verdict import GATES
 from .history_data import MICROSECOND
 from .logs import log_excerpts
@@ -139,11 +138,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         **parts,
         run=run,
         facts=list(_facts(record)),
-        commands=list(
-            _commands(
-                directory, spec, verdict, real_only=issubclass(resolved.system, Servers | ProgramSystem)
-            )
-        ),
+        commands=list(_commands(directory, spec, verdict, real_only=can(resolved.system, FOREIGN))),
         gates=sorted(gates, key=lambda each: each["held"]),
         gates_failed=failed,
         gates_told=f"{failed} of {plural(len(gates), 'sanity check')} failed"

@@ -21,13 +21,15 @@ from splitbrain.histories.errors import MemoryLimitError
 from splitbrain.systems.contract import SECOND
 
 from ..backends.base import RESTARTED
+from ..backends.capabilities import OWN_CLIENT, can
 from ..compat.certificates import versioned
 from ..compat.runs import current_notes
 from ..errors import UsageError
 from ..faults.base import not_promised
+from ..faults.lookup import beyond_roles
 from ..maelstrom.results import final_reads, measure_programs, replies
 from ..plugins import registry
-from ..servers.adapter import GAVE_UP, LEFT, Servers
+from ..servers.adapter import GAVE_UP, LEFT
 from ..support.typed_json import to_json
 from ..verdict import Gate, Requirement, Verdict, conclude
 from .checks import RecordedRun, as_run, check_run
@@ -137,7 +139,8 @@ def judge(
         gates=[each for each in gates if each.gate not in resolved.system.skipped_gates],
         requirements=_requirements(record.require, measurements),
         cut_short=ended,
-        not_promised=not_promised(resolved.system, spec.faults),
+        not_promised=not_promised(resolved.system, spec.faults)
+        or beyond_roles(resolved.system, outcome.faults, members),
         run=str(directory.path),
         model=record.model or None,
         operations=len(history),
@@ -304,7 +307,7 @@ def _stopped_serving(history: History, gates: Sequence[Gate]) -> list[str]:
 
 def _never_ok(history: History, resolved: Resolved) -> list[str]:
     """Explain why one method of a server's adapter never or seldom succeeded, although others did."""
-    if not issubclass(resolved.system, Servers):
+    if not can(resolved.system, OWN_CLIENT):
         return []
     errors: dict[str, Counter[str]] = defaultdict(Counter)
     ended = Counter((each.f, each.status) for each in history)

@@ -33,8 +33,8 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from splitbrain.systems.contract import SECOND
 
+from ..backends.capabilities import STEPS, can
 from ..faults.kinds.clock import too_small
-from ..servers import Servers
 from ..verdict import Gate
 from .timeline import FOREVER, attempts, stretches, unseen
 
@@ -84,7 +84,7 @@ def evaluate_gates(
         _completed(history, kinds),
         _overlapped(history),
         _moved(notes, system),
-        _took_effect(records, too_small(records) if issubclass(system, Servers) else {}),
+        _took_effect(records, too_small(records) if not can(system, STEPS) else {}),
         _ended(records),
         _fired(records),
         _attempted(records, kinds),

@@ -96,7 +96,7 @@ def explore(
                 return SearchResult(task, first, divergence=divergence.sentence())
     if isinstance(seeds, int):
         seeds = range(first, first + seeds)
-    guided = guided and not task.space().has_programs
+    guided = guided and not task.space().has_python_programs
     runs = (guided_runs if guided else in_order)(task, count(first) if seeds is None else seeds, jobs)
     return replace(_count(runs, Tally(task, first), seconds, progress, keep_going=keep_going), guided=guided)
 

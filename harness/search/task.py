@@ -15,7 +15,7 @@ from ..backends.sim.watchdog import StuckError
 from ..errors import HarnessError
 from ..simulation.check_case import assess
 from ..simulation.coverage import is_initial, measure, milestones_of
-from ..simulation.determinism import HASH_SEEDS, compare_here, compare_traces, has_programs
+from ..simulation.determinism import HASH_SEEDS, compare_here, compare_traces, has_lockstep_nodes
 from ..simulation.simulate import simulate
 from .extent import states_of
 from .generate.cases import draw
@@ -173,7 +173,7 @@ def repeats(task: Task, seed: int, hash_seeds: Sequence[str] = HASH_SEEDS[:1]) -
     case = draw(space, seed)
     resolved = space.resolve(case)
     # Lockstep programs are other processes anyway, so repeating costs little. One run may miss the cause.
-    for number in range(PROGRAM_REPEATS if has_programs(resolved) else 0 if hash_seeds else 1):
+    for number in range(PROGRAM_REPEATS if has_lockstep_nodes(resolved) else 0 if hash_seeds else 1):
         later = draw(space, seed + number)
         if divergence := compare_here(later, space.resolve(later)):
             return divergence

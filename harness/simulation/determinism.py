@@ -102,7 +102,7 @@ def compare_traces(
         for other in others:
             for run, there in enumerate(other.digests):
                 if there != digest:
-                    hint = partial(_program_hint if has_programs(resolved) else _hint, case, other)
+                    hint = partial(_program_hint if has_lockstep_nodes(resolved) else _hint, case, other)
                     return first_difference(trace.lines, other.ask("lines", run), hint)
         kept = outside(case) if any(other.places for other in others) else []
         return Divergence(0, 0, "", "", "", explain_outside(kept)) if kept else None
@@ -133,7 +133,7 @@ def compare_here(case: RunSpec, resolved: Resolved) -> Divergence | None:
         trace.digest()
         traces.append(trace)
 
-    programs = has_programs(resolved)
+    programs = has_lockstep_nodes(resolved)
     kept = changed_by(once, () if programs else resolved.classes.values())
     once()
     if programs:
@@ -146,7 +146,7 @@ def compare_here(case: RunSpec, resolved: Resolved) -> Divergence | None:
     return Divergence(0, 0, "", "", "", hint) if kept and different is None else different
 
 
-def has_programs(resolved: Resolved) -> bool:
+def has_lockstep_nodes(resolved: Resolved) -> bool:
     return any(issubclass(each, Lockstep) for each in resolved.classes.values())
 
 

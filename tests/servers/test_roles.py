@@ -6,15 +6,19 @@ import subprocess
 import sys
 import time
 from pathlib import PurePosixPath
+from types import SimpleNamespace
 
 import pytest
 
 from splitbrain.backends.base import Kill, NodeExited, NodeUp, Restart, RunCommand
 from splitbrain.errors import UsageError
+from splitbrain.faults.lookup import beyond_roles
+from splitbrain.runner.deployment import cluster_for
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.real.generate import CaseGenerator
 from splitbrain.search.real.space import open_space
 from splitbrain.servers.node_path import NodePath
+from splitbrain.servers.roles import method_of
 
 from .test_runs import plan, splitbrain, variant
 
@@ -234,3 +238,60 @@ def test_a_path_of_a_node_is_a_string_and_a_path():
         "/place/home",
         PurePosixPath("/place/data"),
     )
+
+
+TOML = """
+[roles.db]
+port = 7070
+start = "serve ${members}"
+
+[roles.worker]
+nodes = 2
+start = "work ${first.db}"
+after = "db"
+restart = "on-failure"
+
+[faults.lose-log]
+run = "rm ${folder}/log"
+undo = "touch ${folder}/log"
+role = "db"
+stopped = true
+
+[restarted]
+run = "unseal ${address}"
+ok = ""
+
+[read]
+run = "get ${key}"
+value = "(.+)"
+absent = "^$"
+
+[write]
+run = "put ${key} ${value}"
+ok = ""
+"""
+
+
+def test_a_toml_file_has_roles_hooks_and_faults_too(tmp_path):
+    (tmp_path / "app.toml").write_text(TOML)
+    run = prepare(RunOptions(str(tmp_path / "app.toml"), faults=("lose-log",)))
+    launches = cluster_for(run.resolved, run.spec, tmp_path).launches
+    db, worker = launches["db"], launches["worker2"]
+    assert (db["start"], worker["start"]) == (["serve", "10.0.0.1"], ["work", "10.0.0.1"])
+    assert (worker["port"], worker["after"], worker["restart"]) == (0, {"db": "ready"}, "on-failure")
+    assert db["faults"]["lose-log"] == {
+        "begin": ["rm", f"{db['folder']}/log"],
+        "end": ["touch", f"{db['folder']}/log"],
+    }
+    assert {entry.target for entry in run.spec.plan.faults} == {"one of db"}
+    assert method_of(run.resolved.system, "restarted", "db") == "restarted"
+
+
+def test_a_fault_on_a_role_that_does_not_tolerate_it_is_said_to_be_beyond_the_model(tmp_path):
+    run = prepare(RunOptions(adapter(tmp_path, APP), faults=()))
+
+    def said(node):
+        records = [SimpleNamespace(fault="kill", nodes=(node,))]
+        return beyond_roles(run.resolved.system, records, run.resolved.members(run.spec))
+
+    assert (said("worker1"), said("db").partition(": ")[2]) == ("", "db doesn't tolerate kill.")

@@ -88,10 +88,10 @@ class SimulatedCluster:
             hosts[name] = Host(name, clock, build, stream(own, "life", name))
         self.notes = {name: host.notes for name, host in hosts.items()}
         self.queue = queue = EventQueue(trace)
-        has_programs = any(issubclass(each, Service) for each in classes.values())
+        has_services = any(issubclass(each, Service) for each in classes.values())
         self._network = network = (
             ProgramNetwork(queue, self.schedule, hosts, seed)
-            if has_programs
+            if has_services
             else Network(queue, self.schedule, hosts)
         )
         if isinstance(environment.settles, int):
@@ -99,7 +99,7 @@ class SimulatedCluster:
         if adversary := environment.network.adversary:
             network.interceptor = Interceptor(adversary, seed, queue, self.schedule, members)
             queue.at(adversary.until, network.update)
-        self.processes = processes = (ProgramProcesses if has_programs else Processes)(
+        self.processes = processes = (ProgramProcesses if has_services else Processes)(
             queue, network, self.schedule, hosts, watch=watch, crash_points=crash_points, census=self.census
         )
         self._clients = clients = (

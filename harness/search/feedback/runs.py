@@ -63,7 +63,7 @@ def run_trial(task: Task, space: Space, trial: Trial) -> tuple[RunSummary, Obser
     """Make a run. Return its summary, and what it adds to a corpus."""
     number, point, patterns = trial.number, trial.point, milestones_of(space.described)
     # Whole programs have time scales of their own, and no steps that could be told apart.
-    if trial.kind == "seed" or space.has_programs:
+    if trial.kind == "seed" or space.has_python_programs:
         return task.run(space, patterns, number, draw(space, number)), None
     random = draws(number, "reactions")
     case = continued_case(point, random) if point else fresh_case(space, number, random)

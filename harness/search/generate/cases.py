@@ -89,8 +89,8 @@ def survey(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
     """Return the space of a system's cases, with a vocabulary learnt from pilot runs without bugs."""
     space = open_space(system, bugs, limits)
     # A program may work only with the workload, arguments and faults that the user gave.
-    pilots = open_space(system, (), limits if space.has_programs else Limits())
-    scales = measure_time_scales(pilots, draw(pilots, 0)) if space.has_programs else (1,)
+    pilots = open_space(system, (), limits if space.has_python_programs else Limits())
+    scales = measure_time_scales(pilots, draw(pilots, 0)) if space.has_python_programs else (1,)
     outcomes = _pilot_runs(pilots.with_vocabulary(Vocabulary(time_scales=scales)))
     return space.with_vocabulary(learn(outcomes)._replace(time_scales=scales))
 
@@ -102,7 +102,7 @@ def _pilot_runs(space: Space) -> Iterator[Outcome]:
         outcome = simulate(case, space.resolve(case), census=True, trace=True, keep="entries")
         yield outcome
         steps += outcome.steps
-        if space.has_programs and steps > PILOT_STEPS:
+        if space.has_python_programs and steps > PILOT_STEPS:
             return
 
 
@@ -154,7 +154,7 @@ def draw(space: Space, seed: Seed) -> RunSpec:
         crash_points=() if calm else draw_crash_points(space, seed, names),
     )
     case = case if lasting or pilot else _settling(aim(space, seed, case, cluster))
-    return fit(space, case, lasting=lasting) if space.has_programs else case
+    return fit(space, case, lasting=lasting) if space.has_python_programs else case
 
 
 def _sizes(space: Space, seed: Seed, shape: Draws, kind: CaseKind | None) -> dict[str, int]:

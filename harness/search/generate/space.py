@@ -18,6 +18,7 @@ from splitbrain.systems.service import Service
 from ...backends.sim.trace import PROBE, performed
 from ...errors import UsageError
 from ...faults.base import check_usable
+from ...faults.targets import split_aim
 from ...maelstrom.system import Executable, ProgramSystem
 from ...plugins import registry
 from ...runner.members import read_members, read_settings, read_sizes
@@ -190,13 +191,13 @@ class Space:
     resolved: Mapping[str, Resolved]
     settings: Mapping[str, Any]
     vocabulary: Vocabulary = field(default_factory=Vocabulary)
-    has_programs: bool = False
+    has_python_programs: bool = False
     """Whether nodes are whole Python programs."""
 
     def sizes(self) -> dict[str, tuple[int, ...]]:
         """The numbers of members that may be drawn, by role: up to the system's usual one."""
         fixed = read_sizes(self.described, self.limits.nodes or "")
-        least = 3 if self.has_programs else 1  # few programs are written for one node, or two
+        least = 3 if self.has_python_programs else 1  # few programs are written for one node, or two
         return {
             name: (fixed[name],)
             if name in fixed
@@ -265,7 +266,7 @@ def open_space(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
         faults,
         resolved,
         settings,
-        has_programs=has_python_programs(described),
+        has_python_programs=has_python_programs(described),
     )
 
 
@@ -286,6 +287,9 @@ def _faults(described: type[System], bugs: Sequence[str], limits: Limits) -> Map
     for bug in named_bugs(described, bugs) if limits.faults is None else ():
         if bug.plan:
             names.update(each.fault for each in plan_of(described, bug).faults)
+    for name in names:
+        if split_aim(name)[1] is not None:
+            raise UsageError(f"{name}: a simulated search aims faults by itself; use `run`, or --on local.")
     found: dict[str, Fault] = {
         name: registry.find("faults", name, beside=described).make() for name in sorted(names)
     }

@@ -17,13 +17,12 @@ from itertools import count
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from ...backends.capabilities import OWN_FILES, can
 from ...faults.kinds.administration import Maintenance
 from ...faults.kinds.disk import DiskError
 from ...faults.kinds.process import PowerCut
 from ...faults.kinds.upgrade import Upgrade
 from ...faults.plan import PlannedFault
-from ...maelstrom.system import Executable
-from ...servers import Servers
 from .cases import Case, Episode
 
 if TYPE_CHECKING:
@@ -191,7 +190,7 @@ class CaseGenerator:
     def _can_aim(self, entry: PlannedFault) -> bool:
         """Return whether a fault can strike at crash points, and lasts long enough to wait for one."""
         needs_disk = isinstance(self._space.faults[entry.fault], PowerCut | DiskError)
-        return needs_disk and entry.lasts >= 1.0 and issubclass(self._space.system, Servers | Executable)
+        return needs_disk and entry.lasts >= 1.0 and can(self._space.system, OWN_FILES)
 
     def _overlaps(self, entry: PlannedFault) -> bool:
         return self._space.faults[entry.fault].overlaps

@@ -5,18 +5,18 @@ from __future__ import annotations
 import hashlib
 import re
 import sys
+from dataclasses import fields
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ...errors import UsageError
-from .. import ServerNode, Servers
-from ..adapter import maintenance
+from .. import ServerNode, ServerRole, Servers, fault, hook, maintenance
 from .calls import Session, UnclearAnswerError
-from .form import MAINTENANCE, OPERATIONS, Call, Server, read_description
+from .form import MAINTENANCE, OPERATIONS, Call, Command, Process, Role, Server, read_description
 from .templates import DATA, arguments, fill
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Collection
     from pathlib import Path
 
 WORKLOADS = {
@@ -28,7 +28,7 @@ WORKLOADS = {
 """What a file can run, by the operations that it has."""
 ATTRIBUTES = (
     *("port", "name", "summary", "nodes", "settings", "defaults", "packages", "path", "user"),
-    *("image", "upgrade_to"),
+    *("image", "upgrade_to", "clients_use"),
     *("workloads", "promises", "tolerates", "recovery", "startup", "variations"),
 )
 """Fields of the file that are class attributes of `Servers` under the same name."""
@@ -42,17 +42,20 @@ class Described(Servers):
     here: ClassVar[Path]
 
     def start(self, node: ServerNode) -> list[str]:
-        return self._command(self.server.start, node)
+        return self._command(self._process(node).start or [], node)
 
     def prepare(self, node: ServerNode) -> list[list[str]]:
         """Return the commands that set a node up."""
-        return [self._command(each, node) for each in self.server.prepare]
+        return [self._command(words, node) for words in self._process(node).prepare]
 
     def files(self, node: ServerNode) -> dict[str, str]:
-        return self._table(self.server.files, node)
+        return self._table(self.server.files | self._process(node).files, node)
 
     def environment(self, node: ServerNode) -> dict[str, str]:
-        return self._table(self.server.environment, node)
+        return self._table(self.server.environment | self._process(node).environment, node)
+
+    def _process(self, node: ServerNode) -> Process:
+        return self.server.roles.get(node.role, self.server)
 
     def connect(self, node: ServerNode, timeout: float) -> Session:
         """Return a session; it connects with its first request."""
@@ -74,8 +77,12 @@ class Described(Servers):
         return {fill(name, variables): fill(template, variables) for name, template in table.items()}
 
     def _with_members(self, node: ServerNode) -> dict[str, Any]:
-        members = ",".join(fill(self.server.member, self._variables(each, node)) for each in node.cluster)
-        return {**self._variables(node), "members": members}
+        variables = self._variables(node)
+        for role in ("", *self.server.roles):
+            nodes = [other for other in node.cluster if other.role == (role or node.role)]
+            members = ",".join(fill(self.server.member, self._variables(other, node)) for other in nodes)
+            variables[f"members.{role}".rstrip(".")] = members
+        return variables
 
     def _variables(self, node: ServerNode, seen_from: ServerNode | None = None) -> dict[str, Any]:
         return {
@@ -85,6 +92,7 @@ class Described(Servers):
             },
             **{f"settings.{name}": value for name, value in self.settings.items()},
             "first": (seen_from or node).cluster[0].address,
+            **{f"first.{other.role}": other.address for other in node.cluster if other.number == 1},
             "here": str(self.here),
         }
 
@@ -107,20 +115,28 @@ def load_module(path: Path) -> ModuleType:
     module = ModuleType(f"splitbrain_toml_{hashlib.sha256(bytes(path)).hexdigest()[:12]}")
     module.__file__ = str(path)
     sys.modules[module.__name__] = module
-    methods = {name.replace("-", "_"): _method(name, call) for name, call in calls.items()}
+    methods: dict[str, Any] = {name.replace("-", "_"): _method(name, call) for name, call in calls.items()}
     if "dequeue" in methods:
         methods["final_dequeue"] = methods["dequeue"]
+    if "restarted" in methods:
+        hook("restarted")(methods["restarted"])
     for name, task in server.maintenance.items():
-        method = name.replace("-", "_")
-        if not re.fullmatch(r"[a-z][a-z0-9-]*", name) or name in OPERATIONS or hasattr(Described, method):
-            raise UsageError(f"{path}: [maintenance.{name}] needs another name, such as flush-log.")
-        methods[method] = maintenance(on=task.on)(_method(name, task))
+        method = _method_name(path, "maintenance", name, methods)
+        methods[method] = maintenance(on=task.on, role=task.role)(_method(name, task))
+    for name, own in server.faults.items():
+        method = _method_name(path, "faults", name, methods)
+        methods[method] = fault(role=own.role, stopped=own.stopped, damages=own.damages)(
+            _commanding(method, own.run)
+        )
+        if own.undo is not None:
+            methods[f"undo {method}"] = methods[method].undo(_commanding(method, own.undo))
     attributes = {
         "__module__": module.__name__,
         "name": re.sub(r"\W+", "-", path.stem).strip("-") or "server",
         "summary": f"the servers of {path.name}",
         "workloads": possible,
         **{name: getattr(server, name) for name in ATTRIBUTES if getattr(server, name) is not None},
+        **({"nodes": {name: _role(role) for name, role in server.roles.items()}} if server.roles else {}),
         "server": server,
         "calls": calls,
         "here": path.parent,
@@ -128,6 +144,32 @@ def load_module(path: Path) -> ModuleType:
     }
     vars(module)["Servers"] = type("Servers", (Described,), attributes)
     return module
+
+
+def _role(role: Role) -> ServerRole:
+    given = {field.name: getattr(role, field.name, None) for field in fields(ServerRole)} | {
+        "count": role.nodes
+    }
+    return ServerRole(**{name: value for name, value in given.items() if value is not None})  # type: ignore[arg-type]  # equal names
+
+
+def _method_name(path: Path, table: str, name: str, taken: Collection[str]) -> str:
+    method = name.replace("-", "_")
+    if (
+        not re.fullmatch(r"[a-z][a-z0-9-]*", name)
+        or name in OPERATIONS
+        or method in (*dir(Described), *taken)
+    ):
+        raise UsageError(f"{path}: [{table}.{name}] needs another name, such as flush-log.")
+    return method
+
+
+def _commanding(name: str, command: Command) -> Callable[..., Any]:
+    def words(self: Described, node: ServerNode) -> list[str]:
+        return self._command(command, node)
+
+    words.__name__ = name
+    return words
 
 
 def _method(name: str, call: Call) -> Callable[..., Any]:

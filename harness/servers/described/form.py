@@ -67,34 +67,63 @@ class Task(Call, frozen=True, forbid_unknown_fields=True):
     """A table [maintenance.NAME]: a call that is a fault, done `on` any node or on the leader."""
 
     on: Literal["any", "leader"] = "any"
+    role: str = ""
 
 
-class Server(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The file, without its operations. Fields that are None keep the defaults of `Servers`."""
+class OwnFault(Struct, frozen=True, forbid_unknown_fields=True):
+    """A table [faults.NAME]: the commands and the options of `@fault`."""
 
-    port: Annotated[int, Meta(ge=1, le=65535)]
-    start: Command
-    name: str | None = None
-    summary: str | None = None
+    run: Command
+    undo: Command | None = None
+    role: str = ""
+    stopped: bool = False
+    damages: bool = False
+
+
+class Process(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """What the file says of all its nodes, and a table [roles.NAME] of some."""
+
+    port: Annotated[int, Meta(ge=1, le=65535)] | None = None
+    start: Command | None = None
     nodes: Positive | None = None
-    member: str = "${address}"
     prepare: list[Command] = []
     files: dict[str, str] = {}
     environment: dict[str, str] = {}
+    image: str | None = None
+    user: str | None = None
+    tolerates: tuple[str, ...] | None = None
+    startup: Timespan | None = None
+
+
+class Role(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A table [roles.NAME]: the fields of `ServerRole` too."""
+
+    after: str | tuple[str, ...] | dict[str, str] = ()
+    restart: bool | Literal["on-failure"] = False
+    once: bool = False
+    stop_signal: str | None = None
+    stop_grace: Timespan | None = None
+
+
+class Server(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The file, without its operations. Fields that are None keep the defaults of `Servers`."""
+
+    name: str | None = None
+    summary: str | None = None
+    roles: dict[str, Role] = {}
+    clients_use: str | None = None
+    member: str = "${address}"
     settings: dict[str, Any] = {}
     variations: dict[str, list[Any]] | None = None
     maintenance: dict[str, Task] = {}
+    faults: dict[str, OwnFault] = {}
     defaults: dict[str, Any] | None = None
     packages: dict[str, str] | None = None
     path: tuple[str, ...] | None = None
-    image: str | None = None
     upgrade_to: str | None = None
-    user: str | None = None
     workloads: tuple[str, ...] | None = None
     promises: tuple[str, ...] | None = None
-    tolerates: tuple[str, ...] | None = None
     recovery: Timespan | None = None
-    startup: Timespan | None = None
 
 
 class Operation(Struct, frozen=True):
@@ -116,6 +145,7 @@ OPERATIONS = {
     "enqueue": _WRITE,
     "dequeue": _READ,
     "ready": Operation((), ("ok",)),
+    "restarted": Operation((), ("ok",)),
     "leads": Operation((), ("value",)),
     "remove-node": _OF_A_MEMBER,
     "add-node": _OF_A_MEMBER,
@@ -170,18 +200,50 @@ def _at(path: Path, place: str) -> Iterator[None]:
 
 
 def _check_server(path: Path, server: Server, settings: list[str]) -> None:
-    known = [*OF_A_SERVER, *settings]
-    for place, command in (("`start`", server.start), *(("`prepare`", each) for each in server.prepare)):
+    known = [
+        *OF_A_SERVER,
+        *settings,
+        *(f"{name}.{role}" for role in server.roles for name in ("first", "members")),
+    ]
+    _check_required(path, server)
+    tables: dict[str, Process] = {
+        "": server,
+        **{f" of [roles.{name}]": role for name, role in server.roles.items()},
+    }
+    commands = [
+        (f"`{key}` of [faults.{name}]", getattr(fault, key))
+        for name, fault in server.faults.items()
+        for key in ("run", "undo")
+    ]
+    for whose, process in tables.items():
+        commands += [
+            (f"`start`{whose}", process.start),
+            *((f"`prepare`{whose}", words) for words in process.prepare),
+        ]
+        for table in ("files", "environment"):
+            for name, template in getattr(process, table).items():
+                with _at(path, f"`{name}` of [{table}]{whose}"):
+                    check(name, known)
+                    check(template, known)
+    for place, command in commands:
         with _at(path, place):
-            for word in arguments(command):
+            for word in () if command is None else arguments(command):
                 check(word, known)
-    for table in ("files", "environment"):
-        for name, template in getattr(server, table).items():
-            with _at(path, f"`{name}` of [{table}]"):
-                check(name, known)
-                check(template, known)
     with _at(path, "`member`"):
-        check(server.member, [each for each in known if each != "members"])
+        check(server.member, [name for name in known if not name.startswith("members")])
+
+
+def _check_required(path: Path, server: Server) -> None:
+    """Check that each node has one command to start it."""
+    if not server.roles:
+        for name in ("port", "start"):
+            if getattr(server, name) is None:
+                raise UsageError(f"{path} needs `{name}`.")
+        return
+    for name in filter(lambda name: getattr(server, name), ("nodes", "start", "prepare")):
+        raise UsageError(f"{path} has roles, so `{name}` belongs into their tables.")
+    for name in (name for name, role in server.roles.items() if role.start is None):
+        raise UsageError(f"{path}: [roles.{name}] needs `start`.")
 
 
 def _check_request(path: Path, name: str, call: Call, known: list[str]) -> None:
