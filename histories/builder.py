@@ -146,11 +146,17 @@ class HistoryBuilder:
                 draft.unapplied.add(index)
             elif applied is not True:
                 raise self._error(position, f'"applied" is {show(applied)}, expected true or false')
-        elif status == INFO and entry.get("happened", False) not in (False, None):
-            draft.happened[index] = entry["happened"]
+        elif status == INFO:
+            self._add_what_is_known(index, entry)
         error = entry.get("error")
         if error is not None:
             draft.errors[index] = error
+
+    def _add_what_is_known(self, index: int, timeout: Mapping[str, Any]) -> None:
+        if timeout.get("happened", False) not in (False, None):
+            self._draft.happened[index] = timeout["happened"]
+        elif offsets := kafka.offsets_in(self._draft.values[index], timeout.get("value")):
+            self._draft.versions[index] = offsets
 
     def _implied_function(self, position: int, entry: Mapping[str, Any]) -> str:
         """Return "txn" for an entry without a function whose value is a list of lists, as Elle does."""
@@ -256,6 +262,7 @@ class HistoryBuilder:
         """Split each pair into key and value; an operation that is no pair is an error."""
         draft = self._draft
         keys = []
+        draft.values, draft.results = list(draft.values), list(draft.results)  # a `Tabled` is slow to change
         for index, value in enumerate(draft.values):
             if not isinstance(value, list) or len(value) != 2:
                 raise self._error(

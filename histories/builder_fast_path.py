@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from .history import FAIL, INFO, NEVER, NO_TIME, OK
+from .kafka import offsets_in
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -85,7 +86,10 @@ def take_plain(  # noqa: C901, PLR0911, PLR0912, PLR0915 - this loop avoids call
                     or f_column[index] != function
                     or (key is not None and plain_keys.get(key) != key_column[index])
                     or (applied is not True and applied is not False)
-                    or (ended == INFO and "happened" in entry)
+                    or (
+                        ended == INFO
+                        and ("happened" in entry or offsets_in(values[index], entry.get("value")))
+                    )
                     or ("value" not in entry and values[index] is None)
                 ):
                     return number

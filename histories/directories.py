@@ -21,6 +21,7 @@ RESULTS = "results.edn"
 """What Jepsen writes beside a history."""
 PACKED = ("", ".gz", ".xz", ".zst", ".bz2")
 OF_CLIENTS = "client-*/operations.json"
+WATCHES = "watch.json"
 LOG_OF_CLIENT = re.compile(
     r"(client|worker|process|thread|session)[-_]?\w*(\.(?:jsonl|json|edn|csv|log|txt)\b.*)"
 )
@@ -43,6 +44,17 @@ def files_of(path: Path) -> list[Path]:
             f"the directory holds no history; expected a file such as {NAMES[1]} or {OF_CLIENTS}",
         )
     return found
+
+
+def unread_beside(path: Path) -> list[str]:
+    """Return a remark if the clients of an etcd report also recorded watches, which are not read."""
+    clients = (
+        [path.parent] if path.name == "operations.json" else path.glob("client-*") if path.is_dir() else []
+    )
+    count = sum((client / WATCHES).is_file() for client in clients)
+    return (
+        [f"the events in {WATCHES} were not checked ({count} of the clients recorded some)"] if count else []
+    )
 
 
 def holds_history(path: Path) -> bool:

@@ -177,7 +177,8 @@ class History(Sequence[Operation]):
     unapplied: frozenset[int] = field(default=frozenset(), repr=False)
     errors: Mapping[int, Any] = field(default_factory=dict, repr=False)
     versions: Mapping[int, Sequence[float | None]] = field(default_factory=dict, repr=False)
-    """By transaction index, the version that the database reported for each action."""
+    """By transaction index, the version that the database reported for each action. For a Kafka
+    operation that timed out, the offsets of its sends."""
     format: str = field(default="", kw_only=True)
     """The format that the file was read in, such as "edn"; empty if unknown."""
     functions: Sequence[str] = ()

@@ -45,6 +45,24 @@ def is_kafka(draft: Draft | History) -> bool:
     return False
 
 
+def offsets_in(asked: Any, told: Any) -> list[float | None]:
+    """Return the offset of each action of a timed-out operation, or nothing if it reports none.
+
+    Jepsen logs the offsets that sends were given before the commit timed out.
+    """
+    offsets: list[float | None] = []
+    for pair in zip(asked, told, strict=False) if type(asked) is type(told) is list else ():
+        match pair:
+            case ["send", log, value], ["send", same_log, [int(offset), sent]] if (log, value) == (
+                same_log,
+                sent,
+            ):
+                offsets.append(offset)
+            case _:
+                offsets.append(None)
+    return offsets if offsets.count(None) < len(offsets) else []
+
+
 def as_logs(history: History) -> History:
     """Split a Kafka history by log. Other histories are returned unchanged."""
     if not is_kafka(history):

@@ -28,10 +28,11 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 from .builder import HistoryBuilder, show
 from .conventions import TRANSACTION
-from .directories import files_of
+from .directories import files_of, unread_beside
 from .errors import HistoryError, MemoryLimitError, NoHistoryError, TornHistoryError
 from .gc_pause import collection_paused
-from .history import NO_TIME
+from .history import INFO, NO_TIME
+from .kafka import is_kafka
 from .keys import KEYED
 from .readers.etcd_reports import is_etcd, translate_etcd
 from .readers.json_lines import read_json_lines
@@ -86,7 +87,7 @@ def read_history(
         if scanned is not None:
             return _with_tested(scanned, files[0])
     builder, translator = HistoryBuilder(os.fspath(path)), _lazy("translator:Translator")(names)
-    notes: list[str] = []
+    notes = unread_beside(Path(path))
     found: str = format
     with collection_paused():
         for file in files:
@@ -154,6 +155,8 @@ def _scanned(
         history = as_transactions(scanned, name)
     if history is None:
         history = HistoryBuilder(name, scanned.with_values()).finish(keyed, (), data_types)
+    if is_kafka(history) and INFO in history.status:
+        return None  # the scanner drops the values of timeouts, which hold offsets here
     return replace(history, format=found)
 
 

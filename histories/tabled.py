@@ -10,10 +10,24 @@ if TYPE_CHECKING:
     from .columns import Column
 
 
-class Tabled(list[Any]):
-    """The values of `table` at `places`. Any mutation turns it into an ordinary list."""
+def _forgetting(change: Callable[..., Any]) -> Any:
+    """Return a method of `list` that first makes a `Tabled` forget its table."""
 
-    table: list[Any]
+    def forget_and_change(values: Tabled, *arguments: Any, **named: Any) -> Any:
+        values.table = None
+        return change(values, *arguments, **named)
+
+    return forget_and_change
+
+
+class Tabled(list[Any]):
+    """The values of `table` at `places`.
+
+    Callers may change it like any list. The table then no longer describes it, and becomes None. Comparing
+    the two on use would be simpler, but adds a fifth to the check of a large file.
+    """
+
+    table: list[Any] | None = None
     places: Column
 
     @classmethod
@@ -23,20 +37,8 @@ class Tabled(list[Any]):
         values.table, values.places = table, places
         return values
 
-
-class _Changed(list[Any]):
-    """A `Tabled` list that has been mutated."""
-
-
-def _forgetting(name: str) -> Callable[..., Any]:
-    def change(values: Any, *arguments: Any, **named: Any) -> Any:
-        values.__class__ = _Changed  # further changes cost no more than those of a list
-        return getattr(values, name)(*arguments, **named)
-
-    return change
-
-
-for _name in ("__setitem__", "__delitem__", "__iadd__", "__imul__"):
-    setattr(Tabled, _name, _forgetting(_name))
-for _name in ("append", "extend", "insert", "pop", "remove", "clear", "reverse", "sort"):
-    setattr(Tabled, _name, _forgetting(_name))
+    __setitem__, __delitem__ = _forgetting(list.__setitem__), _forgetting(list.__delitem__)
+    __iadd__, __imul__ = _forgetting(list.__iadd__), _forgetting(list.__imul__)
+    append, extend, insert = _forgetting(list.append), _forgetting(list.extend), _forgetting(list.insert)
+    pop, remove, clear = _forgetting(list.pop), _forgetting(list.remove), _forgetting(list.clear)
+    reverse, sort = _forgetting(list.reverse), _forgetting(list.sort)

@@ -71,6 +71,11 @@ def _apart(history: History) -> Iterator[Operation]:
             yield each
 
 
+def _with_version(action: list[Any], version: float) -> list[Any]:
+    """Return an action with its version, or a Kafka send with its offset, as the readers take them."""
+    return [*action[:2], [version, action[2]]] if action[0] == "send" else [*action, {"version": version}]
+
+
 def _entries(history: History) -> Iterator[tuple[Operation, dict[str, Any]]]:
     """Yield each operation twice, where it began and where it ended, in the order of the file."""
     operations = list(_apart(history))
@@ -85,7 +90,9 @@ def _entries(history: History) -> Iterator[tuple[Operation, dict[str, Any]]]:
             told = told or None  # Go invokes them with ""
         if ended and operation.index in history.versions:
             actions = zip(told, history.versions[operation.index], strict=True)
-            told = [each if version is None else [*each, {"version": version}] for each, version in actions]
+            told = [
+                action if version is None else _with_version(action, version) for action, version in actions
+            ]
         yield (
             operation,
             {

@@ -1,13 +1,16 @@
 """Decides whether a history is linearizable, and returns the verdict with its certificate.
 
 Keys are decided one by one (linearizability is local), each by the first algorithm that applies. The history
-gets the worst verdict of its keys: invalid outranks unknown outranks valid. All keys share one budget. If one
-key exhausts it, the others are still examined, as they may be cheap to refute.
+gets the worst verdict of its keys: invalid outranks unknown outranks valid. All keys share one budget. A key
+that takes long is put off until the others are decided, as they may be cheap to refute.
+
+What a fast algorithm refutes is confirmed by a general search (`explain/second_opinion.py`).
 """
 
 from __future__ import annotations
 
 import time
+from collections import deque
 from contextlib import nullcontext
 from dataclasses import replace
 from heapq import merge
@@ -47,6 +50,8 @@ class _Unset:
 
 UNSET = _Unset()
 """Default of `initial`: use the model's initial state."""
+WALK = "configurations"
+"""The method that uses only the general searches."""
 KIND = "LIN"
 """The kind of this checker's violations."""
 LARGE_HISTORY_MIN_OPERATIONS = 20_000
@@ -55,6 +60,17 @@ KEYS_PER_BATCH = 64
 """The number of keys passed to `fast/short_keys.py` at once."""
 MAX_REPORTED_KEYS = 10
 """How many invalid keys are reported, each with its witness."""
+FIRST_TURN_SECONDS, TURN_SECONDS_PER_CALL, TURN_GROWTH = 1.0, 1e-4, 4
+"""How long a key may take before the others get their turn, and by what factor that grows in each round.
+
+A key begins anew in its next turn, so the time changes the order of the work, and not a key's outcome.
+"""
+EASY_MAX_CALLS = 12
+"""A key of so few calls is never put off."""
+UNCONFIRMED = "The witness is too large for the general search to confirm this."
+OVERRULED = (
+    "The algorithm {} wrongly refuted a key, so the general search decided it. Please report this bug."
+)
 WITHOUT_VERSIONS = (
     "The recorded versions were not checked, because values repeat or --nil-reads or --method is set: "
     "write each value once, or leave the versions out."
@@ -84,6 +100,7 @@ class _KeyOutcome(NamedTuple):
     tried: Sequence[Tried] = ()
     view: View | None = None
     """The projection of the calls onto one key, if that refuted a history of multi-key transactions."""
+    is_put_off: bool = False
 
 
 def check_linearizable(
@@ -165,6 +182,19 @@ def _examine(
     openings = Openings(model, columns.kinds, initial, initials)
     outcomes: list[_KeyOutcome] = []
     budget.progress.keys = len(columns.keys)
+    turn = FIRST_TURN_SECONDS
+    if budget.timeout is not None:
+        turn = min(turn, budget.timeout / (2 * len(columns.keys) + 1))
+
+    def take_turn(calls: Calls, seconds: float, *, is_alone: bool) -> _KeyOutcome:
+        key = (calls, *openings.of(calls, columns.kinds), model)
+        if is_alone or budget.is_counted or len(calls.kinds) <= EASY_MAX_CALLS:
+            return _decide(*key, budget, method=method)
+        share = budget.sooner(seconds + TURN_SECONDS_PER_CALL * len(calls.kinds))
+        found = _decide(*key, share, method=method)
+        has_time = not budget.absorb(share)
+        return found._replace(is_put_off=has_time and isinstance(found.outcome, Undecided) and share.ended)
+
     by_zones = method in ("auto", "fast") and not model.fast and type(model).places is Model.places
     for first in range(0, len(columns.keys), KEYS_PER_BATCH):
         batch = columns.keys[first : first + KEYS_PER_BATCH]
@@ -179,10 +209,19 @@ def _examine(
             outcomes.append(
                 _KeyOutcome(calls, Linearization(orders[place]), "zones")
                 if place in orders
-                else _decide(calls, *openings.of(calls, columns.kinds), model, budget, method=method)
+                else take_turn(calls, turn, is_alone=len(columns.keys) == 1)
             )
             if budget.witnesses is not None and isinstance(outcomes[-1].outcome, Refutation):
                 return _Examined(columns, outcomes, openings)
+    # Once a key is invalid, so is the history, and no hard key is worth waiting for.
+    waiting = deque((place, turn) for place, key in enumerate(outcomes) if key.is_put_off)
+    is_invalid = bool(waiting) and any(isinstance(key.outcome, Refutation) for key in outcomes)
+    while waiting and not is_invalid:
+        place, seconds = waiting.popleft()
+        budget.progress.key = place + 1
+        outcomes[place] = take_turn(outcomes[place].calls, seconds * TURN_GROWTH, is_alone=not waiting)
+        waiting += [(place, seconds * TURN_GROWTH)] * outcomes[place].is_put_off
+        is_invalid = isinstance(outcomes[place].outcome, Refutation)
     return _Examined(columns, outcomes, openings)
 
 
@@ -219,32 +258,23 @@ def _conclude(
     if refuted and budget.witnesses == 0:
         return replace(result, valid=False, reason="The history has no linearization.")
     if refuted:
-        from .explain.minimize import MAX_VISITED_CALLS, Reduction  # noqa: PLC0415 - a valid history needs no witness
-        from .large_histories import short_witness  # noqa: PLC0415 - as above
-
         budget.progress.refuted = True
         witnesses: list[Witness] = []
-        for each in refuted[:MAX_REPORTED_KEYS]:
-            work = MAX_VISITED_CALLS // MAX_REPORTED_KEYS if witnesses else MAX_VISITED_CALLS
-            view = each.view
-            kinds, state = openings.of(each.calls, columns.kinds if view is None else view.kinds)
-            assert isinstance(each.outcome, Refutation)
-            if (
-                len(history) >= large
-                and each.algorithm in ("necessary-conditions", "zones")
-                and not model.fast
-            ):
-                asked = question._replace(initial=state)
-                witness = short_witness(
-                    asked, each.calls, kinds, each.outcome, each.algorithm, budget=budget, work=work
-                )
-            else:
-                reduction = Reduction(each.calls, kinds, model, state, budget, work=work)
-                witness = reduction.reduce(each.outcome, each.algorithm)
-            if view is not None:
-                witness = witness._replace(keys=[view.key], elements=view.elements)
+        opinions = []
+        for key in refuted[:MAX_REPORTED_KEYS]:
+            witness, is_confirmed = _witness(
+                question, examined, key, budget, is_first=not witnesses, large=large
+            )
+            if is_confirmed is False:
+                budget.progress.refuted = False
+                again = _decide(key.calls, *openings.of(key.calls, columns.kinds), model, budget, method=WALK)
+                examined = examined._replace(outcomes=[again if one is key else one for one in outcomes])
+                result = _conclude(question, budget, method, examined, seconds, large=large)
+                return replace(result, reason=f"{result.reason} {OVERRULED.format(key.algorithm)}")
             witnesses.append(witness)
-        return _invalid(result, history, model, witnesses, options, invalid_keys=len(refuted))
+            opinions.append(is_confirmed)
+        result = _invalid(result, question, witnesses, options, refuted, kinds=columns.kinds)
+        return result if any(opinions) else replace(result, reason=f"{result.reason} {UNCONFIRMED}")
     if not result.reason:
         orders = _orders(outcomes)
         return replace(
@@ -254,6 +284,33 @@ def _conclude(
             certificate={"kind": "linearizations", **options, "keys": orders},
         )
     return result
+
+
+def _witness(
+    question: Question, examined: _Examined, key: _KeyOutcome, budget: Budget, *, is_first: bool, large: int
+) -> tuple[Witness, bool | None]:
+    """Return a small witness of a refuted key, and whether a general search confirms it."""
+    from .explain.minimize import MAX_VISITED_CALLS, Reduction, with_grace  # noqa: PLC0415 - a valid history needs no witness
+    from .explain.second_opinion import GENERAL, is_confirmed  # noqa: PLC0415 - as above
+    from .large_histories import short_witness  # noqa: PLC0415 - as above
+
+    model, view = question.model, key.view
+    work = MAX_VISITED_CALLS if is_first else MAX_VISITED_CALLS // MAX_REPORTED_KEYS
+    kinds, state = examined.openings.of(key.calls, examined.columns.kinds if view is None else view.kinds)
+    assert isinstance(key.outcome, Refutation)
+    if (
+        len(question.history) >= large
+        and key.algorithm in ("necessary-conditions", "zones")
+        and not model.fast
+    ):
+        asked = question._replace(initial=state)
+        witness = short_witness(asked, key.calls, kinds, key.outcome, key.algorithm, budget=budget, work=work)
+    else:
+        witness = Reduction(key.calls, kinds, model, state, budget, work=work).reduce(
+            key.outcome, key.algorithm
+        )
+    opinion = key.algorithm in GENERAL or is_confirmed(witness, model, state, with_grace(budget))
+    return witness if view is None else witness._replace(keys=[view.key], elements=view.elements), opinion
 
 
 def undecided(history: History, why: str, method: str, seconds: float) -> CheckResult:
@@ -364,25 +421,29 @@ def _orders(outcomes: Sequence[_KeyOutcome]) -> list[dict[str, Any]]:
 
 def _invalid(
     result: CheckResult,
-    history: History,
-    model: Model,
+    question: Question,
     witnesses: Sequence[Witness],
     options: Mapping[str, Any],
+    refuted: Sequence[_KeyOutcome],
     *,
-    invalid_keys: int,
+    kinds: Kinds,
 ) -> CheckResult:
     """Turn witnesses into violations, and the first one into the certificate."""
     from .explain.evidence import Evidence  # noqa: PLC0415 - as above
 
-    evidence = [Evidence(history, model, witness, key_named=bool(options["keyed"])) for witness in witnesses]
-    violations = tuple(Violation(KIND, each.summary(), each.to_json()) for each in evidence)
+    history, violations, invalid_keys = question.history, [], len(refuted)
+    for witness, key in zip(witnesses, refuted, strict=False):
+        evidence = Evidence(history, question.model, witness, key_named=question.keyed)
+        nearby = evidence.nearby_writes(key.calls, kinds)
+        cited = {"cited_operations": nearby} if nearby else {}
+        violations.append(Violation(KIND, evidence.summary(), evidence.to_json() | cited))
     capped = f", {len(violations)} of them with a witness" if len(violations) < invalid_keys else ""
     more = f" ({invalid_keys} keys are invalid{capped})" if invalid_keys > 1 else ""
     return replace(
         result,
         valid=False,
         reason=f"{violations[0].summary}{more}",
-        violations=violations,
+        violations=tuple(violations),
         certificate={**options, **_refuted_operations(history, witnesses[0])},
     )
 

@@ -59,6 +59,7 @@ class Numbering:
         if (
             isinstance(values, Tabled)
             and isinstance(results, Tabled)
+            and values.table is not None
             and values.table is results.table
             and len(values.table) <= 2 * len(operations)
         ):

@@ -36,6 +36,8 @@ class Bank(Model):
     functions: ClassVar[tuple[str, ...]] = ("transfer", "read")
     observers: frozenset[str] = frozenset({"read"})
     overdraft: ClassVar[bool] = False
+    fast: ClassVar[str] = "splitbrain.checkers.linearizability.fast.banks:decide"
+    explained_by: ClassVar[str] = "splitbrain.checkers.linearizability.explain.banks:Banks"
     alike: ClassVar[tuple[str, ...]] = ("overdraft-bank",)
 
     @staticmethod
@@ -87,6 +89,7 @@ class OverdraftBank(Bank):
     name: ClassVar[str] = "overdraft-bank"
     summary: ClassVar[str] = "accounts that may be negative: transfer {from, to, amount}, read -> balances"
     overdraft: ClassVar[bool] = True
+    fast: ClassVar[str] = f"{Bank.fast}_with_overdraft"
 
 
 class _Unopened(Bank):
@@ -137,6 +140,7 @@ class _UnopenedOverdraftBank(_Unopened):
     """The same with overdraft: certificates state the name, by which the verifier finds its rules."""
 
     name: ClassVar[str] = OverdraftBank.name
+    fast: ClassVar[str] = OverdraftBank.fast
 
 
 def _transfer_complaint(call: Call) -> str | None:

@@ -74,6 +74,8 @@ class Store:
         if f == "txn":
             succeeded = all(map(self._holds, asked.get("compare", ())))
             branch = asked.get("success" if succeeded else "failure", ())
+            if any(action.get("range", {}).get("revision", 0) > self.revision for action in branch):
+                return None
             done = [self._do(*action) for each in branch for action in each.items()]
             answer = {"succeeded": succeeded, "responses": done}
         else:
@@ -120,7 +122,8 @@ class Store:
                 self._replace(key)
                 del self.cells[key]
             return {"deleted": len(found)}
-        if 0 < asked.get("revision", 0) < self.revision:
+        # After a change of this very transaction, the current revision is an older one too.
+        if 0 < asked.get("revision", 0) < self.revision + bool(self.replaced):
             return {}
         listed = found[: asked.get("limit") or None]
         return {

@@ -17,7 +17,7 @@ from __future__ import annotations
 from importlib import import_module
 from itertools import islice
 from pkgutil import iter_modules
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from splitbrain.histories.kafka import is_kafka
 
@@ -35,6 +35,10 @@ if TYPE_CHECKING:
 _Placed: TypeAlias = "tuple[int, Call]"
 """An operation and its position."""
 _FAIL = 1
+_READS = frozenset({"read", "final-read", "get", "dequeue", "final-dequeue", "pop", "peek"})
+_OF_VALUES = ("register", "cas-register", "kv", "fifo-queue", "stack", "total-queue")
+_OF_ELEMENTS = ("grow-set", "g-set", "broadcast")
+"""Models whose reads return a value that was written, or a list of such values."""
 SAMPLED_OPERATIONS = 100
 """The number of leading operations that usually narrows the choice to one model."""
 
@@ -127,6 +131,40 @@ def _workload(
     calls = list(_calls(history, watch))
     # If none fits, the first says what is wrong with an operation.
     return next((model for model in workloads if _fits(model(), calls, watch)), workloads[0]).name
+
+
+def poor_fit(history: History, model: Model) -> str:
+    """Return why a guessed model is probably about something else, or "".
+
+    A broken store returns wrong values, but values like those that it was given. If it is given only numbers
+    and returns only lists, the operations merely share their names with the model's.
+    """
+    written: set[str] = set()
+    read: set[str] = set()
+    for operation in history if model.name in _OF_VALUES + _OF_ELEMENTS else ():
+        if operation.f in _READS:
+            found = operation.result
+            read.update(
+                map(_shape, found if model.name in _OF_ELEMENTS and isinstance(found, list) else [found])
+            )
+        else:
+            is_pair = operation.f == "cas" and isinstance(operation.value, list)
+            written.update(map(_shape, operation.value if is_pair else [operation.value]))
+        if (written & read) - {""}:
+            return ""
+    written, read = written - {""}, read - {""}
+    if not written or not read:
+        return ""
+    return (
+        f"The history is no valid {model.name}, but that model was guessed and fits badly: only"
+        f" {' and '.join(sorted(written))} were written, and only {' and '.join(sorted(read))} were read."
+    )
+
+
+def _shape(value: Any) -> str:
+    if isinstance(value, list | dict):
+        return "lists" if isinstance(value, list) else "objects"
+    return "" if value is None else "single values"
 
 
 def fitting(history: History, budget: Budget | None = None) -> list[str]:

@@ -244,7 +244,8 @@ class Leases(WorkloadModel):
             return f"needs a time to live in seconds, not {show(call.value)}"
         if call.f == "renew" and call.known and not isinstance(call.result, bool):
             return f"needs true or false as its result, not {show(call.result)}"
-        return super().complaint(call) or (list_complaint(call) if call.f == "leased-keys" else None)
+        is_list = call.f == "leased-keys" and call.result is not None  # Go writes an empty list as null
+        return super().complaint(call) or (list_complaint(call) if is_list else None)
 
 
 WORKLOADS: tuple[type[WorkloadModel], ...] = (

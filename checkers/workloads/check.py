@@ -80,7 +80,10 @@ def _reports(
         if not problem:
             groups[history.key[operation.index] if keyed else 0].append(operation)
     for operations in groups.values():
-        yield operations[0].key, check(Subject(operations, final, bool(history.nemesis), budget))
+        yield (
+            operations[0].key,
+            check(Subject(operations, final, bool(history.nemesis), budget, history.versions)),
+        )
 
 
 def _untested(reports: Sequence[tuple[Any, Report]], *, keyed: bool) -> str:

@@ -3,6 +3,9 @@
 Sends and polls tell which value is at which offset. Offsets may have gaps, so only an offset that some
 operation reported counts as skipped or lost. The anomalies have the names that Jepsen gives them, and
 docs/jepsen.md lists where the rules differ.
+
+An operation that timed out has *committed* if a poll returned a value that only it sent. Its other sends
+are then owed like acknowledged ones, since a transaction is atomic.
 """
 
 from __future__ import annotations
@@ -10,7 +13,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from dataclasses import dataclass, field, replace
-from itertools import pairwise
+from itertools import pairwise, repeat
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..values import freeze, show
@@ -18,7 +21,7 @@ from .kafka_cycles import cycle_of_reads
 from .report import Anomaly, Report, counted, end_of, named, some_of, unexplained
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterator, Sequence
+    from collections.abc import Hashable, Iterator, Mapping
 
     from splitbrain.histories.history import Operation
 
@@ -41,7 +44,9 @@ class _Log:
     attempts: dict[Hashable, list[Operation]] = field(default_factory=lambda: defaultdict(list))
     """The operations that tried to send each value, whatever their outcome."""
     acknowledged: list[Operation] = field(default_factory=list)
-    """The sends that succeeded, each with its value, and its offset or None as the result."""
+    """The sends that committed, each with its value, and its offset or None as the result."""
+    settled: Mapping[int, int] = field(default_factory=dict)
+    """By the index of an operation, the position by which it had certainly committed."""
     polled: list[_Entry] = field(default_factory=list)
     steps: list[tuple[_Entry, _Entry]] = field(default_factory=list)
     """Pairs of entries that one consumer got one after the other, and whose offsets are not adjacent."""
@@ -53,6 +58,20 @@ class _Log:
         return [
             _Entry(each.result, each.value, each) for each in self.acknowledged if each.result is not None
         ]
+
+    def possible_writers(self, value: Any) -> list[Operation]:
+        """Return the sends of a value that may have happened."""
+        return [send for send in self.attempts.get(freeze(value), ()) if send.status != "fail"]
+
+    def placed(self) -> list[_Entry]:
+        """Return the committed sends whose offset is known: from their answer, or else from a poll."""
+        polled = {freeze(entry.value): entry.offset for entry in self.polled}
+        entries = []
+        for send in self.acknowledged:
+            is_only = len(self.possible_writers(send.value)) == 1
+            offset = polled.get(freeze(send.value)) if send.result is None and is_only else send.result
+            entries += [] if offset is None else [_Entry(offset, send.value, send)]
+        return entries
 
     def writer(self, value: Any) -> Operation | None:
         """Return the first send of a value that may have happened, or else a failed one."""
@@ -70,6 +89,8 @@ class _Logs(dict[str, _Log]):
 def check_kafka(subject: Subject) -> Report:
     """Logs agree on their offsets, lose and repeat nothing, and consumers read them in order."""
     logs = _read_logs(subject)
+    sources = _reads_from(logs)
+    _settle(subject, logs, sources)
     anomalies: list[Anomaly] = []
     for find in (_conflicts, _unexplained_polls, _wrong_steps, _lost_writes, _sends_out_of_order):
         for log in logs.values():
@@ -78,8 +99,8 @@ def check_kafka(subject: Subject) -> Report:
                 each._replace(sentence=f"in log {show(log.name)}, {each.sentence}") for each in find(log)
             )
     if not anomalies:
-        anomalies += cycle_of_reads(subject, _reads_from(subject, logs))
-    sends = sum(len(log.acknowledged) for log in logs.values())
+        anomalies += cycle_of_reads(subject, sources)
+    sends = sum(send.status == "ok" for log in logs.values() for send in log.acknowledged)
     unseen = sum(len(_unpolled(log)) for log in logs.values())
     summary = (
         f"{counted(sends, 'acknowledged send')} in {counted(len(logs), 'log')}: the polls show no lost,"
@@ -129,6 +150,27 @@ def _add_sends(logs: _Logs, operation: Operation) -> None:
             offset, value = action[2] if is_pair else (None, action[2])
             shown = replace(operation, key=action[1], value=value, result=offset)
             logs[str(action[1])].acknowledged.append(shown)
+
+
+def _settle(subject: Subject, logs: _Logs, sources: Mapping[int, set[int]]) -> None:
+    """Find when each operation had committed at the latest, and add the sends of those that timed out."""
+    settled: dict[int, int] = {}
+    for answered in sorted((one for one in subject.operations if one.status == "ok"), key=end_of):
+        waiting = [answered.index]
+        while waiting:
+            if (index := waiting.pop()) not in settled:
+                settled[index] = end_of(answered)
+                waiting += sources.get(index, ())
+    for operation in subject.operations:
+        if operation.status == "info" and operation.index in settled:
+            offsets = subject.versions.get(operation.index) or repeat(None)
+            for action, offset in zip(operation.value, offsets, strict=False):
+                if action[0] == "send":
+                    send = replace(operation, key=action[1], value=action[2], result=offset)
+                    logs[str(action[1])].acknowledged.append(send)
+    for log in logs.values():
+        log.settled = settled
+        log.acknowledged.sort(key=lambda send: send.invoke)
 
 
 def _polls(operation: Operation) -> list[dict[str, Any]]:
@@ -215,25 +257,41 @@ def _unpolled(log: _Log) -> list[Operation]:
 def _lost_writes(log: _Log) -> Iterator[Anomaly]:
     """Find sends that were never polled, although polls got further or the log was read to its end."""
     furthest = max(log.polled, key=lambda entry: entry.offset, default=None)
-    for send in _unpolled(log):
+    polled = {freeze(entry.value) for entry in log.polled}
+    # A send without an offset still precedes the later ones of its operation, and those after its commit.
+    last_polled = {
+        send.invoke: place
+        for place, send in enumerate(log.acknowledged)
+        if freeze(send.value) in polled and len(log.possible_writers(send.value)) == 1
+    }
+    latest = max(last_polled, default=-1)
+    for place, send in enumerate(log.acknowledged):
+        if freeze(send.value) in polled:
+            continue
         at = "" if send.result is None else f" at offset {send.result}"
-        never = f"{named(send)} was acknowledged for {show(send.value)}{at}, and no poll ever returned it"
-        if furthest is not None and send.result is not None and send.result <= furthest.offset:
+        how = "was acknowledged for" if send.status == "ok" else "was polled in part, so it also committed"
+        never = f"{named(send)} {how} {show(send.value)}{at}, and no poll ever returned it"
+        committed = log.settled[send.index]
+        if send.result is None:
+            is_passed = last_polled.get(send.invoke, -1) > place or latest > committed
+        else:
+            is_passed = furthest is not None and send.result <= furthest.offset
+        if furthest is not None and is_passed:
             sentence = f"{never}, although {named(furthest.shown)} reached offset {furthest.offset}"
             yield Anomaly("lost-write", sentence, send, [send, furthest.shown])
-        elif log.rewound is not None and end_of(send) < log.rewound.invoke:
+        elif log.rewound is not None and committed < log.rewound.invoke:
             sentence = f"{never}, although the log was read from its beginning after {named(log.rewound)}"
             yield Anomaly("unseen", sentence, send, [send, log.rewound])
 
 
 def _sends_out_of_order(log: _Log) -> Iterator[Anomaly]:
-    """Find sends with a lower offset than a completed send, or an earlier one in their transaction."""
-    sent = log.sent
-    waiting = sorted(sent, key=lambda entry: end_of(entry.shown), reverse=True)
+    """Find sends with a lower offset than a committed send, or an earlier one in their transaction."""
+    sent = log.placed()
+    waiting = sorted(sent, key=lambda entry: log.settled[entry.shown.index], reverse=True)
     highest: _Entry | None = None
     for previous, entry in pairwise([None, *sent]):
         assert entry is not None
-        while waiting and end_of(waiting[-1].shown) < entry.shown.invoke:
+        while waiting and log.settled[waiting[-1].shown.index] < entry.shown.invoke:
             over = waiting.pop()
             highest = over if highest is None or over.offset > highest.offset else highest
         own = previous if previous is not None and previous.shown.index == entry.shown.index else None
@@ -246,13 +304,11 @@ def _sends_out_of_order(log: _Log) -> Iterator[Anomaly]:
                 yield Anomaly(name, sentence, entry.shown, [earlier.shown, entry.shown])
 
 
-def _reads_from(subject: Subject, logs: _Logs) -> dict[int, set[int]]:
-    """Return, by index, whose sends each transaction polled. Without transactions there can be no cycle."""
+def _reads_from(logs: _Logs) -> dict[int, set[int]]:
+    """Return, by index, the operations whose sends each one polled, where a value has only one writer."""
     sources: dict[int, set[int]] = defaultdict(set)
-    if any(each.f == "txn" for each in subject.operations):
-        for log in logs.values():
-            for _, value, poll in log.polled:
-                writers: Sequence[Operation] = [w for w in log.attempts[freeze(value)] if w.status != "fail"]
-                if len(writers) == 1:
-                    sources[poll.index].add(writers[0].index)
+    for log in logs.values():
+        for _, value, poll in log.polled:
+            if len(writers := log.possible_writers(value)) == 1:
+                sources[poll.index].add(writers[0].index)
     return sources

@@ -22,7 +22,9 @@ if TYPE_CHECKING:
 
 def cycle_of_reads(subject: Subject, sources: Mapping[int, set[int]]) -> Iterator[Anomaly]:
     """Yield at most one anomaly. `sources` has, by index, the operations whose sends each one polled."""
-    operations = {each.index: each for each in subject.operations} if sources else {}
+    operations = {operation.index: operation for operation in subject.operations}
+    if not any(len(operations[index].value) > 1 for index in sources):
+        return  # only an operation that both polls and sends can be part of a chain
     try:
         order = list(TopologicalSorter(sources).static_order())
     except CycleError as error:

@@ -1,9 +1,13 @@
-"""Leases: keys that live while they are renewed. Each key has one lease, and is granted once.
+"""Leases: keys that live while they are renewed. Each key has one lease, and is judged by itself.
 
     grant k ttl -> id           creates the key with a lease of `ttl` seconds
     renew k id -> true          starts the `ttl` again; false if the lease has expired
     revoke k id                 ends the lease and deletes the key
     leased-keys -> [k, ...]     a linearizable read of all keys
+
+A lease begins once and ends once. So every answer that it is alive lies between those two moments, and every
+answer that it is gone lies before or after them. A grant that timed out is a lease as soon as anything shows
+it alive. A renewal that timed out can only have made a lease longer, which is always allowed.
 
 Only certain bounds count. The server starts the `ttl` after the client sent the grant or renewal, and decides
 an answer before the client has it. So a lease that is reported gone less than `ttl` after an acknowledged
@@ -18,11 +22,11 @@ from collections import defaultdict
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from ..values import freeze, show
+from ..values import freeze, same, show
 from .report import Anomaly, Report, counted, end_of, named, some_of, unexplained
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Sequence
+    from collections.abc import Hashable, Iterator, Sequence
 
     from splitbrain.histories.history import Operation
 
@@ -32,146 +36,185 @@ if TYPE_CHECKING:
 SECOND = 10**9
 CERTAIN_SHARE_OF_TTL = 0.9
 """The rest of a `ttl` is a margin for drift between the server's clock and the client's."""
+READ = "leased-keys"
 
 
 @dataclass
 class Lease:
-    """The operations on one acknowledged lease.
+    """The operations on one key that did not fail, in the order of their invocations.
 
-    `renewals` are the grant and the renewals that succeeded. `gone` are the reads without the key and the
-    refused renewals that began after the grant had ended.
+    `alive` are the answers that show the lease alive: its grant, renewals and reads. `gone` are those that
+    show it absent: reads without the key, refused renewals and acknowledged revocations.
     """
 
-    grant: Operation
-    renewals: list[Operation]
-    revokes: list[Operation] = field(default_factory=list)
+    grants: list[Operation] = field(default_factory=list)
+    calls: list[Operation] = field(default_factory=list)
+    alive: list[Operation] = field(default_factory=list)
     gone: list[Operation] = field(default_factory=list)
-    last_seen: Operation | None = None
 
-    def revoked_before(self, operation: Operation) -> bool:
-        """Return whether a revocation may have taken effect before an operation ended."""
-        return any(each.invoke < end_of(operation) for each in self.revokes)
+    @property
+    def grant(self) -> Operation:
+        return self.grants[0]
+
+    @property
+    def begun_by(self) -> int:
+        """The position by which the lease had certainly begun."""
+        return min(map(end_of, self.alive))
 
     def shown(self, operation: Operation) -> Operation:
         """Return an operation for evidence. A read is reduced to this lease's key."""
-        if operation.f != "leased-keys":
+        if operation.f != READ:
             return operation
-        return replace(operation, result=[key for key in operation.result if key == self.grant.key])
+        return replace(operation, result=[key for key in operation.result or () if key == self.grant.key])
 
 
 def check_leases(subject: Subject) -> Report:
     """A lease that is renewed in time keeps its key, and one that has ended loses it for good."""
-    grants: dict[Hashable, list[Operation]] = defaultdict(list)
-    for each in subject.operations:
-        if each.f == "grant":
-            grants[freeze(each.key)].append(each)
-    for first, *others in grants.values():
-        if others:
-            return Report(
-                untested=f"the key {show(first.key)} was granted twice, so its leases are ambiguous"
-            )
-    if any(each.time is None or each.end_time is None for each in subject.operations if each.status == "ok"):
+    happened = [operation for operation in subject.operations if operation.status != "fail"]
+    if any(
+        operation.time is None or (operation.status == "ok" and operation.end_time is None)
+        for operation in happened
+    ):
         return Report(untested="the history has no timestamps, which are needed to check leases")
-    leases = {key: Lease(grant, [grant]) for key, [grant] in grants.items() if grant.status == "ok"}
-    reads = [each for each in subject.operations if each.f == "leased-keys" and each.status == "ok"]
-    anomalies = _invented(reads, grants)
-    _enter_calls(subject.operations, leases)
-    _enter_reads(reads, leases, subject.budget)
+    reads = [operation for operation in happened if operation.f == READ and operation.status == "ok"]
+    by_key = _by_key(happened, reads, subject.budget)
+    anomalies = list(_invented(subject.operations, by_key))
+    leases = {key: lease for key, lease in by_key.items() if lease.grants and not _ambiguity(lease)}
+    leases = {key: lease for key, lease in leases.items() if lease.alive}
+    _enter_absences(reads, leases, subject.budget)
     for lease in leases.values():
-        subject.budget.charge(len(lease.gone) + len(lease.renewals))
-        anomalies += filter(None, [_ended_early(lease) or _outlived(lease)])
-    anomalies.sort(key=lambda each: each.name != "early-expiry")  # a lost key is the worst
+        subject.budget.charge(len(lease.gone) + len(lease.alive))
+        anomalies += filter(None, [_wrong_end(lease)])
+    anomalies.sort(key=lambda anomaly: anomaly.name != "early-expiry")  # a lost key is the worst
+    if ambiguity := next(filter(None, map(_ambiguity, by_key.values())), ""):
+        return Report(anomalies, untested=ambiguity)
     return Report(anomalies, *_coverage(list(leases.values())))
 
 
-def _invented(reads: Sequence[Operation], grants: dict[Hashable, list[Operation]]) -> list[Anomaly]:
-    """Return an anomaly for each key that a read returned and no grant explains."""
-    first: dict[Hashable, Anomaly | None] = {}
-    for read in sorted(reads, key=end_of):
-        for key in read.result:
-            if freeze(key) not in first:
-                [grant] = grants.get(freeze(key)) or (None,)
-                first[freeze(key)] = unexplained(read, key, grant, [key])
-    return list(filter(None, first.values()))
-
-
-def _enter_calls(operations: Sequence[Operation], leases: dict[Hashable, Lease]) -> None:
-    """Enter each renewal and revocation into its lease."""
-    for each in operations:
-        if each.status == "fail" or (lease := leases.get(freeze(each.key))) is None:
-            continue
-        if each.f == "revoke":
-            lease.revokes.append(each)
-        elif each.f == "renew" and each.status == "ok" and each.result:
-            lease.renewals.append(each)
-        elif each.f == "renew" and each.status == "ok" and each.invoke > end_of(lease.grant):
-            lease.gone.append(each)
-
-
-def _enter_reads(reads: Sequence[Operation], leases: dict[Hashable, Lease], budget: Budget) -> None:
-    """Enter into each lease the last read with its key, and the first reads without it."""
-    waiting = sorted(leases.items(), key=lambda each: -end_of(each[1].grant))
-    unended: dict[Hashable, Lease] = {}
+def _by_key(
+    happened: Sequence[Operation], reads: Sequence[Operation], budget: Budget
+) -> dict[Hashable, Lease]:
+    """Return what is known of each key, except the reads that lack it."""
+    leases: dict[Hashable, Lease] = defaultdict(Lease)
+    for operation in happened:
+        if operation.f != READ:
+            lease = leases[freeze(operation.key)]
+            (lease.grants if operation.f == "grant" else lease.calls).append(operation)
+            if operation.status == "ok":
+                is_alive = operation.f == "grant" or (operation.f == "renew" and operation.result)
+                (lease.alive if is_alive else lease.gone).append(operation)
     for read in reads:
-        budget.charge(len(read.result) + len(unended))
-        while waiting and end_of(waiting[-1][1].grant) < read.invoke:
-            unended.update([waiting.pop()])
-        listed = set(map(freeze, read.result))
-        for key in listed & leases.keys():
-            leases[key].last_seen = read
-        for key, lease in list(unended.items()):
-            renewed = lease.renewals[-1].invoke
-            if any(gone.f == read.f and renewed < end_of(gone) < read.invoke for gone in lease.gone):
-                del unended[key]  # later reads without the key add nothing
-            elif key not in listed:
-                lease.gone.append(read)
+        budget.charge(len(read.result or ()))
+        for key in read.result or ():
+            leases[freeze(key)].alive.append(read)
+    return dict(leases)
 
 
-def _ended_early(lease: Lease) -> Anomaly | None:
-    """Return the first read without the key, or else refused renewal, within the `ttl` of a renewal."""
-    ttl, key = lease.grant.value, show(lease.grant.key)
-    certain = [each for each in lease.renewals if not lease.revoked_before(each)]
-    for gone in sorted(lease.gone, key=lambda each: (each.f == "renew", end_of(each))):
-        if lease.revoked_before(gone):
+def _ambiguity(lease: Lease) -> str:
+    """Return why the operations on a key may be about different leases, or ""."""
+    if len(lease.grants) > 1:
+        return f"the key {show(lease.grant.key)} was granted twice, so its leases are ambiguous"
+    granted = lease.grant.result if lease.grants else None
+    for call in lease.calls:
+        if call.key is None and not lease.grants:
+            return f"{named(call)} has no key, so its lease is unknown"
+        if granted is not None and call.value is not None and not same(call.value, granted):
+            return f"{named(call)} names the lease {show(call.value)}, but its key got {show(granted)}"
+    return ""
+
+
+def _invented(operations: Sequence[Operation], leases: dict[Hashable, Lease]) -> Iterator[Anomaly]:
+    """Yield an anomaly for each key that was shown alive although no grant explains it."""
+    failed = {
+        freeze(grant.key): grant for grant in operations if grant.f == "grant" and grant.status == "fail"
+    }
+    for frozen, lease in leases.items():
+        first = min(lease.alive, key=end_of, default=None)
+        if first is None or (first.f != READ and first.key is None):
             continue
-        # A renewal that succeeded while the lease was reported gone is a contradiction in either order.
-        renewal = [each for each in certain if each.invoke < end_of(gone)][-1]
-        age = _seconds(renewal.time, gone.end_time)
-        if age < CERTAIN_SHARE_OF_TTL * ttl:
-            refused = gone.f == "renew"
-            sentence = (
-                f"the lease of {key} lasts {ttl:g} s, but {named(gone)}"
-                f" {'was told that it had expired' if refused else 'found the key gone'} at most {age:.2f} s"
-                f" after {named(renewal)}, which was acknowledged"
+        key = first.key if first.f != READ else next(key for key in first.result if freeze(key) == frozen)
+        grant = lease.grant if lease.grants else failed.get(frozen)
+        anomaly = unexplained(first, key, grant, [key] if first.f == READ else first.result)
+        if anomaly is not None:
+            lease.alive.clear()  # whatever else is wrong with it follows from this
+            verb = "returned" if first.f == READ else "renewed"
+            yield anomaly._replace(sentence=anomaly.sentence.replace("returned", verb, 1))
+
+
+def _enter_absences(reads: Sequence[Operation], leases: dict[Hashable, Lease], budget: Budget) -> None:
+    """Enter into each lease the reads without its key, from its grant until its end is certain."""
+    waiting = sorted(leases, key=lambda key: leases[key].grant.invoke, reverse=True)
+    unended: dict[Hashable, int] = {}
+    for read in sorted(reads, key=end_of):
+        budget.charge(len(unended))
+        while waiting and leases[waiting[-1]].grant.invoke < end_of(read):
+            key = waiting.pop()
+            unended[key] = leases[key].begun_by
+        for key in unended.keys() - set(map(freeze, read.result or ())):
+            leases[key].gone.append(read)
+            if read.invoke > unended[key]:
+                del unended[key]  # reads that end later set no closer limit
+
+
+def _wrong_end(lease: Lease) -> Anomaly | None:
+    """Return the first answer that the lease was gone which fits neither before nor after its life.
+
+    Such an answer is placed after the end if possible. Otherwise it delays the beginning, and so the end.
+    """
+    ttl, begun_by = lease.grant.value, lease.begun_by
+    last_alive = max(lease.alive, key=lambda operation: operation.invoke)
+    renewals = [operation for operation in lease.alive if operation.f == "renew"]
+    since = max([lease.grant, *renewals], key=lambda operation: operation.invoke)
+    revokes = [call for call in lease.calls if call.f == "revoke"]
+    for gone in sorted(lease.gone, key=end_of):
+        latest = max(last_alive.invoke, since.invoke)
+        revoked = any(
+            revoke.invoke < end_of(gone) and (revoke.status == "info" or end_of(revoke) > latest)
+            for revoke in revokes
+        )
+        if latest < end_of(gone) and (revoked or _age(since, gone) >= CERTAIN_SHARE_OF_TTL * ttl):
+            return None
+        if gone.invoke > begun_by:
+            return (
+                _came_back(lease, gone, last_alive) if latest > end_of(gone) else _early(lease, since, gone)
             )
-            name = "refused-renewal" if refused else "early-expiry"
-            return Anomaly(name, sentence, gone, [renewal, lease.shown(gone)], {"lease": lease.grant.key})
+        since = max(since, gone, key=lambda operation: operation.invoke)
     return None
 
 
-def _outlived(lease: Lease) -> Anomaly | None:
-    """Return a read that found the key after its lease was known to have ended."""
-    ends, read = [*lease.gone, *(each for each in lease.revokes if each.status == "ok")], lease.last_seen
-    if not ends or read is None or read.invoke < end_of(end := min(ends, key=end_of)):
-        return None
-    how = {"revoke": "had revoked its lease", "renew": "was told that its lease had expired"}
+def _early(lease: Lease, since: Operation, gone: Operation) -> Anomaly:
+    # A lost key is worse than a refused renewal, so a read that proves as much is named instead.
+    reads = (read for read in lease.gone if read.f == READ and read.invoke > end_of(gone))
+    read = min(reads, key=end_of, default=None)
+    unrevoked = not any(call.f == "revoke" for call in lease.calls)
+    if gone.f != READ and read and unrevoked and _age(since, read) < CERTAIN_SHARE_OF_TTL * lease.grant.value:
+        gone = read
+    refused = gone.f == "renew"
+    began = "which was acknowledged" if since in lease.alive else "before which it had not begun"
     sentence = (
-        f"{named(read)} found the key {show(lease.grant.key)} after {named(end)}"
-        f" {how.get(end.f, 'had found it gone')}"
+        f"the lease of {show(lease.grant.key)} lasts {lease.grant.value:g} s, but {named(gone)}"
+        f" {'was told that it had expired' if refused else 'found the key gone'} at most"
+        f" {_age(since, gone):.2f} s after {named(since)}, {began}"
     )
-    shown = [lease.shown(end), lease.shown(read)]
-    return Anomaly("surviving-key", sentence, read, shown, {"lease": lease.grant.key})
+    name = "refused-renewal" if refused else "early-expiry"
+    return Anomaly(name, sentence, gone, [lease.shown(since), lease.shown(gone)], {"lease": lease.grant.key})
+
+
+def _came_back(lease: Lease, gone: Operation, alive: Operation) -> Anomaly:
+    how = {"revoke": "had revoked its lease", "renew": "was told that its lease had expired"}
+    name, did = ("surviving-key", "found the key") if alive.f == READ else ("revived-lease", "renewed")
+    sentence = (
+        f"{named(alive)} {did} {show(lease.grant.key)} after {named(gone)}"
+        f" {how.get(gone.f, 'had found it gone')}"
+    )
+    return Anomaly(name, sentence, alive, [lease.shown(gone), lease.shown(alive)], {"lease": lease.grant.key})
 
 
 def _coverage(leases: Sequence[Lease]) -> tuple[str, str]:
     """Return the summary of a history without anomalies, and why it may prove nothing."""
-    unended = [each.grant.key for each in leases if not any(gone.f != "renew" for gone in each.gone)]
-    expired = sum(not each.revokes for each in leases)
-    kept = sum(
-        _seconds(each.grant.end_time, each.last_seen.time) > each.grant.value
-        for each in leases
-        if each.last_seen is not None and len(each.renewals) > 1
-    )
+    unended = [lease.grant.key for lease in leases if not _was_seen_to_end(lease)]
+    expired = sum(all(call.f != "revoke" for call in lease.calls) for lease in leases)
+    kept = sum(map(_was_kept, leases))
     if unended:
         return (
             "",
@@ -188,7 +231,21 @@ def _coverage(leases: Sequence[Lease]) -> tuple[str, str]:
     return summary, ""
 
 
-def _seconds(start: int | None, end: int | None) -> float:
-    assert start is not None
-    assert end is not None
-    return (end - start) / SECOND
+def _was_seen_to_end(lease: Lease) -> bool:
+    begun_by = lease.begun_by
+    return any(gone.f == READ and gone.invoke > begun_by for gone in lease.gone)
+
+
+def _was_kept(lease: Lease) -> bool:
+    """Return whether a lease was renewed, and its key read more than a `ttl` after it had begun."""
+    first = min(lease.alive, key=end_of)
+    reads = (read for read in lease.alive if read.f == READ)
+    is_renewed = any(operation.f == "renew" for operation in lease.alive)
+    return is_renewed and any(-_age(read, first) > lease.grant.value for read in reads)
+
+
+def _age(sent: Operation, answered: Operation) -> float:
+    """Return the seconds from the invocation of one operation to the completion of another."""
+    assert sent.time is not None
+    assert answered.end_time is not None
+    return (answered.end_time - sent.time) / SECOND

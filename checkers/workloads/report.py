@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..values import listed, show
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from splitbrain.histories.history import Operation
 
@@ -27,6 +28,8 @@ class Subject(NamedTuple):
     has_faults: bool
     """Whether the history records any injected fault."""
     budget: Budget
+    versions: Mapping[int, Sequence[float | None]] = MappingProxyType({})
+    """`History.versions`: here the offsets that the sends of a timed-out operation had been given."""
 
 
 class Anomaly(NamedTuple):

@@ -57,9 +57,20 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
     elif _is_never_changed(history, (valid.certificate or {}).get("initial", model.initial)):
         untested = "No write is known to have taken effect"
     else:
-        return valid, [never] if never else []
+        return valid, [*filter(None, [never, _reads_of_the_past(history) if model.name == "etcd" else ""])]
     reason = f"{untested}, so the history proves nothing, although it shows no violation. {never}".rstrip()
     return replace(valid, valid="unknown", reason=reason, certificate=None), []
+
+
+def _reads_of_the_past(history: History) -> str:
+    """Return a remark on the reads of an older revision, which the model of etcd can't compare."""
+    count = 0
+    for operation in (operation for operation in history if operation.status == "ok"):
+        asked, now = operation.value, (operation.result or {}).get("revision")
+        actions = [*asked.get("success", ()), *asked.get("failure", ()), {operation.f: asked}]
+        count += any(action.get("range", {}).get("revision", 0) not in (0, now) for action in actions)
+    reads = "1 read" if count == 1 else f"{count:,} reads"
+    return f"What {reads} found at an older revision was not checked." if count else ""
 
 
 def _is_jepsens_counter(history: History, model: Model) -> bool:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.linearizability.check import undecided
+from splitbrain.checkers.models.guess import poor_fit
 from splitbrain.checkers.models.workloads import WorkloadModel
 from splitbrain.histories.errors import MemoryLimitError
 
@@ -124,6 +125,12 @@ def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
     """Decide one case, try the other interpretations of its file, and append any remarks."""
     history, model, options = case.history, case.model, case.options
     result, said = decide(case), list[str]()
+    is_guessed = (
+        options.model is None and options.own_model is None and not (history.tested and history.tested.model)
+    )
+    if result.valid is False and is_guessed and not of_run and (misfit := poor_fit(history, model)):
+        reason = f"{misfit} To insist on it, use --model {model.name}. Otherwise name another, or your own."
+        result = replace(result, valid="unknown", reason=reason, violations=(), certificate=None)
     if result.valid is False and not of_run:
         from .interpretations.second_look import look_again  # noqa: PLC0415  only for invalid histories
 

@@ -6,11 +6,11 @@ grows with each operation on a key.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from ..generators import PENDING, Answer, Context, Generator, Invocation
+from ..generators import PENDING, Answer, Completion, Context, Event, Generator, Invocation
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -21,7 +21,8 @@ class Grouped(Generator):
     """An endless stream of the operations that `make` returns, each in one of `groups` groups.
 
     `make(random, number)` returns (f, value), where `number` counts the operations. A generation of groups
-    lasts for `lifetime` operations per group.
+    lasts for `lifetime` operations per group, or until `timeouts` per group have timed out: each of those
+    may double the work of the check.
     """
 
     make: Callable[[Random, int], tuple[str, Any]]
@@ -29,14 +30,31 @@ class Grouped(Generator):
     lifetime: int
     seed: int
     number: int = 0
+    timeouts: int | None = None
+    skipped: int = 0
+    """By how many operations the generations were shortened."""
+    timed_out: tuple[int, int] = (0, 0)
+    """A generation, and the timeouts during it."""
+
+    @property
+    def generation(self) -> int:
+        return (self.number + self.skipped) // (self.groups * self.lifetime)
+
+    def update(self, context: Context, event: Event) -> Generator:
+        del context
+        if self.timeouts is None or not isinstance(event, Completion) or event.type != "info":
+            return self
+        count = 1 + (self.timed_out[1] if self.timed_out[0] == self.generation else 0)
+        if count < self.timeouts * self.groups:
+            return replace(self, timed_out=(self.generation, count))
+        return replace(self, skipped=(self.generation + 1) * self.groups * self.lifetime - self.number)
 
     def op(self, context: Context) -> Answer:
         if not context.free:
             return PENDING, self
         random = Random(f"{self.seed}/{self.number}")
-        generation = self.number // (self.groups * self.lifetime)
-        key = f"g{generation * self.groups + random.randrange(self.groups)}"
+        key = f"g{self.generation * self.groups + random.randrange(self.groups)}"
         f, value = self.make(random, self.number)
-        following = Grouped(self.make, self.groups, self.lifetime, self.seed, self.number + 1)
+        following = replace(self, number=self.number + 1)
         process = context.processes[context.free_thread()]
         return Invocation(f, key, value, process, context.time), following

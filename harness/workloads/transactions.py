@@ -13,6 +13,9 @@ if TYPE_CHECKING:
 
     from ..generators import Generator
 
+TIMEOUTS_PER_BANK = 20
+"""About twelve of these are transfers, whose subsets the check has to tell apart."""
+
 
 class Bank(Workload):
     """Money moves between the accounts of a group, and clients also read all balances."""
@@ -35,7 +38,8 @@ class Bank(Workload):
             # No two transfers move the same amount, so a balance shows which ones it includes.
             return "transfer", {"from": source, "to": target, "amount": 1 + number}
 
-        return Grouped(operation, options["groups"], options["lifetime"], random.getrandbits(64))
+        seed = random.getrandbits(64)
+        return Grouped(operation, options["groups"], options["lifetime"], seed, timeouts=TIMEOUTS_PER_BANK)
 
 
 class ListAppends(Workload):

@@ -31,7 +31,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..builder import show
 from ..errors import HistoryError, TornHistoryError
-from .edn_values import MalformedError, UnendedError, atom, mapping, tagged, unordered
+from .edn_values import MalformedError, MapKeys, UnendedError, atom, mapping, tagged, unordered
 from .json_lines import MAX_ENTRY_DEPTH
 from .source import CHUNK_BYTES, Entry, Source
 
@@ -112,7 +112,8 @@ class _Parser:
     `finished`.
     """
 
-    def __init__(self, *, of_entries: bool) -> None:
+    def __init__(self, *, of_entries: bool, keys: MapKeys | None = None) -> None:
+        self._keys = keys or MapKeys()
         self._of_entries = of_entries
         self.line = 1
         self.finished: list[tuple[int, Any]] = []
@@ -206,12 +207,19 @@ class _Parser:
         self._items, self._pending = items, pending
         if opening == "{":
             try:
-                value = mapping(value)
+                value = mapping(value, self._keys if self._is_in_value() else MapKeys())
             except MalformedError as error:
                 self._postpone(error)
         elif opening == "#{":
             value = unordered(value)
         self._add(value)
+
+    def _is_in_value(self) -> bool:
+        """Return whether the form that just ended may be part of a value, and not of an error or the like."""
+        if not self._of_entries or not self._stack:
+            return True
+        fields = self._items if len(self._stack) == 1 else self._stack[1].items
+        return fields[-1:] != ["error"] and "nemesis" not in fields
 
     def _add(self, value: Any) -> None:
         """Apply the pending tags and discards to a complete form, and add it to its parent."""
@@ -287,9 +295,9 @@ def read_edn(source: Source) -> Iterator[Entry]:
         )
 
 
-def parse_forms(text: str) -> list[Any]:
+def parse_forms(text: str, keys: MapKeys | None = None) -> list[Any]:
     """Return all forms of a short text. Raises `ValueError` with the reason if it is not EDN."""
-    parser = _Parser(of_entries=False)
+    parser = _Parser(of_entries=False, keys=keys)
     try:
         parser.consume(["[", *tokenise(text), "]"])
     except MalformedError as error:

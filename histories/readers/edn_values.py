@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import re
-from collections import Counter
 from decimal import Decimal
 from typing import Any
 
@@ -25,6 +24,9 @@ WHOLE_STRING = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"', re.DOTALL)
 HEXADECIMAL = re.compile(r"[+-]?0[xX][0-9a-fA-F]{1,1000}N?")
 NOT_UTF8 = re.compile("[\udc80-\udcff]")
 """The surrogates that replace undecodable bytes."""
+LIKE_JSON = re.compile(r"[-0-9\[{]|(?:true|false|null)$")
+"""Strings that a key of another type may be spelled like."""
+_FIELDS = frozenset({"process", "type", "f", "value", "time", "index", "error", "key"})
 SYMBOLIC = frozenset({"##Inf", "##-Inf", "##NaN"})
 TUPLES = frozenset({"#jepsen.independent.Tuple", "#jepsen.independent/tuple", "#jepsen.independent/Tuple"})
 
@@ -135,17 +137,37 @@ def unordered(items: list[Any]) -> list[Any]:
     return sorted(items, key=_text)
 
 
-def mapping(items: list[Any]) -> dict[str, Any]:
+class MapKeys:
+    """Names the keys of a file's maps, which JSON needs as strings.
+
+    The key 1 is called "1", as in JSON files. If the file has the key "1" as well, whichever comes later is
+    marked with its type, so that {1 2} and {"1" 2} stay two values.
+    """
+
+    def __init__(self) -> None:
+        self._is_string: dict[str, bool] = {}
+
+    def name(self, key: Any) -> str:
+        is_string = type(key) is str
+        text = key if is_string else _text(key)
+        if (is_string and not LIKE_JSON.match(text)) or self._is_string.setdefault(
+            text, is_string
+        ) is is_string:
+            return text
+        return _text(key) if is_string else f"{text} (not a string)"
+
+
+def mapping(items: list[Any], keys: MapKeys) -> dict[str, Any]:
     """Build a dict with string keys from alternating keys and values."""
     if len(items) % 2:
         raise MalformedError("a map has a key without a value")
-    keys, values = items[::2], items[1::2]
-    found = {key if type(key) is str else _text(key): value for key, value in zip(keys, values, strict=True)}
-    if len(found) < len(keys):  # as in {1 :a, "1" :b}: then the one that is text keeps its quotes
-        counts = Counter(key if type(key) is str else _text(key) for key in keys)
-        names = (key if type(key) is str and counts[key] == 1 else _text(key) for key in keys)
-        found = dict(zip(names, values, strict=True))
-    if len(found) < len(keys):
+    names = items[::2]
+    if not _FIELDS.issuperset(name if type(name) is str else "" for name in names):
+        for key in (key for key in names if type(key) is not str):
+            keys.name(key)  # within one map, it is the string that is marked
+        names = list(map(keys.name, names))
+    found = dict(zip(names, items[1::2], strict=True))
+    if len(found) < len(names):
         raise MalformedError("a map has duplicate keys")
     return found
 

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..errors import HistoryError, TornHistoryError
 from .edn import parse_forms
+from .edn_values import MapKeys
 from .json_lines import Batch
 
 if TYPE_CHECKING:
@@ -35,12 +36,12 @@ MAX_CACHED_TEXTS, MAX_CACHED_TEXT_CHARS = 1024, 80
 
 def read_jepsen_log(source: Source) -> Iterator[Batch]:
     """Yield the operations of a Jepsen log; its other lines become a remark in `source.notes`."""
-    skipped = 0
+    skipped, keys = 0, MapKeys()
     for block in source.blocks():
         batch = Batch(block.first, [])
         for number, line in enumerate(block.lines, block.first):
             try:
-                fields = parse_line(line)
+                fields = parse_line(line, keys)
             except ValueError as error:
                 yield batch  # an earlier line may be wrong in another way
                 kind = TornHistoryError if block.torn else HistoryError
@@ -62,7 +63,7 @@ def read_jepsen_log(source: Source) -> Iterator[Batch]:
         source.notes.append(f"{skipped} lines of the log were skipped because they are not operations")
 
 
-def parse_line(line: bytes) -> dict[str, Any] | None:
+def parse_line(line: bytes, keys: MapKeys | None = None) -> dict[str, Any] | None:
     """Return the operation that a line holds, None if it holds none; raises `ValueError` with the reason."""
     try:
         text = line.decode().rstrip()
@@ -74,8 +75,8 @@ def parse_line(line: bytes) -> dict[str, Any] | None:
     process, kind, rest = match.groups("")
     if process == ":nemesis":
         return {"process": "nemesis", **_fields(kind, rest, operation=False)}
-    told = _remembered(kind, rest) if len(rest) <= MAX_CACHED_TEXT_CHARS else None
-    fields = {"process": int(process), **(told or _fields(kind, rest, operation=True))}
+    told = _remembered(kind, rest) if len(rest) <= MAX_CACHED_TEXT_CHARS and "{" not in rest else None
+    fields = {"process": int(process), **(told or _fields(kind, rest, operation=True, keys=keys))}
     if type(fields.get("value")) is list:
         fields["value"] = fields["value"][:]
     return fields
@@ -90,18 +91,18 @@ def _remembered(kind: str, rest: str) -> dict[str, Any] | None:
     return None if any(isinstance(each, list | dict) for each in parts) else fields
 
 
-def _fields(kind: str, rest: str, *, operation: bool) -> dict[str, Any]:
+def _fields(kind: str, rest: str, *, operation: bool, keys: MapKeys | None = None) -> dict[str, Any]:
     function = FUNCTION.match(rest)
     if function is None:
         raise ValueError(f"found {rest[:40]!r} after :{kind}, expected a function such as :read")
-    told = _value_and_error(kind, function["rest"] or "", operation=operation)
+    told = _value_and_error(kind, function["rest"] or "", keys, operation=operation)
     return {"type": kind, "f": function["f"], **told}
 
 
-def _value_and_error(kind: str, text: str, *, operation: bool) -> dict[str, Any]:
+def _value_and_error(kind: str, text: str, keys: MapKeys | None, *, operation: bool) -> dict[str, Any]:
     """Parse the value and error after the function. Nemesis lines may contain arbitrary text."""
     try:
-        forms = parse_forms(text)
+        forms = parse_forms(text, keys)
     except ValueError as error:
         if not operation:
             return {"value": text}

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from array import array
 
     from ..columns import Text
+    from .edn_values import MapKeys
     from .source import Source
     from .texts import Texts
 
@@ -105,6 +106,7 @@ class _Scanner:
         self._others: list[Any] = []
         self._layouts, self._recent = no_layouts(), zeros(_RECENT)
         self._draft = Draft()
+        self._map_keys: MapKeys | None = None
         self._described = Shapes(filled(0, 0), filled(0, 0), filled(0, 0))
         self._operations = {name: filled(0, 0) for name in (*_OF_DRAFT, "key", "value", "result")}
         self._count = 0
@@ -161,8 +163,10 @@ class _Scanner:
             except HistoryError as error:
                 raise _GiveUp from error
         from .edn import parse_forms  # noqa: PLC0415 - its patterns take milliseconds to compile
+        from .edn_values import MapKeys  # noqa: PLC0415 - as above
 
-        match parse_forms(text.decode()):
+        self._map_keys = self._map_keys or MapKeys()
+        match parse_forms(text.decode(), self._map_keys):
             case [dict() as entry]:
                 return entry
         raise _GiveUp

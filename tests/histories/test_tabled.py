@@ -33,7 +33,7 @@ def test_a_changed_list_forgets_its_table(change):
     values, plain = Tabled.of(["a", "b"], array("q", [1, 1, 0])), ["b", "b", "a"]
     assert getattr(values, change)(*CHANGES[change]) == getattr(plain, change)(*CHANGES[change])
     assert values == plain
-    assert not isinstance(values, Tabled)
+    assert values.table is None
 
 
 def test_copies_have_the_same_values():

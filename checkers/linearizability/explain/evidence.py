@@ -7,8 +7,10 @@ small history doesn't pay for the import.
 from __future__ import annotations
 
 import json
+from bisect import bisect_left
 from typing import TYPE_CHECKING, Any
 
+from ...isolation.levels import REGISTERS
 from ...values import show
 from ..calls import FOREVER
 from .data_type import data_type_of
@@ -22,6 +24,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import History
 
     from ...models import Model
+    from ..calls import Calls, Kinds
     from ..outcome import Cut
     from .forced_order import Edge
     from .witness import Witness
@@ -31,6 +34,9 @@ _UNEXPLAINED_FIRST = frozenset({"never-written", "read-from-the-future"})
 """Rules whose first call is the one that no order explains. Data types add more."""
 MAX_SHOWN_CALLS = 60
 """A witness of more calls than this is explained by its cut; the calls around it are listed."""
+MAX_CONCURRENT_WRITES, MAX_SCANNED_CALLS = 3, 2_000
+"""How many overlapping writes are added to a witness, and how far back they are looked for."""
+_CITED = ("process", "f", "value", "result", "status", "invoke", "complete", "applied")
 STATES_SHOWN = 20
 """The maximum number of states listed at a cut."""
 ORDER_SHOWN = 200
@@ -44,7 +50,7 @@ class Evidence:
         self._data_type = data_type_of(model)
         self._shown = _shown(witness)
         self._explanation = Explanation(history, witness, self._shown, self._data_type, key_named=key_named)
-        self._witness = witness
+        self._history, self._witness = history, witness
         self._calls = witness.calls
         self._kinds = self._explanation.kinds
         self._operations = self._explanation.operations
@@ -68,7 +74,8 @@ class Evidence:
         `start` is the position of the operation whose outcome is the initial state of the witness, if the
         past was cut off. `circle` holds the edges of a cycle, if there is one. `elements` are the elements of
         a set that the witness is restricted to: a read's result then shows only these, and `found` is its
-        full size.
+        full size. An operation with the status "crashed" did complete, with the result `returned`, but the
+        proof doesn't rely on that.
         """
         order = self._explanation.order
         start, stuck = self._explanation.start, self._stuck()
@@ -88,6 +95,35 @@ class Evidence:
         if self._witness.furthest is not None:
             evidence["furthest"] = self._cut(self._witness.furthest)
         return evidence
+
+    def nearby_writes(self, calls: Calls, kinds: Kinds) -> list[dict[str, Any]]:
+        """Return the writes that a reader will ask about and the proof doesn't need, from the whole key.
+
+        These are the last write that completed before the unexplained call, and those that overlap it.
+        """
+        stuck = self._stuck()
+        if stuck is None or self._data_type.model.name not in REGISTERS:
+            return []
+        began, ended = self._calls.invokes[stuck], self._calls.returns[stuck]
+        last = bisect_left(calls.invokes, min(ended, calls.invokes[-1] + 1))
+        recent = range(last - 1, max(-1, last - MAX_SCANNED_CALLS), -1)
+        writes = [call for call in recent if not kinds.observer[calls.kinds[call]]]
+        earlier = [call for call in writes if calls.returns[call] < began]
+        # A write that timed out long ago overlaps everything after it, so the latest come first.
+        says = dict.fromkeys(
+            [call for call in writes if calls.returns[call] > began][:MAX_CONCURRENT_WRITES], "concurrent"
+        )
+        says |= {max(earlier, key=calls.returns.__getitem__): "the latest write"} if earlier else {}
+        shown = {self._calls.invokes[number] for number in self._shown}
+        found = {
+            call: self._history[calls.indices[call]]
+            for call in sorted(says)
+            if calls.invokes[call] not in shown
+        }
+        return [
+            {name: getattr(write, name) for name in _CITED} | {"position": write.invoke, "says": says[call]}
+            for call, write in found.items()
+        ]
 
     def _stuck(self) -> int | None:
         """Return the call that no order explains, where one can be named."""
@@ -116,6 +152,7 @@ class Evidence:
             "value": operation.value,
             "result": None if crashed else result,
             "status": "crashed" if crashed else "ok" if observed_fail else operation.status,
+            **({"returned": result} if crashed else {}),
             "invoke": operation.invoke,
             "complete": operation.complete,
             "applied": operation.applied and not observed_fail,

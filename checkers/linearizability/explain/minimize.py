@@ -30,6 +30,7 @@ result is a *draft*: a witness without a refutation. Only the last draft is deci
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING, Any
 
 from ...budget import Budget
@@ -52,7 +53,9 @@ if TYPE_CHECKING:
 MAX_VISITED_CALLS = 400_000
 """The number of calls that a reduction may visit, summed over its trials."""
 MAX_VISITED_CALLS_AFTER_TIMEOUT = 10_000
-"""The same limit once the time has run out: a fraction of a second."""
+"""The same limit once the time has run out."""
+GRACE_SECONDS = 0.3
+"""Processor time for a witness after the time has run out. Calls alone are no bound: a step may be slow."""
 SMALL_WITNESS_MAX_CALLS = 6
 """A witness of at most this many calls gets no window: it is clearer with the writers included."""
 WINDOW_SEARCH_MIN_CALLS = 200
@@ -62,6 +65,11 @@ FINALISTS = 3
 STEPS_PER_CONFIGURATION = 8
 """This many steps of the compiled search count as one configuration."""
 _DRAFT = Refutation("", ())
+
+
+def with_grace(budget: Budget) -> Budget:
+    """Return the budget, or a short new one if it is spent."""
+    return Budget(GRACE_SECONDS, clock=time.process_time) if budget.ended else budget
 
 
 class Reduction:
@@ -133,10 +141,14 @@ class Reduction:
 
     def _hurry_if_late(self) -> None:
         """If the budget is spent, replace it with a small fixed amount of work."""
-        if self._budget.ended:
-            self._work = min(self._work, MAX_VISITED_CALLS_AFTER_TIMEOUT)
-            self._most = MAX_VISITED_CALLS_AFTER_TIMEOUT
-            self._budget = Budget()
+        if not self._budget.ended:
+            return
+        if self._most == MAX_VISITED_CALLS_AFTER_TIMEOUT:  # the grace is spent too
+            self._work = 0
+            return
+        self._work = min(self._work, MAX_VISITED_CALLS_AFTER_TIMEOUT)
+        self._most = MAX_VISITED_CALLS_AFTER_TIMEOUT
+        self._budget = with_grace(self._budget)
 
     def _smallest(self, refutation: Refutation, algorithm: str) -> Witness:
         best = self.data_type.witness(self, refutation, algorithm)

@@ -50,6 +50,15 @@ class Witness(NamedTuple):
     keys: Sequence[Any] | None = None
     elements: Sequence[Any] | None = None
 
+    def problem(self, initial: Any) -> tuple[Calls, Kinds, Any]:
+        """Return the members as a key of their own: its calls, its kinds and its initial state.
+
+        `initial` is that of the whole key.
+        """
+        count, is_whole = len(self.members), self.window.start is None and self.elements is None
+        calls = Calls(self.calls.key, *(column[:count] for column in self.calls[1:]))
+        return calls, self.kinds, initial if is_whole else self.kinds.values[self.kinds.initial]
+
 
 class _Twice(Sequence[Call]):
     """The calls of `with_crashed`, built on demand because one key needs few of them."""

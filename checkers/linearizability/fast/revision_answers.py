@@ -89,6 +89,9 @@ class Answers:
         self._deletable = {asked["key"] for asked in deletes}
         """Keys that loose calls may delete one by one."""
         self._deletes_ranges = any("range_end" in asked for asked in deletes)
+        asked_for = (action.asked for call in loose for action in _actions(described[call]))
+        self._has_leases = any("lease" in asked for asked in asked_for)
+        """Observations leave out the lease, so then they never tell the whole cell."""
         revisions = {call: revision for revision, call in record.takers.items()}
         for call, each in enumerate(watch.over(described, "collecting the observations of each key")):
             for key, value in written(each):
@@ -122,7 +125,8 @@ class Answers:
             self._is_there(_comparisons(each)[0]["key"], revision)
         for f, asked, answer in _actions(each):
             if f == "range":
-                if "kvs" in answer and not asked.get("revision"):
+                # A read that is pinned to the revision of its own answer sees the present like any other.
+                if "kvs" in answer and asked.get("revision", 0) in (0, revision):
                     self._look(asked, answer, revision, whole=taken is None and not asked.get("limit"))
             elif taken is not None and f == "put":
                 self._puts.setdefault(asked["key"], []).append(taken)
@@ -260,14 +264,14 @@ class Answers:
         """Return whether the observable store at a revision is the same in every order."""
         place = bisect_right(self._gaps, revision)
         since = self._gaps[place - 1] if place else 0
-        return all(self._knows(key, since, revision) for key in self.keys)
+        return not self._has_leases and all(self._knows(key, since, revision) for key in self.keys)
 
     def _knows(self, key: str, since: int, revision: int) -> bool:
         """Like `is_known`, for one key: it was seen after the last gap, or is later seen unchanged."""
         some = self._observations.get(key, ())
         place = bisect_left(some, since, key=lambda observation: observation.at)
         for observation in some[place:]:
-            full = observation.version is not None and (
+            full = None not in (observation.version, observation.value) and (
                 observation.created is not None or not self._names_creations
             )
             if observation.at <= revision and (full or not observation.modified):
@@ -298,7 +302,7 @@ def _actions(each: Call) -> Iterator[_Action]:
     if each.f != "txn":
         yield _Action(each.f, each.value, reported)
         return
-    succeeded = reported.get("succeeded")
+    succeeded = reported.get("succeeded") if _comparisons(each) else True
     answers = iter(reported.get("responses") or ())
     for name, unless in (("success", False), ("failure", True)):
         for part in each.value.get(name, ()) if succeeded is not unless else ():

@@ -87,7 +87,7 @@ class _Timeline:
             if revision is None and (not each.known or (returns[call] > last_invocation and not each.result)):
                 self.loose.append(call)
                 continue
-            if revision is None or takes is None:
+            if revision is None or takes is None or _hides_branch(each):
                 return Undecided(f"the answer to a {each.f} lacks its revision or what it changed")
             self.last = max(self.last, revision)
             if not takes:
@@ -269,7 +269,7 @@ class _Search:
         put = tuple((key, answers.is_reported(key, value) and freeze(value)) for key, value in written(each))
         if each.f == "txn":
             return put, freeze(each.value.get("compare")), freeze(_without_values(each.value))
-        return put or freeze(each.value)
+        return (put, each.value.get("lease", 0)) if put else freeze(each.value)
 
     def _visible(self) -> Hashable:
         """Return the still observable state of the keys that loose calls may have changed."""
@@ -326,6 +326,11 @@ class _Search:
         begun = bisect_left(invokes, returns[stuck])
         running = [call for call in range(begun) if returns[stuck] <= returns[call] != FOREVER]
         return Refutation("revision-answer", range(begun), Cut(stuck, tuple(self._states), tuple(running)))
+
+
+def _hides_branch(call: Call) -> bool:
+    """Return whether the answer to a transaction leaves open whether its comparisons held."""
+    return bool(call.value.get("compare")) and call.result.get("succeeded") is None
 
 
 def _without_values(asked: Mapping[str, Any]) -> Any:

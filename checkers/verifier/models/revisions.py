@@ -4,9 +4,9 @@
     serve R      the response matches all recorded           the changes are made, and if there are any
                  fields of R's response                      the revision is one greater
 
-The register holds the revision and a value, creation, last modification and version for each key. Every
-request is a transaction: comparisons, and the actions on success and on failure. `left` is the request and
-`found` the response: its revision, whether the comparisons held, and what each action found. None means
+The register holds the revision and a value, creation, last modification, version and lease for each key.
+Every request is a transaction: comparisons, and the actions on success and on failure. `left` is the request
+and `found` the response: its revision, whether the comparisons held, and what each action found. None means
 not recorded.
 """
 
@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 
     from .steps import Request
 
-Cells = dict[str, tuple[Any, int, int, int]]
-FIELDS = ("value", "create_revision", "mod_revision", "version")
-ACTIONS = ("put", "delete", "range")
+Cells = dict[str, tuple[Any, int, int, int, int]]
+FIELDS = ("value", "create_revision", "mod_revision", "version", "lease")
+ACTIONS = ("put", "delete", "range", "revoke")
 
 
 class _Asked(NamedTuple):
@@ -47,7 +47,7 @@ def _translate(request: Request) -> tuple[Transition, ...]:
         raise no_such(request, "etcd")
     try:
         asked = _asked(request)
-        reported = _response(request) if request.known and request.result is not None else None
+        reported = _response(request) if request.known else None
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         raise malformed(request, "must be an etcd request with its response") from error
     if request.known and not request.applied:
@@ -71,7 +71,9 @@ def _asked(request: Request) -> _Asked:
 
 def _action(name: str, asked: Mapping[str, Any]) -> tuple[Any, ...]:
     if name == "put":
-        return name, _text(asked["key"]), identity(asked["value"])
+        return name, _text(asked["key"]), identity(asked["value"]), int(asked.get("lease", 0))
+    if name == "revoke":
+        return name, int(asked["lease"])
     if name not in ACTIONS:
         raise ValueError(name)
     end = asked.get("range_end")
@@ -95,7 +97,7 @@ def _text(value: Any) -> str:
 
 
 def _response(request: Request) -> _Response:
-    result = request.result
+    result = request.result or {}
     answers = result.get("responses") if request.f == "txn" else [result]
     actions = None if answers is None else tuple(None if each is None else _answer(each) for each in answers)
     return _Response(result.get("revision"), result.get("succeeded") if request.f == "txn" else None, actions)
@@ -123,17 +125,14 @@ def _serve(step: Transition, held: Any) -> Hashable:
     asked: Any = step.left
     reported: Any = step.found
     revision, cells = held[0], {key: tuple(rest) for key, *rest in held[1]}
-    if (
-        any(action[0] == "range" and action[4] > revision for action in asked.success)
-        and not asked.comparisons
-    ):
-        return held if reported is None else ILLEGAL
     succeeded = all(_holds(cells, *each) for each in asked.comparisons)
     actions = asked.success if succeeded else asked.failure
+    if any(action[0] == "range" and action[4] > revision for action in actions):
+        return held if reported is None else ILLEGAL  # etcd refuses the whole request
     answers, changed = [], False
     for action in actions:
-        changed |= action[0] == "put" or (action[0] == "delete" and bool(_within(cells, action)))
-        answers.append(_act(cells, action, revision))
+        changed |= action[0] == "put" or (action[0] != "range" and bool(_within(cells, action)))
+        answers.append(_act(cells, action, revision, changed=changed))
     after = revision + changed
     if reported is not None and not _fits(reported, after, succeeded, answers):
         return ILLEGAL
@@ -143,32 +142,34 @@ def _serve(step: Transition, held: Any) -> Hashable:
 def _holds(cells: Cells, key: str, target: str, relation: str, against: Any) -> bool:
     if target == "value" and key not in cells:
         return False
-    has: Any = cells.get(key, (None, 0, 0, 0))[FIELDS.index(target)]
+    has: Any = cells.get(key, (None, 0, 0, 0, 0))[FIELDS.index(target)]
     if relation in ("=", "!="):
         return bool((has == against) == (relation == "="))
     return bool(has < against if relation == "<" else has > against)
 
 
 def _within(cells: Cells, action: tuple[Any, ...]) -> list[str]:
+    if action[0] == "revoke":
+        return [key for key, cell in cells.items() if cell[-1] == action[1]]
     _, key, end, *_ = action
     if end is None:
         return [key] if key in cells else []
     return sorted(name for name in cells if key <= name and (end == "\0" or name < end))
 
 
-def _act(cells: Cells, action: tuple[Any, ...], revision: int) -> tuple[Any, ...]:
+def _act(cells: Cells, action: tuple[Any, ...], revision: int, *, changed: bool) -> tuple[Any, ...]:
     """Change the cells and return what was found, in the form of `_answer`."""
     if action[0] == "put":
-        _, key, value = action
-        _, created, _, version = cells.get(key, (None, revision + 1, 0, 0))
-        cells[key] = (value, created, revision + 1, version + 1)
+        _, key, value, lease = action
+        _, created, _, version, _ = cells.get(key, (None, revision + 1, 0, 0, 0))
+        cells[key] = (value, created, revision + 1, version + 1, lease)
         return (None, None, None)
     found = _within(cells, action)
-    if action[0] == "delete":
+    if action[0] != "range":
         for key in found:
             del cells[key]
-        return (len(found), None, None)
-    if 0 < action[4] < revision:
+        return (len(found) if action[0] == "delete" else None, None, None)
+    if 0 < action[4] < revision + changed:
         return (None, None, None)
     return (None, len(found), tuple((key, *cells[key]) for key in found[: action[3] or None]))
 
@@ -210,7 +211,9 @@ def _observes(step: Transition) -> bool:
 def _finds_nothing(actions: Iterable[tuple[Any, ...]], answers: tuple[Any, ...] | None) -> bool:
     for number, action in enumerate(actions):
         reported = answers[number] if answers is not None and number < len(answers) else None
-        if action[0] == "put" or (action[0] == "delete" and (reported is None or reported[0] != 0)):
+        if action[0] in ("put", "revoke") or (
+            action[0] == "delete" and (reported is None or reported[0] != 0)
+        ):
             return False
     return True
 
@@ -220,7 +223,9 @@ def _start(initial: Any) -> Callable[[Hashable], Hashable]:
         revision, cells = (1, []) if initial is None else _beginning(initial)
         held = (
             int(revision),
-            frozenset((_text(key), identity(value), *map(int, rest)) for key, value, *rest in cells),
+            frozenset(
+                (_text(key), identity(value), *map(int, (*rest, 0)[:4])) for key, value, *rest in cells
+            ),
         )
     except (KeyError, TypeError, ValueError) as error:
         raise cannot_begin("etcd", initial) from error
@@ -241,6 +246,7 @@ def _beginning(initial: Any) -> tuple[int, list[Any]]:
                 each.get("create_revision", modified),
                 modified,
                 each.get("version", 1),
+                each.get("lease", 0),
             ]
         )
     return revision, cells

@@ -9,7 +9,8 @@ from ..answer import RejectedError, Verification, plural
 from ..models.steps import identity, show
 from . import rules
 from .kafka import kafka
-from .watches_and_leases import leases, watches
+from .leases import leases
+from .watches import watches
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -92,4 +93,4 @@ def _found(certificate: Mapping[str, Any], history: History, budget: Budget) -> 
             final.add(operation.index)
     marked = frozenset(final)
     for operations in keys.values() or [[]]:
-        yield from rule(rules.Facts(operations, marked, bool(history.nemesis), budget))
+        yield from rule(rules.Facts(operations, marked, bool(history.nemesis), budget, history.versions))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_right
 from collections import defaultdict
 from itertools import pairwise
@@ -42,6 +43,21 @@ def kafka(facts: Facts) -> Iterator[Found]:
         if operation.status == "ok":
             _add_records(operation, sent, polled)
     facts.budget.charge(len(sent) + len(polled))
+    only = {
+        name: left[0]
+        for name, own in writers.items()
+        if len(left := [one for one in own if one.status != "fail"]) == 1
+    }
+    committed = _committed_by(facts, polled, only)
+    for operation in facts.of("send", "poll", "txn"):
+        if operation.status == "info" and operation.index in committed:
+            offsets = dict(enumerate(facts.offsets.get(operation.index, ())))
+            sent += (
+                Record(str(action[1]), offsets.get(number), identity(action[2]), operation, number)
+                for number, action in enumerate(operation.value)
+                if action[0] == "send"
+            )
+    sent.sort(key=lambda send: send.by.invoke)
     placed = [each for each in (*sent, *polled) if each.offset is not None]
     yield from _conflicts(placed, writers)
     for each in polled:
@@ -50,11 +66,30 @@ def kafka(facts: Facts) -> Iterator[Found]:
         if next((writer for writer in own if writer.status != "fail"), None) is each.by:
             yield "precommitted-read", each.by
     yield from _steps(facts, polled, placed)
-    yield from _unpolled(facts, sent, polled)
-    yield from _send_order([each for each in sent if each.offset is not None])
-    yield from _cycles(facts, polled, writers)
+    found = {(entry.log, entry.value): entry.offset for entry in polled if (entry.log, entry.value) in only}
+    located = [
+        send._replace(offset=found.get((send.log, send.value))) if send.offset is None else send
+        for send in sent
+    ]
+    yield from _unpolled(facts, sent, polled, committed, found)
+    yield from _send_order([send for send in located if send.offset is not None], committed)
+    yield from _cycles(facts, polled, only)
     if not polled:
         yield UNTESTED
+
+
+def _committed_by(facts: Facts, polled: Sequence[Record], only: Mapping[Any, Operation]) -> dict[int, float]:
+    """Return a deadline for each operation that committed: its own end, or that of whoever depends on it."""
+    deadlines = {operation.index: end(operation) for operation in facts.ok("send", "poll", "txn")}
+    changed = True
+    while changed:
+        facts.budget.charge(len(polled))
+        changed = False
+        for entry in polled:
+            writer = only.get((entry.log, entry.value))
+            if writer is not None and deadlines[entry.by.index] < deadlines.get(writer.index, math.inf):
+                deadlines[writer.index], changed = deadlines[entry.by.index], True
+    return deadlines
 
 
 def _add_records(operation: Operation, sent: list[Record], polled: list[Record]) -> None:
@@ -142,22 +177,35 @@ def _reread(facts: Facts) -> dict[str, int]:
     return reread
 
 
-def _unpolled(facts: Facts, sent: Sequence[Record], polled: Sequence[Record]) -> Iterator[Found]:
-    """An acknowledged value is polled if polls got as far, or if its log was read again at the end."""
+def _unpolled(
+    facts: Facts,
+    sent: Sequence[Record],
+    polled: Sequence[Record],
+    committed: Mapping[int, float],
+    found: Mapping[Any, int],
+) -> Iterator[Found]:
+    """A committed value is polled if polls got as far, or if its log was read again at the end.
+
+    Without an offset, polls got as far if they `found` a send that certainly came later.
+    """
     seen = {(each.log, each.value) for each in polled}
     furthest: dict[str, int] = defaultdict(lambda: -1)
     for each in polled:
         furthest[each.log] = max(furthest[each.log], each.offset)
     reread = _reread(facts)
-    for each in sent:
-        if (each.log, each.value) not in seen:
-            if each.offset is not None and each.offset <= furthest[each.log]:
-                yield "lost-write", each.by
-            elif end(each.by) < reread[each.log]:
-                yield "unseen", each.by
+    last_invoked, last_action = defaultdict[str, int](int), defaultdict[Any, int](int)
+    for send in (send for send in sent if (send.log, send.value) in found):
+        last_invoked[send.log], last_action[send.log, send.by.index] = send.by.invoke, send.action
+    for send in (send for send in sent if (send.log, send.value) not in seen):
+        deadline = committed[send.by.index]
+        is_followed = last_action[send.log, send.by.index] > send.action or last_invoked[send.log] > deadline
+        if is_followed if send.offset is None else send.offset <= furthest[send.log]:
+            yield "lost-write", send.by
+        if deadline < reread[send.log]:
+            yield "unseen", send.by
 
 
-def _send_order(sent: Sequence[Record]) -> Iterator[Found]:
+def _send_order(sent: Sequence[Record], committed: Mapping[int, float]) -> Iterator[Found]:
     """No send with a higher offset is over before a send begins, or precedes it in one transaction."""
     logs = defaultdict(list)
     for each in sent:
@@ -171,21 +219,16 @@ def _send_order(sent: Sequence[Record]) -> Iterator[Found]:
         for each in sorted(own, key=lambda each: (each.offset, each.by.invoke), reverse=True):
             if first_end < each.by.invoke:
                 yield "nonmonotonic-send", each.by
-            first_end = min(first_end, end(each.by))
+            first_end = min(first_end, committed[each.by.index])
 
 
-def _cycles(
-    facts: Facts, polled: Sequence[Record], writers: Mapping[Hashable, list[Operation]]
-) -> Iterator[Found]:
+def _cycles(facts: Facts, polled: Sequence[Record], only: Mapping[Any, Operation]) -> Iterator[Found]:
     """Transactions can commit one by one, each before it ends and after all whose sends it polled."""
-    if not facts.of("txn"):
-        return
     sources, readers = defaultdict(set), defaultdict(set)
-    for each in polled:
-        possible = [writer for writer in writers[each.log, each.value] if writer.status != "fail"]
-        if len(possible) == 1:
-            sources[each.by.index].add(possible[0].index)
-            readers[possible[0].index].add(each.by.index)
+    for entry in polled:
+        if (writer := only.get((entry.log, entry.value))) is not None:
+            sources[entry.by.index].add(writer.index)
+            readers[writer.index].add(entry.by.index)
     operations = {each.index: each for each in facts.operations}
     earliest = {index: each.invoke for index, each in operations.items()}
     ready = [index for index in operations if not sources[index]]

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import math
 from collections import Counter, defaultdict
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from ..answer import RejectedError
 from ..models.steps import identity, show
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterable, Iterator, Sequence
+    from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 
     from splitbrain.histories.history import Operation
 
@@ -31,6 +32,8 @@ class Facts(NamedTuple):
     final: frozenset[int]
     has_faults: bool
     budget: Budget
+    offsets: Mapping[int, Sequence[float | None]] = MappingProxyType({})
+    """By index, the offsets that the sends of a timed-out operation reported."""
 
     def of(self, *functions: str) -> list[Operation]:
         self.budget.charge(len(self.operations))

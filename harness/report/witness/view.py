@@ -220,6 +220,8 @@ def _operation(
 ) -> Event:
     context = placed.get(evidence["position"], {})
     operation = {**context, **evidence}
+    if "returned" in operation:  # the proof treats it as optional, but it did complete
+        operation |= {"status": "ok", "result": operation["returned"]}
     return Event(
         label=label_of(operation, mentioned, elements),
         node=printable(operation.get("node") or ""),

@@ -514,6 +514,19 @@ def _nulls(actions):
     return [[kind, key, None if each == [] else each] for kind, key, each in actions]
 
 
+class Consensus(DataType):
+    model = "consensus"
+    operations = tuple(("propose", value) for value in (1, 2, True))
+
+    def outcomes(self, state, f, value, process):
+        del f, process
+        return [Outcome(json.loads(state or text(value)), state or text(value))]
+
+    def lies(self, f, value):
+        del f, value
+        return [(told, True) for told in (1, 2, True)]
+
+
 class Etcd(DataType):
     """State: the revision, and for each key its value, creation, last modification and version."""
 
@@ -617,6 +630,7 @@ TYPES = {
     "bank, unknown opening": UnopenedBank(),
     "overdraft-bank": OverdraftBank(),
     "bank-total": BankTotal(),
+    "consensus": Consensus(),
     "etcd": Etcd(),
     "log": Log(1, 2),
     "log, unique values": Log(FRESH),

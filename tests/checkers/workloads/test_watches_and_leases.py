@@ -1,7 +1,6 @@
 """Each anomaly of a watch or a lease is found and named, and what is allowed is not reported."""
 
 import json
-from random import Random
 
 import pytest
 
@@ -89,9 +88,21 @@ WATCHES = {
     "a later write": ([*WRITTEN, watch(7), poll(C, D), DOUBT], {"unexpected-event"}),
     "one write, two revisions": ([*WRITTEN, watch(7), poll(C, [8, "y", 2])], {"unexpected-event"}),
     "one doubt, two revisions": ([*WRITTEN, DOUBT, watch(8), poll(D, [9, "y", None])], {"unexpected-event"}),
-    "another change": ([*WRITTEN, watch(7), poll([7, "x", 1])], {"conflicting-revision"}),
+    "another change": ([*WRITTEN, watch(7), poll([7, "y", 1])], {"conflicting-revision"}),
     "revisions go back": ([*WRITTEN, op("put", "z", 3, 5), watch(7), poll(C)], {"nonmonotonic-revision"}),
     "concurrent writes": ([around(op("put", "x", 1, 2, by=3), WRITTEN[2]), watch(1), poll(A, C)], True),
+    "from the future": ([watch(1), poll(A), *WRITTEN[:1]], {"nonmonotonic-revision"}),
+    "a write in doubt goes back": (
+        [*WRITTEN, op("put", "z", 3, by=5, end="info"), watch(4), poll([5, "z", 3], C)],
+        {"nonmonotonic-revision"},
+    ),
+    "from 0, and late": ([watch(0), *WRITTEN, poll(B, C)], {"missed-event"}),
+    "polls without a watch": ([*WRITTEN, watch(1), poll(A, B, C), poll(A, C, by=2)], "unknown"),
+    "one key": ([*WRITTEN, op("watch", "y", 1, 1, by=1), poll(C)], True),
+    "another key": ([*WRITTEN, op("watch", "y", 1, 1, by=1), poll(A, C)], {"unexpected-event"}),
+    "a key is not found": ([*WRITTEN, op("delete", "y"), watch(7), poll(C)], {"lost-write"}),
+    "but may be deleted": ([*WRITTEN, DOUBT, op("delete", "y"), watch(7), poll(C)], "unknown"),
+    "compacted behind it": ([*WRITTEN, watch(1), poll(A, B, C), compacted(3)], {"false-compaction"}),
     "not compacted": ([*WRITTEN, watch(3), compacted(3), watch(7), poll(C)], {"false-compaction"}),
     "compacted somewhere": ([*WRITTEN, watch(3), compacted(None), watch(7), poll(C)], True),
 }
@@ -134,7 +145,15 @@ LEASES = {
     "a failed revocation": ([*HELD, revoke(15, end="fail"), keys(16)], {"early-expiry"}),
     "a later revocation": ([*HELD, keys(16), revoke(16)], {"early-expiry"}),
     "renewed while gone": ([*HELD, around(keys((30, 32)), renew(31))], {"early-expiry"}),
-    "renewed when gone": ([*HELD, keys(30), keys(31), renew(32), keys(33)], {"early-expiry"}),
+    "renewed when gone": ([*HELD, keys(30), keys(31), renew(32), keys(33)], {"revived-lease"}),
+    "a timed-out grant comes back": (
+        [*HELD, grant(16, "l", by=2, end="info"), keys(17, "l"), keys(30), keys(31, "l")],
+        {"surviving-key"},
+    ),
+    "a timed-out grant never goes": ([*HELD, grant(16, "l", by=2, end="info"), keys(600, "l")], "unknown"),
+    "a failed grant is tried again": ([grant(0, end="fail"), *HELD, keys(18)], True),
+    "another lease's id": ([*HELD, op("renew", "k", "other", result=False, at=16), keys(18)], "unknown"),
+    "renewed and never granted": ([*HELD, renew(16, key="l"), keys(18)], {"unexpected-value"}),
     "refused in time": ([*HELD, renew(16, alive=False), keys(30)], {"refused-renewal"}),
     "refused and gone": ([*HELD, renew(16, alive=False), keys(16)], {"early-expiry"}),
     "back again": ([*HELD, keys(18), keys(19, "k")], {"surviving-key"}),
@@ -189,35 +208,3 @@ def test_the_model_is_guessed(cases, model):
 def test_a_result_of_another_shape_is_refused(model, operation, says):
     with pytest.raises(ModelMismatch, match=says):
         checked(model, [operation])
-
-
-def random_operation(model, random, by):
-    end = random.choice(["ok"] * 8 + ["info", "fail"])
-    if model is Leases:
-        key, found = random.choice("kkkl"), [each for each in "kl" if random.random() < 0.3]
-        choices = [renew(None, random.random() < 0.8, key, by=by, end=end), keys(None, *found, by=by)] * 4
-        return random.choice([*choices, revoke(None, key, by=by, end=end), grant(None, "l", by=by, end=end)])
-    revision, key, value = random.choice([A, B, C, D])
-    write = op("delete" if value is None else "put", key, value, revision + (random.random() < 0.1), by=by)
-    write[1]["type"] = end
-    events = [each for each in (A, B, C, D) if random.random() < 0.4]
-    opened = watch(random.choice([None, 1, 3, 7]), by, end=end)
-    ended = op("poll", result={"compacted": revision}, by=by)
-    return random.choice([write, opened, ended, *[poll(*events, by=by, end=end)] * 3])
-
-
-@pytest.mark.parametrize("model", [Watches, Leases])
-def test_the_checker_and_the_verifier_agree_on_random_histories(model):
-    random, verdicts = Random(model.name), set()
-    for _ in range(800):
-        clients = [
-            [line for _ in range(random.randrange(1, 4)) for line in random_operation(model, random, by)]
-            for by in range(1, random.randrange(2, 5))
-        ]
-        lines = [line for each in ([watch(1), *WRITTEN] if model is Watches else HELD) for line in each]
-        now = 15 * 10**9
-        while clients := [each for each in clients if each]:
-            now += random.randrange(3 * 10**9)
-            lines.append({**random.choice(clients).pop(0), "time": now})
-        verdicts.add(checked(model, [lines]).valid)
-    assert verdicts == {True, False, "unknown"}

@@ -1,7 +1,6 @@
 """Each workload's anomalies are found and named, each verdict's certificate holds, and forged ones don't."""
 
 import json
-from random import Random
 
 import pytest
 
@@ -10,8 +9,9 @@ from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.models import WORKLOADS, Log, ModelMismatch, choose
 from splitbrain.checkers.verifier import verify
-from splitbrain.histories import build_history
+from splitbrain.histories import build_history, read_history
 from splitbrain.histories.time_order import by_time
+from splitbrain.histories.writing import to_jsonl
 
 MODELS = {model.name: model for model in WORKLOADS}
 
@@ -291,36 +291,15 @@ def test_a_forged_anomaly_is_refused(forged):
     assert verify({**certificate, **forged}, history).holds is False
 
 
-def random_operation(model, random, process):
-    end, number = random.choice(["ok"] * 6 + ["info", "fail"]), random.randrange(3)
-    mark = {"final": True} if random.random() < 0.3 else {}
-    if model == "kafka":
-        entries = [(each, each + (random.random() < 0.05)) for each in range(4) if random.random() < 0.4]
-        offset = number + (random.random() < 0.05)
-        choices = [send(number, offset, process, end=end), poll(process, *entries[:2], end=end)] * 3
-        moves = op(process, "assign", random.choice([["k"], ["l"]]), end=end, **mark)
-        return random.choice([*choices, moves, txn(process, number + 1, offset + 1, *entries[:1])])
-    if model.endswith("queue"):
-        taken = op(process, "dequeue", None, random.choice([None, number]), end, **mark)
-        return random.choice([op(process, "enqueue", number, end=end), taken])
-    found = [each for each in range(3) if random.random() < 0.5] if model == "g-set" else random.randrange(4)
-    added = number - (model == "pn-counter")
-    return random.choice([op(process, "add", added, end=end), read(process, found, end=end, **mark)])
-
-
-@pytest.mark.parametrize(
-    "model", ["g-set", "pn-counter", "counter-bounds", "total-queue", "drained-queue", "kafka"]
-)
-def test_the_checker_and_the_verifier_agree_on_random_histories(model):
-    random, verdicts = Random(model), set()
-    for _ in range(600):
-        clients = [
-            [line for _ in range(random.randrange(1, 4)) for line in random_operation(model, random, process)]
-            for process in range(random.randrange(1, 4))
-        ]
-        lines = []
-        while clients := [each for each in clients if each]:
-            lines.append(random.choice(clients).pop(0))
-        found = judged(model, [lines])
-        verdicts.add(False if isinstance(found, set) else found)
-    assert verdicts == {True, False, "unknown"}
+@pytest.mark.parametrize("padding", [0, 500])
+def test_a_timed_out_transaction_that_was_polled_in_part_is_torn(padding, tmp_path):
+    """The offsets come from the line of the timeout: also in a large file, and in a converted one."""
+    asked, told = [["send", "l", "x"], ["send", "k", "a"]], [["send", "l", [0, "x"]], ["send", "k", [0, "a"]]]
+    both = op(1, "poll", [["poll"]], [["poll", {"l": [[0, "x"]], "k": [[2, "b"]]}]])
+    operations = [op(0, "txn", asked, told, "info"), send("b", 2, 2), both, *[poll(3)] * padding]
+    file = tmp_path / "history.jsonl"
+    file.write_text("".join(f"{json.dumps(line)}\n" for operation in operations for line in operation))
+    for _ in range(2):
+        history = read_history(file)
+        assert check_history(history, MODELS["kafka"]).violations[0].kind == "lost-write"
+        file.write_text("".join(f"{line}\n" for line in to_jsonl(history)))

@@ -1,0 +1,34 @@
+"""Has the general search confirm what a fast algorithm refuted.
+
+A fast algorithm rests on a proof about one data type, and a mistake in it would convict a correct system. The
+general searches know only the model's `step`. They get the witness, which is small, so this costs little.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ..outcome import Refutation, Undecided
+from ..search import configuration_graph, depth_first
+from .witness import TRIAL_CONFIGURATIONS
+
+if TYPE_CHECKING:
+    from ...budget import Budget
+    from ...models import Model
+    from .witness import Witness
+
+GENERAL = frozenset({"configurations", "depth-first", "priced"})
+CONFIGURATIONS_PER_CALL = 4
+
+
+def is_confirmed(witness: Witness, model: Model, initial: Any, budget: Budget) -> bool | None:
+    """Return whether a general search refutes the witness too; None if it can't decide it quickly."""
+    if witness.algorithm in GENERAL or witness.refutation.prices is not None:
+        return True
+    calls, kinds, initial = witness.problem(initial)
+    most = TRIAL_CONFIGURATIONS + CONFIGURATIONS_PER_CALL * len(witness.members)
+    for search in (configuration_graph, depth_first):
+        outcome = search.decide(calls, kinds, model, initial, budget.part(configurations=most))
+        if not isinstance(outcome, Undecided):
+            return isinstance(outcome, Refutation)
+    return None

@@ -1,0 +1,218 @@
+"""Decides a bank with many timed-out transfers, where the general searches would try every subset.
+
+Without the rule against overdrafts, transfers commute. So a linearization is an order of the reads, and for
+each read the set of transfers since the one before. Those that had returned when the read was invoked are in
+the set. Those invoked before any remaining read returned may be. The read says what their sum must be, which
+is a subset-sum problem. It is solved by meeting in the middle (Horowitz & Sahni 1974): 2 * 2^(k/2) sums for k
+transfers, instead of 2^k. A set must also hold every transfer that had returned when one of its own began.
+
+Balances are packed into one integer, with a digit for each account, so that a sum is a single addition.
+
+A refutation holds for a bank without overdrafts too. An order holds for it only if it can be replayed.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ...models.amounts import by_account
+from ...models.bank import Bank, OverdraftBank
+from ...models.base import ILLEGAL
+from ...values import ANYTHING
+from ..calls import FOREVER
+from ..outcome import Linearization, Refutation, Undecided
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ...budget import Watch
+    from ...models import Model
+    from ..calls import Calls, Kinds
+    from ..outcome import Outcome
+
+MIN_CRASHED_TRANSFERS = 6
+"""With fewer, the general search is as fast, and explains more."""
+MAX_OPTIONAL_TRANSFERS = 36
+BASE_MAX_SUMS, MAX_SUMS_PER_CALL = 3_000_000, 300
+"""The search gives up after this much work: about a second, and more for a long history."""
+SUMS_PER_CONFIGURATION = 64
+
+
+class _TooHardError(Exception):
+    """There are too many ways to explain the reads."""
+
+
+class _Node(NamedTuple):
+    """The state after a read. The calls not yet placed are those `left`, and all from `cursor` on."""
+
+    cursor: int
+    left: tuple[int, ...]
+    balances: int | None
+    """None before the first read, if the opening balances are unknown."""
+
+
+def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
+    """Decide a bank without overdrafts, or report why the algorithm doesn't apply."""
+    return _decide(calls, kinds, watch, Bank())
+
+
+def decide_with_overdraft(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
+    """Decide a bank with overdrafts, or report why the algorithm doesn't apply."""
+    return _decide(calls, kinds, watch, OverdraftBank())
+
+
+def _decide(calls: Calls, kinds: Kinds, watch: Watch, model: Model) -> Outcome:
+    if calls.returns.count(FOREVER) < MIN_CRASHED_TRANSFERS:
+        return Undecided("few transfers timed out")
+    try:
+        return _Search(calls, kinds, watch).run(model)
+    except _TooHardError as error:
+        return Undecided(str(error))
+
+
+class _Search:
+    """A depth-first search over the orders of the reads, and the transfers between them."""
+
+    def __init__(self, calls: Calls, kinds: Kinds, watch: Watch) -> None:
+        self._invokes, self._returns, self._watch = calls.invokes, calls.returns, watch
+        self._calls = [kinds.calls[kind] for kind in calls.kinds]
+        self._opening = kinds.values[kinds.initial]
+        self._is_read = [
+            call.f == "read" and call.known and call.result is not ANYTHING for call in self._calls
+        ]
+        self._sums_left = BASE_MAX_SUMS + MAX_SUMS_PER_CALL * len(self._calls)
+        if isinstance(self._opening, dict) and any(isinstance(part, dict) for part in self._opening.values()):
+            raise _TooHardError("it begins in the middle of a history")
+        terms = [self._terms(call) for call in watch.over(range(len(self._calls)), "adding up the transfers")]
+        terms.append([*by_account(self._opening).items()])
+        if any(type(amount) is not int for some in terms for _, amount in some):
+            raise _TooHardError("an amount is not a whole number")
+        # No sum of digits can reach half of the base, so equal numbers have equal digits.
+        base = 2 * sum(abs(amount) for some in terms for _, amount in some) + 1
+        digits: dict[str, int] = {}
+        self._packed = [
+            sum(amount * base ** digits.setdefault(account, len(digits)) for account, amount in some)
+            for some in terms
+        ]
+
+    def _terms(self, number: int) -> list[tuple[str, Any]]:
+        """Return the balances that a call read, or how it changes them."""
+        call = self._calls[number]
+        if call.f == "read":
+            return [*by_account(call.result).items()] if self._is_read[number] else []
+        amount = call.value["amount"]
+        return [(str(call.value["from"]), -amount), (str(call.value["to"]), amount)]
+
+    def run(self, model: Model) -> Outcome:
+        start = self._widened(_Node(0, (), None if self._opening is None else self._packed[-1]))
+        path: list[tuple[Sequence[int], Iterator[tuple[Sequence[int], _Node]]]] = []
+        placed: Sequence[int] = ()
+        node, seen, furthest, depth = start, {start}, start, 0
+        while any(self._is_read[call] for call in node.left):
+            path.append((placed, self._steps(node)))
+            if len(path) > depth:
+                furthest, depth = node, len(path)
+            while node in seen:
+                if not path:
+                    return self._refutation(furthest)
+                step = next(path[-1][1], None)
+                if step is None:
+                    path.pop()
+                else:
+                    placed, node = step
+            seen.add(node)
+        rest = [call for call in node.left if self._returns[call] != FOREVER]
+        return self._replayed([*(segment for segment, _ in path), placed], rest, model)
+
+    def _widened(self, node: _Node) -> _Node:
+        """Add the calls that were invoked before any remaining read returned."""
+        cursor, left = node.cursor, [*node.left]
+        limit = min((self._returns[call] for call in left if self._is_read[call]), default=FOREVER)
+        while cursor < len(self._calls) and self._invokes[cursor] < limit:
+            limit = min(limit, self._returns[cursor]) if self._is_read[cursor] else limit
+            left.append(cursor)
+            cursor += 1
+        return _Node(cursor, tuple(left), node.balances)
+
+    def _steps(self, node: _Node) -> Iterator[tuple[Sequence[int], _Node]]:
+        """Yield the transfers and the read that may come next, and the node after them."""
+        invokes, returns, packed = self._invokes, self._returns, self._packed
+        reads = sorted((call for call in node.left if self._is_read[call]), key=returns.__getitem__)
+        transfers = [call for call in node.left if not self._is_read[call]]
+        first_return = min(map(returns.__getitem__, transfers), default=FOREVER)
+        # A read that needs no transfer at all loses nothing by coming first.
+        free = [read for read in reads if packed[read] == node.balances and invokes[read] < first_return]
+        # Before the first read, a transfer that timed out can't be told from another opening balance.
+        is_known = node.balances is not None
+        for read in free[:1] or reads:
+            due = [call for call in transfers if returns[call] < invokes[read]]
+            optional = [
+                call
+                for call in transfers
+                if returns[call] > invokes[read] and (returns[call] != FOREVER or (is_known and packed[call]))
+            ]
+            missing = packed[read] - (node.balances or 0) - sum(packed[call] for call in due)
+            amounts = [packed[call] if is_known else 0 for call in optional]
+            for chosen in [0] if free else self._subsets(amounts, missing if is_known else 0):
+                taken = {*due, *(call for bit, call in enumerate(optional) if chosen >> bit & 1)}
+                left = tuple(call for call in node.left if call != read and call not in taken)
+                self._spend(len(node.left) * 4)
+                last_invoked = max(map(invokes.__getitem__, taken), default=-1)
+                if all(returns[call] > last_invoked for call in left):
+                    yield [*sorted(taken), read], self._widened(_Node(node.cursor, left, packed[read]))
+
+    def _subsets(self, amounts: Sequence[int], total: int) -> Iterator[int]:
+        """Yield, as bit masks, the subsets of the amounts that have this total."""
+        if len(amounts) > MAX_OPTIONAL_TRANSFERS:
+            raise _TooHardError(f"more than {MAX_OPTIONAL_TRANSFERS} transfers may or may not have happened")
+        half = len(amounts) // 2
+        lower: dict[int, list[int]] = defaultdict(list)
+        for mask, some in enumerate(self._all_sums(amounts[:half])):
+            lower[some].append(mask)
+        for mask, some in enumerate(self._all_sums(amounts[half:])):
+            if total - some in lower:
+                yield from (mask << half | other for other in lower[total - some])
+
+    def _all_sums(self, amounts: Sequence[int]) -> list[int]:
+        """Return the sum of each subset, by its bit mask."""
+        sums = [0]
+        for amount in amounts:
+            sums += [some + amount for some in sums]
+        self._spend(len(sums))
+        return sums
+
+    def _spend(self, sums: int) -> None:
+        self._sums_left -= sums
+        for _ in range(1 + sums // SUMS_PER_CONFIGURATION):
+            self._watch.spend()
+        if self._sums_left < 0:
+            raise _TooHardError("too many sets of transfers may explain the reads")
+
+    def _replayed(self, segments: Sequence[Sequence[int]], rest: Sequence[int], model: Model) -> Outcome:
+        """Order each segment: first whichever transfer is due and has the funds, and last its read."""
+        model, state = model.starting(self._opening)
+        order: list[int] = []
+        for some in (*(part for segment in segments for part in (segment[:-1], segment[-1:])), rest):
+            waiting = [*some]
+            while waiting:
+                self._spend(len(waiting))
+                limit = min(map(self._returns.__getitem__, waiting))
+                for call in waiting:
+                    # Marked as known, so that one without funds is refused, instead of having no effect.
+                    described = self._calls[call]
+                    certain = described if described.f == "read" else described._replace(known=True)
+                    if self._invokes[call] < limit and (after := model.step(state, certain)) is not ILLEGAL:
+                        break
+                else:
+                    return Undecided("the order that it found overdraws an account")
+                waiting.remove(call)
+                order.append(call)
+                state = after
+        return Linearization(order)
+
+    def _refutation(self, furthest: _Node) -> Refutation:
+        """Return the read that no choice explains, after the longest order of reads."""
+        stuck = min((call for call in furthest.left if self._is_read[call]), key=self._returns.__getitem__)
+        running = [call for call in furthest.left if self._returns[stuck] < self._returns[call] != FOREVER]
+        return Refutation("no-sum", (stuck, *running))

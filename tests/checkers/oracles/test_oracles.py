@@ -1,0 +1,98 @@
+"""Every model has an oracle, and the checker and the verifier of each workload agree with theirs.
+
+An oracle of a workload is a module `*_oracle.py` in this folder, with `MODELS`, `draw(model, random)` and
+`allows(model, history)`. It imports nothing of the checkers. A history that it doesn't allow must be invalid,
+or unknown for one of the reasons in its `UNDECIDED`. `OPTIONS` are those of the check. Those of data types
+are in `differential/`, where each fast algorithm is compared with them. etcd and the banks have a second one
+here, with richer histories.
+"""
+
+import json
+import os
+from collections import Counter
+from importlib import import_module
+from importlib.metadata import entry_points
+from pathlib import Path
+from random import Random
+from unittest.mock import patch
+
+import pytest
+from every_algorithm import algorithms_of
+from sequential_types import TYPES
+
+from splitbrain.checkers.decide import check_history
+from splitbrain.checkers.linearizability.fast import banks
+from splitbrain.checkers.models import BUILT_IN, WORKLOADS
+from splitbrain.checkers.verifier import verify
+from splitbrain.histories import build_history
+
+FILES = sorted(Path(__file__).parent.glob("*_oracle.py"))
+ORACLES = {
+    model: oracle for oracle in (import_module(file.stem) for file in FILES) for model in oracle.MODELS
+}
+MODELS = {model.name: model for model in (*BUILT_IN, *WORKLOADS)}
+NIGHTLY = int(os.environ.get("SPLITBRAIN_DIFFERENTIAL", "20000"))
+
+
+def test_every_model_and_every_workload_has_an_oracle():
+    needed = {entry.name for entry in entry_points(group="splitbrain.models")}
+    needed |= {entry.load().model for entry in entry_points(group="splitbrain.workloads")} - {""}
+    needed |= {model.name for model in (*BUILT_IN, *WORKLOADS)}
+    assert needed - ORACLES.keys() - {data_type.model for data_type in TYPES.values()} == set()
+
+
+def test_every_fast_algorithm_is_compared_with_an_oracle():
+    compared = {name for data_type in TYPES.values() for name in algorithms_of(MODELS[data_type.model]())}
+    sources = Path(banks.__file__).parent.glob("*.py")
+    deciding = {file.stem.replace("_", "-") for file in sources if "\ndef decide(calls" in file.read_text()}
+    assert len(deciding) > 10
+    # The first takes part as "zones". Queues and stacks hand their repeated values to the other two.
+    assert deciding - compared == {"registers", "repeated-queues", "repeated-stacks"}
+
+
+def test_no_oracle_shares_code_with_what_it_judges():
+    for file in (*FILES, Path(__file__).parents[1] / "differential" / "sequential_types.py"):
+        assert "splitbrain.checkers" not in file.read_text(), file
+
+
+@patch.object(banks, "MIN_CRASHED_TRANSFERS", 0)
+def compare(model, seeds):
+    """Return how often each pair of verdict and truth came up, after checking that none contradicts."""
+    oracle, counts = ORACLES[model], Counter()
+    is_exact, options = getattr(oracle, "EXACT", True), getattr(oracle, "OPTIONS", {})
+    for seed in seeds:
+        lines = oracle.draw(model, Random(f"{model} {seed}"))
+        history = build_history(lines, keyed="no")
+        result, truth = check_history(history, MODELS[model], **options), oracle.allows(model, history)
+        told = "\n".join([f"seed {seed}: {result.reason}", *map(json.dumps, lines)])
+        assert result.valid in (truth, "unknown") or (result.valid and not is_exact), told
+        assert "wrongly refuted" not in result.reason, told
+        if result.certificate is not None:
+            assert verify(json.loads(json.dumps(result.certificate)), history).holds is True, told
+        if MODELS[model] in WORKLOADS and result.valid is not True:
+            valid = {
+                "kind": "workload-valid",
+                "model": model,
+                "keyed": history.keyed,
+                "operations": len(history),
+            }
+            assert verify(valid, history).holds is False, told
+        if MODELS[model].fast and seed % 4 == 0:
+            assert (
+                check_history(history, MODELS[model], method="configurations", **options).valid
+                == result.valid
+            ), told
+        if result.valid == "unknown" and not truth and is_exact:
+            assert any(words in result.reason for words in getattr(oracle, "UNDECIDED", ())), told
+        counts[result.valid, truth] += 1
+    assert min(counts[True, True], counts[False, False]) > counts.total() / 100, counts
+    return counts
+
+
+@pytest.mark.parametrize(
+    "count",
+    [200, pytest.param(1_500, marks=pytest.mark.slow), pytest.param(NIGHTLY, marks=pytest.mark.nightly)],
+)
+@pytest.mark.parametrize("model", ORACLES)
+def test_the_checker_and_the_verifier_agree_with_the_oracle(model, count):
+    compare(model, range(count))
