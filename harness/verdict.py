@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 KINDS = {
     "AGR": "agreement: two different values were chosen",
+    "ASSERT": "an assertion inside a node failed",
     "ATOM": "atomic commitment: participants decided differently, or against a vote",
     "BALANCE": "load was not balanced as promised",
     "BALLOT": "two values were proposed with one ballot",
@@ -33,6 +34,7 @@ KINDS = {
     "CRASH": "a node exited unexpectedly",
     "DUP": "an effect that happened twice",
     "ES": "election safety: two leaders in one term",
+    "IDLE": "a worker that took no more jobs after the faults",
     "ISO": "transaction isolation was violated",
     "LC": "leader completeness: a committed entry was lost",
     "LIN": "not linearizable",
@@ -43,6 +45,7 @@ KINDS = {
     "MUTEX": "mutual exclusion: a lock with two holders",
     "OUTPUT": "a job's output is wrong for its input",
     "OWNER": "a shard that two groups served at the same time",
+    "PHANTOM": "a job ran that was never submitted, or was refused",
     "SESSION": "a session saw an older state than before, or missed its own write",
     "SMS": "state-machine safety",
     "VALIDITY": "a value was chosen that was never proposed",

@@ -41,7 +41,7 @@ class NodeNote(NamedTuple):
     """One note from a node's `notes.jsonl`. `line` is its line number there, from zero.
 
     `time` is the node's steady clock, converted to the controller's. `again` marks a note repeated on
-    restart.
+    restart. A server's event may have happened up to `margin` nanoseconds before its `time`.
     """
 
     node: str
@@ -50,6 +50,7 @@ class NodeNote(NamedTuple):
     kind: str
     fields: Mapping[str, Any]
     again: bool = False
+    margin: int = 0
 
 
 class ClientOperation(Protocol):
@@ -154,7 +155,8 @@ class Run:
         """Return whether one note was certainly made before another."""
         if one.node == other.node:
             return one.line < other.line
-        return one.time + self.margins.get(one.node, 0) < other.time - self.margins.get(other.node, 0)
+        earliest = other.time - other.margin - self.margins.get(other.node, 0)
+        return one.time + self.margins.get(one.node, 0) < earliest
 
     def undisturbed(self, start: int, end: int, *names: str) -> int:
         """Return how long, between two times, these members were all running and able to communicate."""
@@ -195,7 +197,7 @@ class Promise(ABC):
     A run without the first kind did not test the promise. A malformed note leaves the promise undecided.
     """
     method: ClassVar[str] = "notes"
-    """The evidence that it uses: "notes", or "operations" if it needs no notes."""
+    """The evidence that it uses: "notes", or "operations". Never looking at the notes says so too."""
 
     @abstractmethod
     def check(self, run: Run) -> Iterable[Broken]:

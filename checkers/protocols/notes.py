@@ -85,7 +85,10 @@ def _note(node: str, number: int, line: bytes, origin: int) -> NodeNote:
     if isinstance(content, dict):
         time, kind, fields = content.get("time"), content.get("kind"), content.get("fields")
         if type(time) is int and isinstance(kind, str) and isinstance(fields, dict):
-            return NodeNote(node, number, time - origin, kind, fields, content.get("again") is True)
+            again, margin = content.get("again") is True, content.get("margin")
+            return NodeNote(
+                node, number, time - origin, kind, fields, again, margin if type(margin) is int else 0
+            )
     return NodeNote(node, number, 0, UNREADABLE, {"text": line.decode("utf-8", "replace")})
 
 

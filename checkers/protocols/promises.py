@@ -6,6 +6,8 @@ promises with its own rules and a user's promise by its citations, and reports w
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from splitbrain.systems.promise import NodeNote
@@ -15,8 +17,6 @@ from .notes import cited_notes
 from .reading import UnreadableError, readable
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from splitbrain.systems.promise import Broken, Promise, Run
 
 
@@ -29,6 +29,24 @@ class DecidesAlone(Protocol):
         ...
 
 
+class _WatchedNotes(Mapping[str, Sequence[NodeNote]]):
+    """Notes that remember whether a promise looked at them."""
+
+    def __init__(self, notes: Mapping[str, Sequence[NodeNote]]) -> None:
+        self._notes, self.were_read = notes, False
+
+    def __getitem__(self, node: str) -> Sequence[NodeNote]:
+        self.were_read = True
+        return self._notes[node]
+
+    def __iter__(self) -> Iterator[str]:
+        self.were_read = True
+        return iter(self._notes)
+
+    def __len__(self) -> int:
+        return len(self._notes)
+
+
 def decide(promise: Promise, run: Run) -> CheckResult:
     """Decide whether a run kept a promise. It is unknown if the run has nothing that the promise reads."""
     if isinstance(promise, DecidesAlone) and type(promise).__module__.startswith("splitbrain."):
@@ -36,14 +54,18 @@ def decide(promise: Promise, run: Run) -> CheckResult:
     method, counts = promise.method, {node: len(notes) for node, notes in run.notes.items()}
     try:
         run = readable(promise, run)
+        if not promise.reads and not any(counts.values()):
+            run = replace(run, notes=_WatchedNotes(run.notes))
         violations = [_violation(promise.name, each) for each in promise.check(run) or ()]
     except UnreadableError as error:
         return CheckResult(promise.name, "unknown", method, f"{error}, so {promise.name} can't be checked.")
+    if isinstance(run.notes, _WatchedNotes) and not run.notes.were_read:
+        method = "operations"  # it passes or fails by those alone, so the missing notes don't matter
     if violations:
         certificate = violations[0].evidence["certificate"]
         return CheckResult(promise.name, False, method, violations[0].summary, violations, certificate)
     noted = sum(counts.values())
-    missing = _no_input(promise, run) or promise.untested(run)
+    missing = _no_input(method, run) or promise.untested(run)
     if missing:
         return CheckResult(promise.name, "unknown", method, f"{missing}, so nothing was tested.")
     seen = f"notes of the nodes ({noted:,} lines)" if method == "notes" else "operations of the clients"
@@ -56,9 +78,9 @@ def decide(promise: Promise, run: Run) -> CheckResult:
     )
 
 
-def _no_input(promise: Promise, run: Run) -> str:
+def _no_input(method: str, run: Run) -> str:
     """Describe what is missing if the run has no input for the promise, or return ""."""
-    if promise.method == "operations":
+    if method == "operations":
         return "" if len(run.operations) else "The clients performed no operation"
     return "" if any(run.notes.values()) else "The nodes recorded no notes"
 

@@ -60,6 +60,13 @@ def readable(promise: Promise, run: Run) -> Run:
     return replace(run, notes=own)
 
 
+def check_no_bad_event(run: Run, word: str) -> None:
+    """Raise `UnreadableError` if a server wrote a bad line that may have had this word in it."""
+    for note in run.noted("bad-event"):
+        if word in note.fields.get("hides", ()):
+            raise UnreadableError(note, f"for a line that may matter ({note.fields.get('why')})")
+
+
 def _check(note: NodeNote, fields: Mapping[str, Field]) -> None:
     for name, wanted in fields.items():
         if name not in note.fields:

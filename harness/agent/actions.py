@@ -145,6 +145,9 @@ class Actions:
     def _ChangeBuild(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
         self._server(command).change_build(partial(self._done, ticket), upgraded=command["upgraded"])
 
+    def _Terminate(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
+        self._server(command).terminate(partial(self._done, ticket), wait=command["wait"])
+
     def _RunCommand(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
         self._server(command).run_fault(command, partial(self._done, ticket))
 

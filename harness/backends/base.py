@@ -77,6 +77,17 @@ class Restart:
 
 
 @dataclass(frozen=True)
+class Terminate:
+    """Send a server its stop signal, once. After its grace period, what is left of it is killed.
+
+    A `Kill` has to follow. Outcome: {"signal": name}, or with `wait` {"stopped": how it ended}.
+    """
+
+    node: str
+    wait: bool = False
+
+
+@dataclass(frozen=True)
 class ChangeBuild:
     """Ask a server to stop (SIGTERM), and have it restart on the upgraded build, or else on the first.
 
@@ -292,6 +303,7 @@ Action: TypeAlias = (
     | Maintain
     | ChangeMembers
     | ChangeBuild
+    | Terminate
     | RunCommand
 )
 

@@ -115,6 +115,8 @@ class ProcessCluster:
         self._tickets = 0
         self._points: dict[str, list[DiskPoint]] = {}
         self._laid: dict[str, Collection[tuple[str, str]]] = {}
+        self.on_note: Callable[[str, str, Mapping[str, Any]], None] = lambda _node, _kind, _fields: None
+        """Gets each watched note as it comes."""
         self._notes: dict[str, list[tuple[int, Note]]] = defaultdict(list)
         placement.cluster = self
 
@@ -367,6 +369,7 @@ class ProcessCluster:
                 self.orders.reported(host, **{**what, "outcome": dated(what["outcome"], self.now())})
             case "noted":
                 self.events.append(NodeNoted(what["node"], what["kind"], what["fields"]))
+                self.on_note(what["node"], what["kind"], what["fields"])
             case "probed":
                 self.probes.arrived(what["id"], (what["src"], what["node"]))
             case "triggered":

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from splitbrain.systems.contract import SECOND
 
-from ..backends.base import Harass, LinkCounters, Maintain, Probe, Request, Restart
+from ..backends.base import Harass, LinkCounters, Maintain, Probe, Request, Restart, Terminate
 
 if TYPE_CHECKING:
     from ..backends.base import Action, ActionDone, Backend
@@ -120,7 +120,9 @@ class Performer:
         )
 
     def _timeout(self, action: Action) -> int:
-        return ACTION_TIMEOUT_NS + (restart_allowance(self._backend) if isinstance(action, Restart) else 0)
+        return ACTION_TIMEOUT_NS + (
+            restart_allowance(self._backend) if isinstance(action, Restart | Terminate) else 0
+        )
 
     def _complete(self, ordered: _Ordered, outcome: Mapping[str, Any], error: str | None, now: int) -> None:
         if ordered.node is not None:

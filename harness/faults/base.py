@@ -178,7 +178,7 @@ def not_promised(system: type[System], faults: Collection[str]) -> str:
     beyond = sorted(set(faults).difference(registry.references(system, system.tolerated()), ALWAYS_TOLERATED))
     if "power-cut" in system.tolerates:
         beyond = [name for name in beyond if name not in ("blackout", "strict-power-cut")]
-    if "partition" in system.tolerates:
+    if "partition" in system.tolerated():
         beyond = [name for name in beyond if name not in IMPLIED_BY_PARTITION]
     if not beyond:
         return ""

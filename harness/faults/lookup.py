@@ -11,7 +11,9 @@ from ..plugins import registry
 from ..servers.adapter import Servers
 from ..servers.roles import clients_role, command_faults, roles_of
 from .aimed import aimed, among
+from .base import IMPLIED_BY_PARTITION
 from .kinds.administration import ServerMembership, command_fault, maintenance_fault
+from .kinds.process import Stop
 from .kinds.upgrade import Upgrade
 from .targets import split_aim
 
@@ -34,7 +36,9 @@ def own_faults(system: type[System]) -> dict[str, type[Fault]]:
     """
     if not issubclass(system, Servers):
         return {}
-    for name in system.maintenance_tasks.keys() & registry.names("faults"):
+    for name in system.maintenance_tasks.keys() & {*registry.names("faults")} - {
+        *IMPLIED_BY_PARTITION
+    }:  # these came later
         raise UsageError(f"The maintenance task {name} of {system.name} has the name of a fault; rename it.")
     for name in command_faults(system).keys() & registry.names("faults"):
         raise UsageError(f"The fault {name} of {system.name} has the name of a built-in one; rename it.")
@@ -56,14 +60,15 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
         UsageError: there is no such fault, or it can't be aimed like that.
     """
     plain, aim = split_aim(name)
-    own = {**({Upgrade.name: Upgrade} if can(system, BUILDS) else {}), **own_faults(system)}
+    own = {**({Upgrade.name: Upgrade, Stop.name: Stop} if can(system, BUILDS) else {}), **own_faults(system)}
     if plain in own:
         found = registry.Plugin(plain, plain, None, own[plain])
     else:
         found = registry.find("faults", plain, beside=beside, others=own)
     if aim is not None:
         return replace(found, reference=f"{found.reference}@{aim}", value=aimed(found.value, system, aim))
-    if plain not in own and 0 < len(roles := _tolerating(system, plain)) < len(system.roles):
+    claim = "kill" if found.value is Stop else plain
+    if claim not in own and 0 < len(roles := _tolerating(system, claim)) < len(system.roles):
         return replace(found, value=among(found.value, system, roles))
     return found
 

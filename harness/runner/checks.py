@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.liveness import check_liveness
 from splitbrain.checkers.models import ModelError, ModelMismatch
+from splitbrain.checkers.protocols.assertions import Assertions, has_assertions
 from splitbrain.checkers.protocols.promises import decide
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.systems.promise import Disturbance, Exit, FaultSpan, Run
@@ -83,6 +84,8 @@ def check_run(
         _consistent(name, resolved, recorded.history, timeout, max_memory_mb) for name in resolved.of_history
     ]
     results += [_promise(promise, run, certain=recorded.certain) for promise in resolved.promises]
+    if has_assertions(run.notes) and all(result.checker != Assertions.name for result in results):
+        results.append(_promise(Assertions(), run, certain=recorded.certain))
     results.append(_crashes(recorded.exits, recorded.excused))
     return [*results, *_liveness(resolved, recorded)]
 

@@ -82,7 +82,12 @@ class SteppedNodes:
         del placement
         resolved, spec = self.resolved, self.spec
         shipment = registry.shipped(resolved.system, spec.system)
-        return stepped(shipment, resolved.members(spec), spec.bugs, resolved.leader_notes)
+        return stepped(
+            shipment,
+            resolved.members(spec),
+            spec.bugs,
+            (*resolved.leader_notes, *resolved.workload.awaited_notes),
+        )
 
 
 class Programs(SteppedNodes):
@@ -178,7 +183,8 @@ class Roles(SteppedNodes):
         assert isinstance(placement, Hosts)
         deployment = self._deployment({node: placement.place_for(node) for node in self.spec.names})
         clients = AdapterClients(self.system, deployment)
-        return Setup(describe(self.system, deployment), clients, registry.Shipment("", None), {})
+        config = {"watch": self.resolved.workload.awaited_notes}
+        return Setup(describe(self.system, deployment), clients, registry.Shipment("", None), config)
 
     def _deployment(self, places: dict[str, tuple[str, str]]) -> Deployment:
         spec, workload = self.spec, self.resolved.workload

@@ -13,6 +13,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.models import ModelError, ModelMismatch
+from splitbrain.checkers.protocols.assertions import coverage_of
 from splitbrain.checkers.protocols.notes import load_notes
 from splitbrain.checkers.protocols.reading import UnreadableError, readable
 from splitbrain.checkers.sensitivity.score import measure_sensitivity
@@ -34,6 +35,7 @@ from ..support.typed_json import to_json
 from ..verdict import Gate, Requirement, Verdict, conclude
 from .checks import RecordedRun, as_run, check_run
 from .context import context_of
+from .events import remarks_on_events
 from .lost_replies import remarks_on_lost_replies
 from .measurements import measure, parse_requirements
 from .record import Outcome, altered, damage, read_record
@@ -151,11 +153,14 @@ def judge(
         },
         measurements={**measurements, **_measured(resolved, recorded)},
         sensitivity=_sensitivity(history, resolved, results, spec.seed),
-        coverage={"notes": _note_counts(notes)} | ({"crash_points": points} if points else {}),
+        coverage={"notes": _note_counts(notes)}
+        | ({"crash_points": points} if points else {})
+        | ({"assertions": covered} if (covered := coverage_of(notes)) else {}),
         remarks=[
             *remarks,
             *remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
             *remarks_on_lost_replies(outcome.faults, violations, history),
+            *remarks_on_events(notes),
             *remarks_on_exits(outcome.excused),
             *_hints(history, notes),
             *_stopped_serving(history, gates),
@@ -258,6 +263,7 @@ def _hints(history: History, notes: Mapping[str, Sequence[NodeNote]]) -> list[st
         for own in notes.values()
         for each in own
         if each.kind == "dropped"
+        and each.fields.keys() >= {"message", "src", "why"}  # not a server's own event
     ]
     hints += [
         f"{each.node} refused to run on its damaged disk ({each.fields.get('status')}) and stayed down."

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from math import inf
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec.structs import replace
@@ -65,11 +64,11 @@ def strikes_of(records: Sequence[FaultRecord]) -> list[Strike]:
 def suspect_strikes(
     records: Sequence[FaultRecord], witnesses: Sequence[Mapping[str, Any]], history: History
 ) -> list[Strike]:
-    """Return the strikes before the first of some violations, given their evidence; the likeliest first.
+    """Return the strikes near the first of some violations, given their evidence; the likeliest first.
 
     A lost reply does its harm through the operation that waited for it, so a strike is suspect if an
     operation of the witness was open. If there are several violations, the kind of strike that most of their
-    witnesses have in common goes first. Then the latest does, since a witness ends soon after the harm.
+    witnesses have in common goes first. Then comes the nearest to the end of the witness.
     """
     strikes = strikes_of(records)
     if not strikes or not witnesses:
@@ -80,9 +79,15 @@ def suspect_strikes(
         for own in spans
     ]
     shared = Counter(kind for own in suspects for kind in {strike.kind for strike in own})
-    seen = witnesses[0].get("time") or max((end for _, end in spans[0]), default=inf)
-    before = suspects[0] or [strike for strike in strikes if strike.time <= seen]
-    return sorted(before, key=lambda strike: (-shared[strike.kind], -strike.time))
+    moment = _moment(witnesses[0], history)
+    # What a property cites may be the start of the story, such as the submission of a job that gets lost.
+    is_end = moment is not None and "cited_operations" not in witnesses[0]
+    near = suspects[0] or [strike for strike in strikes if not is_end or strike.time <= (moment or 0)]
+    return sorted(near, key=lambda strike: (-shared[strike.kind], abs(strike.time - (moment or 0))))
+
+
+def _moment(witness: Mapping[str, Any], history: History) -> int | None:
+    return witness.get("time") or max((end for _, end in _spans(witness, history)), default=None)
 
 
 def _spans(witness: Mapping[str, Any], history: History) -> list[tuple[int, int]]:
@@ -105,13 +110,13 @@ def remarks_on_lost_replies(
         return []
     counted = f"Connections were struck {'once' if count == 1 else f'{count:,} times'}."
     suspects = suspect_strikes(records, [violation.evidence for violation in violations], history)
-    if len(suspects) <= 1:
-        return [
-            counted
-            + "".join(f" The strike at the violation lost {strike.describe()}." for strike in suspects)
-        ]
-    likeliest = f"Of the {len(suspects):,} strikes near the violation, the likeliest cause lost"
-    return [f"{counted} {likeliest} {suspects[0].describe()}. `splitbrain shrink` tries each kind alone."]
+    if suspects and count == 1:
+        return [f"{counted} That lost {suspects[0].describe()}."]
+    if not suspects or _moment(violations[0].evidence, history) is None:
+        return [counted]
+    return [
+        f"{counted} The likeliest to matter lost {suspects[0].describe()}; `shrink` tries each kind alone."
+    ]
 
 
 def aimed_strikes(plan: Plan, suspects: Sequence[Strike]) -> list[PlannedFault]:

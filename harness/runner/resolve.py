@@ -136,7 +136,8 @@ def resolve_parts(
             f"{of_history[0]}."
         )
     promises: dict[str, Any] = {}
-    for names, beside in ((promised, system), (workload.promises, workload), (asked, None)):
+    usual = workload.usual_promises if set(promised) <= set(CONSISTENCY) else ()
+    for names, beside in ((promised, system), ((*usual, *workload.promises), workload), (asked, None)):
         for name in names:
             if name not in CONSISTENCY:
                 promise = registry.find("promises", name, beside=beside, others=CONSISTENCY).make()

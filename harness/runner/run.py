@@ -116,6 +116,7 @@ def _perform(
         if fail_fast:
             found = stack.enter_context(LiveCheckProcess(directory, backend.origin, backend.clocks)).violation
         workload = resolved.workload()  # one for both phases: its last operations may depend on the others
+        backend.on_note = workload.take_note
         interpreter = _interpreter(prepared, workload, history)
         nemesis = Nemesis(
             spec.plan,

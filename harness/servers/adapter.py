@@ -231,8 +231,9 @@ class Servers(System):
     def tolerated(cls) -> tuple[str, ...]:
         """Return what any role tolerates, and the adapter's own faults: it has to survive its own upkeep."""
         own = (*cls.maintenance_tasks, *command_faults(cls), *(["membership"] if cls.membership else []))
-        of_roles = (name for role in roles_of(cls).values() for name in role.tolerates or ())
-        return tuple(dict.fromkeys((*of_roles, *own)))
+        of_roles = [name for role in roles_of(cls).values() for name in role.tolerates or ()]
+        gentler = ["stop"] if "kill" in of_roles else []  # it may end in a kill, and is no worse
+        return tuple(dict.fromkeys((*of_roles, *gentler, *own)))
 
     @classmethod
     def obstacle(cls, fault: str, abilities: Collection[str], on: str) -> str:

@@ -54,6 +54,10 @@ class Workload(ABC):
     """Operations that come only at the end or after certain replies. No sanity check requires them."""
     promises: ClassVar[tuple[str, ...]] = ()
     """The promises checked in every run. Without a `model` they replace linearizability."""
+    usual_promises: ClassVar[tuple[str, ...]] = ()
+    """Those that are also checked if the system claims nothing but a level of consistency."""
+    awaited_notes: ClassVar[tuple[str, ...]] = ()
+    """The kinds of notes that `take_note` gets during a run on processes."""
     options: ClassVar[Mapping[str, Any]] = {}
     most_operations: ClassVar[int] = 240
     """Approximate operations in an explored run. A longer history costs more and rarely finds more."""
@@ -66,6 +70,9 @@ class Workload(ABC):
         """Return what to do once no fault is on and all is quiet; by default nothing."""
         del options, random
         return None
+
+    def take_note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:  # noqa: B027  few need it
+        """Hear one of the `awaited_notes`, so that the generators can wait for what nodes do."""
 
     def settle(self, options: Mapping[str, Any]) -> dict[str, Any]:
         """Return `options` completed by the defaults.

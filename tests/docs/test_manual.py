@@ -74,7 +74,7 @@ def test_the_page_on_run_has_every_option_and_bound():
 
 
 def test_the_page_on_faults_has_every_fault():
-    assert first_column("docs/faults.md", "# Faults") == {*registry.names("faults"), Upgrade.name}
+    assert first_column("docs/faults.md", "# Faults") == {*registry.names("faults"), Upgrade.name, "stop"}
 
 
 def test_the_glossary_has_every_kind_of_violation():

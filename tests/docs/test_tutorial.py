@@ -92,3 +92,9 @@ def test_every_chapter_is_in_the_table_of_contents():
     contents = (CHAPTERS[0].parent / "README.md").read_text()
     assert len(CHAPTERS) == 7
     assert all(f"({chapter.name})" in contents for chapter in CHAPTERS)
+
+
+def test_the_application_of_the_tutorial_is_the_example_that_other_tests_run():
+    [chapter] = DOCS.glob("tutorial/*your-application.md")
+    saved = {block["file"]: block["text"] for block in PART.finditer(chapter.read_text()) if block["file"]}
+    assert saved == {path.name: path.read_text() for path in DOCS.glob("examples/transfers/*.py")}

@@ -36,8 +36,10 @@ def rules() -> Mapping[str, Rule]:
     """Return the rules by the names of their promises."""
     package = __name__.rpartition(".")[0]
     found = [each.name for each in iter_modules(import_module(package).__path__) if each.name not in OTHERS]
-    every = [import_module(f"{package}.{name}").RULE for name in sorted(found)]
-    return {rule.promise: rule for rule in every}
+    modules = [import_module(f"{package}.{name}") for name in sorted(found)]
+    return {
+        rule.promise: rule for module in modules for rule in getattr(module, "RULES", None) or [module.RULE]
+    }
 
 
 def verify_broken(certificate: Mapping[str, Any], evidence: Evidence, budget: Budget) -> Verification:
@@ -74,7 +76,7 @@ def verify_kept(certificate: Mapping[str, Any], evidence: Evidence, budget: Budg
             raise RejectedError(f"The node {show(node)} noted {count} events, not {show(claimed)}.")
     total = sum(map(len, notes.values()))
     rule = rules().get(str(certificate.get("promise")))
-    if not total and (rule is None or rule.notes or not evidence.operations):
+    if not total and (not evidence.operations or (rule is not None and rule.notes)):
         raise RejectedError("The run has no notes, so nothing was tested.")
     if rule is None:
         return _unknown(certificate, f"the run has the {plural(total, 'note')} that the certificate counts")

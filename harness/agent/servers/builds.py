@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..bootstrap import MARK
+from .events import variables
 from .sandbox import Sandbox
 
 if TYPE_CHECKING:
@@ -33,6 +34,7 @@ def configure_builds(server: Mapping[str, Any], run: Path) -> list[dict[str, Any
     builds = [(_in_image if "image" in each["build"] else _on_host)(each) for each in descriptions]
     for build in builds:
         build["environment"][MARK] = str(run)
+        build["environment"] = variables(build["events"]) | build["environment"]
         build["keeps_owner"] = has_image
     if len(builds) > len({_identity(each) for each in builds}):
         raise OSError(

@@ -65,6 +65,7 @@ class Launcher:
         self._child: subprocess.Popen[bytes] | None = None
         self._tracer: Tracer | None = None
         self._is_terminating = self._is_up = False
+        self._termination = ""
         self._output: IO[bytes] | None = None
         """Where the `only` command prints, until its end is reported."""
 
@@ -212,15 +213,25 @@ class Launcher:
         self._pipe.write({"ready": {"client": self._config["port"], "peer": self._config["ports"][1]}})
 
     def _terminate(self) -> None:
-        """Send the server SIGTERM. Its exit is then reported, and this process waits to be killed."""
+        """Ask the server to stop, once. Its end is then reported, and this process waits to be killed."""
         assert self._child is not None
-        self._is_terminating = True
+        if self._child.returncode is not None:
+            self._report_termination(self._termination or "exit status 0")
+        if self._is_terminating or self._child.returncode is not None:
+            return
+        self._is_terminating, grace = True, self._config["stop_grace"]
+        self._loop.after(grace, lambda: self._report_termination(f"not within {grace:g} s"))
         server = (
             process_tree.descendants(self._child.pid)[:1] if self._config["sandbox"] else [self._child.pid]
         )
         for pid in server:
             with suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGTERM)
+                os.kill(pid, signal.Signals[self._config["stop_signal"]])
+
+    def _report_termination(self, how: str) -> None:
+        self._termination = self._termination or how
+        process_tree.kill(os.getpid())  # as when a container ends
+        self._pipe.write({"terminated": self._termination})
 
     def _port_is_open(self) -> bool:
         try:
@@ -241,7 +252,7 @@ class Launcher:
         if "only" in self._config:
             self._ran(status)
         elif self._is_terminating:
-            self._pipe.write({"terminated": status})
+            self._report_termination(status)
         elif code == 0 and self._commands:
             self._next()
         elif code == 0 and self._config["may_finish"]:

@@ -26,6 +26,7 @@ from .account import Account
 from .builds import configure_builds, name_of
 from .damage import files_under
 from .devices import ServerDevices
+from .events import SETUP_COMPLETE, Events
 from .links import ServerLinks
 
 if TYPE_CHECKING:
@@ -87,6 +88,7 @@ class ServerProcess(NodeProcess):
         self._faults: dict[str, JsonPipe] = {}
         """The launchers of the user's own faults that are under way."""
         self._evidence: dict[str, Any] = {}
+        self._events = Events(Path(launch["events"]), self.directory, site.loop, self._noted)
 
     def start(
         self, selector: selectors.BaseSelector, on_message: Callable[[dict[str, Any]], None]
@@ -201,25 +203,37 @@ class ServerProcess(NodeProcess):
     def change_build(self, done: Callable[[dict[str, Any]], None], *, upgraded: bool) -> None:
         """Choose the build of the next start. Ask a running server to stop, and call `done` when it has."""
         self._build = int(upgraded and len(self._builds) > 1)  # a role with its own image is not upgraded
-        outcome = {"build": name_of(self._builds[self._build])}
+        build = name_of(self._builds[self._build])
+        self.terminate(lambda outcome: done({"build": build, **outcome}), wait=True)
+
+    def terminate(self, done: Callable[[dict[str, Any]], None], *, wait: bool) -> None:
+        """Ask a running server to stop. With `wait`, call `done` only when it has, or was killed for it."""
         incarnation = self.incarnation
-        if (
-            incarnation is None
-            or incarnation.stopped
-            or incarnation.ready is None
-            or not self.tell({"terminate": True})
-        ):
-            done(outcome)
+        if incarnation is None or incarnation.stopped or incarnation.ready is None:
+            done({})
+            return
+        self.tell({"terminate": True})
+        if not wait:
+            done({"signal": self.launch["stop_signal"]})
             return
 
         def terminated(how: str) -> None:
             if self._terminated is terminated:
                 self._terminated = None
-                done({**outcome, "stopped": how})
+                done({"stopped": how})
 
         self._terminated = terminated
-        grace = self.launch["stop_grace"]
-        self._site.loop.after(grace, lambda: terminated(f"not within {grace:g} s"))
+        # The launcher keeps the grace period, but another fault may pause or kill it meanwhile.
+        self._site.loop.after(self.launch["stop_grace"] + 1, lambda: terminated("by another fault"))
+
+    def reaped(self) -> Incarnation:
+        """Also read the last events."""
+        self._events.flush()
+        return super().reaped()
+
+    def _noted(self, kind: str, fields: Mapping[str, Any]) -> None:
+        if kind == SETUP_COMPLETE or kind in self._site.config.get("watch", ()):
+            self._site.tell({"noted": {"node": self.name, "kind": kind, "fields": fields}})
 
     def signal(self, number: signal.Signals) -> None:
         """Stop, resume or kill every process of the server, and then its launcher."""

@@ -65,6 +65,30 @@ class Kill(ProcessFault):
         return self._injection(nodes, kills, base.Restart, processes_died)
 
 
+class Stop(ProcessFault):
+    """Stop a server as a deployment does: SIGTERM, SIGKILL after a grace period, and a restart."""
+
+    name = "stop"
+    summary = "SIGTERM one server after another, SIGKILL after its grace period, and start it again"
+
+    def draw(self, random: Random, room: Room) -> Draw:
+        """Take the nodes in turn."""
+        del random
+        return Draw((room.nodes[room.turn % len(room.nodes)],), {})
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Signal the target, a random node by default. The fault is on while the server shuts down."""
+        nodes = resolve(entry, view, random, default=1)
+        awaited = (base.Terminate(node, wait=True) for node in nodes)
+        return Injection(
+            nodes=nodes,
+            begin=tuple(map(base.Terminate, nodes)),
+            end=(*awaited, *map(base.Kill, nodes), *map(base.Restart, nodes)),
+            has_ended=Evidence(processes_run),
+            lost=nodes,
+        )
+
+
 class Pause(ProcessFault):
     """SIGSTOP; the node goes on at the end, with the timers and beliefs that it had."""
 

@@ -6,7 +6,7 @@ from splitbrain.checkers.protocols.promises import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.histories import build_history
 from splitbrain.plugins import registry
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.promise import NodeNote, Promise, Run
 
 NOTES = {"n1": [NodeNote("n1", 0, 0, "started", {})]}
 HISTORY = build_history(
@@ -32,3 +32,15 @@ def test_the_verifier_takes_no_certificate_that_says_otherwise(name):
     verification = verify_notes({"kind": "promise-kept", "promise": name, "notes": {"n1": 1}}, NOTES, HISTORY)
     assert verification.holds is False
     assert "nothing was tested" in verification.reason
+
+
+@pytest.mark.parametrize(("looks_at", "valid"), [("operations", True), ("notes", "unknown")])
+def test_a_property_needs_notes_only_if_it_looks_at_them(looks_at, valid):
+    class Mine(Promise):
+        name = summary = "mine"
+
+        def check(self, run):
+            list(run.noted("paid") if looks_at == "notes" else run.operations)
+            return ()
+
+    assert decide(Mine(), Run(members=(), operations=HISTORY, notes={"n1": []})).valid == valid

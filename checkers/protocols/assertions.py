@@ -1,0 +1,86 @@
+"""Assertions inside nodes, with the meanings that Antithesis gave them.
+
+An `always` must hold whenever it is reached, and an `unreachable` must not be reached. A `sometimes` and a
+`reachable` can't fail in one run: they say what a search should cover. So does an `always`, unless it is
+`always-or-unreachable`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, ClassVar
+
+from splitbrain.systems.promise import Broken, Promise
+
+from ..values import show
+from .reading import check_no_bad_event
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.systems.promise import NodeNote, Reads, Run
+
+ASSERTION = "assertion"
+ALWAYS = ("always", "always-or-unreachable")
+TO_COVER = ("always", "sometimes", "reachable")
+
+
+class Assertions(Promise):
+    """No assertion of a node fails. It is checked in every run in which one was reached."""
+
+    name: ClassVar[str] = "assertions"
+    summary: ClassVar[str] = "no `always` inside a node fails, and no `unreachable` is reached"
+    reads: ClassVar[Reads] = {
+        ASSERTION: {
+            "type": (*ALWAYS, "sometimes", "reachable", "unreachable"),
+            "message": str,
+            "hit": bool,
+            "holds": bool,
+        }
+    }
+
+    def check(self, run: Run) -> Iterator[Broken]:
+        """Yield the first failure of each assertion."""
+        firsts: dict[str, NodeNote] = {}
+        for note in sorted(run.noted(ASSERTION, hit=True), key=lambda note: note.time):
+            kind = note.fields["type"]
+            if kind == "unreachable" or (kind in ALWAYS and not note.fields["holds"]):
+                firsts.setdefault(note.fields["message"], note)
+        for message, note in firsts.items():
+            what = "was reached" if note.fields["type"] == "unreachable" else "failed"
+            place = f" at {note.fields['place']}" if "place" in note.fields else ""
+            details = f", with {show(note.fields['details'])}" if "details" in note.fields else ""
+            sentence = (
+                f'The {note.fields["type"]} assertion "{message}"{place} {what} on {note.node}{details}.'
+            )
+            yield Broken("ASSERT", sentence, ((note, ""),))
+        if not firsts:
+            check_no_bad_event(run, "assert")
+
+    check_so_far = check
+
+    def untested(self, run: Run) -> str:
+        """Require an assertion that was reached."""
+        return "" if any(run.noted(ASSERTION, hit=True)) else "No node reached an assertion"
+
+
+def has_assertions(notes: Mapping[str, Sequence[NodeNote]]) -> bool:
+    """Return whether a node reached an assertion, or may have tried to say so."""
+    return any(
+        (note.kind == ASSERTION and note.fields.get("hit", False) is not False)
+        or (note.kind == "bad-event" and "assert" in note.fields.get("hides", ()))
+        for own in notes.values()
+        for note in own
+    )
+
+
+def coverage_of(notes: Mapping[str, Sequence[NodeNote]]) -> dict[str, bool]:
+    """Return the assertions that should be covered, by message, and whether this run did."""
+    covered: dict[str, bool] = {}
+    for fields in (note.fields for own in notes.values() for note in own if note.kind == ASSERTION):
+        if fields.get("type") in TO_COVER:
+            message = str(fields.get("message"))
+            is_met = fields.get("hit") is True and (
+                fields["type"] != "sometimes" or fields.get("holds") is True
+            )
+            covered[message] = covered.get(message, False) or is_met
+    return dict(sorted(covered.items()))
