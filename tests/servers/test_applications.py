@@ -26,7 +26,7 @@ WORKERS = """nodes = {
         if node.role == "db":
             return super().start(node)
         ready = '''echo '{"antithesis_setup": {"status": "complete"}}' >> $ANTITHESIS_SDK_LOCAL_OUTPUT'''
-        bye = '''bye() { date +'{"kind": "bye", "clock": %s}' >> $SPLITBRAIN_EVENTS; exit 7; }'''
+        bye = '''bye() { date +'{"kind":"bye","now":%s}' >> $SPLITBRAIN_EVENTS; exit 7; }'''
         return ["sh", "-c", f"{bye}; trap '' TERM; trap bye USR1; {ready}; while date > now; do sleep 0.02; done"]
 """
 
@@ -38,9 +38,10 @@ def verdict_of(folder, *words):
 
 
 def assert_verified(folder, verdict):
-    assert verdict["certificates"]
-    for certificate in verdict["certificates"].values():
-        done = splitbrain("verify", f"{verdict['run']}/{certificate}", verdict["run"], folder=folder)
+    certificates = list((folder / verdict["run"]).glob("certificates/*.json"))
+    assert certificates
+    for certificate in certificates:
+        done = splitbrain("verify", certificate, verdict["run"], folder=folder)
         assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -71,7 +72,7 @@ def test_an_event_survives_a_stop_and_has_its_true_time_under_a_clock_jump(names
     began = json.loads((run / "run.json").read_text())["outcome"]["clock"]
     notes = map(json.loads, (run / "nodes/polite/notes.jsonl").read_text().splitlines())
     [bye] = [note for note in notes if note["kind"] == "bye"]
-    assert bye["fields"]["clock"] > time.time() + 3000
+    assert bye["fields"]["now"] > time.time() + 3000
     assert 1 <= (bye["time"] - began) / 1e9 < 600
     assert not verdict["violations"]
 

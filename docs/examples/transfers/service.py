@@ -61,7 +61,8 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_POST(self):
         arguments = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        body = json.dumps({"/transfer": transfer, "/read": read}[self.path](*arguments)).encode()
+        function = transfer if self.path == "/transfer" else read
+        body = json.dumps(function(*arguments)).encode()
         self.send_response_only(200)
         self.send_header("Content-Length", len(body))
         self.end_headers()
