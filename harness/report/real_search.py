@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ..runner.events import not_covered
 from ..runner.members import as_typed
 from ..runner.strikes import describe_point
 from .explore import with_found
@@ -77,6 +78,7 @@ def _covered(verdict: Mapping[str, Any]) -> list[str]:
     ]
     if coverage["crash_points"]:
         seen.append(f"{plural(coverage['crash_points'], 'crash point')} ({coverage['crash_points_hit']} hit)")
+    sentences += filter(None, [not_covered(coverage.get("assertions", {}))])
     last = coverage["last_new_run"]
     more = ", so a longer search may find more" if 2 * last > verdict["runs"] else ""
     return [*sentences, f"Seen: {', '.join(seen)}. Run {last} was the last to show something new{more}."]

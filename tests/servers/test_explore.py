@@ -11,7 +11,7 @@ from splitbrain.campaign.plan import read_plan
 from splitbrain.campaign.real import _options
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
-from splitbrain.search.real.coverage import kind_of
+from splitbrain.search.real.coverage import assertions_in, kind_of
 from splitbrain.search.real.generate import CaseGenerator, case_of
 from splitbrain.search.real.search import Progress, Trial
 from splitbrain.search.real.space import open_space
@@ -157,3 +157,12 @@ def test_a_search_of_a_correct_server_says_what_it_covered(tmp_path):
     ended = splitbrain("explore", f"{TOY}:Fragile", *options, folder=tmp_path)
     assert ended.returncode == 0, ended.stdout + ended.stderr
     assert "kinds of log line" in ended.stdout or "1 kind of log line" in ended.stdout
+
+
+def test_a_newly_satisfied_assertion_is_news_and_one_that_no_run_satisfied_is_listed(tmp_path):
+    first, second = (
+        features_of(tmp_path, {"coverage": {"assertions": {"retried": retried, "overdrawn": False}}})
+        for retried in (False, True)
+    )
+    assert second - first
+    assert assertions_in(first | second) == {"overdrawn": False, "retried": True}

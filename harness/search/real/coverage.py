@@ -13,11 +13,12 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping
     from pathlib import Path
 
 LOG_LINE, ERROR, LEADER_CHANGES = "log line", "error", "leader changes"
 CRASH_POINT, STRIKE = "crash point seen", "crash point hit"
+ASSERTION, SATISFIED = "assertion seen", "assertion satisfied"
 MOST_LOG_LINES = 50_000
 """Lines that are read of each node's log."""
 MOST_WORDS = 20
@@ -42,9 +43,16 @@ def features_of(run: Path, verdict: Mapping[str, Any]) -> frozenset[Feature]:
         name = f"{point['effect']} after {point.get('follows')}"
         found.add(Feature(CRASH_POINT, name))
         found.update([Feature(STRIKE, name)] if point.get("hit") else ())
+    for message, is_covered in verdict.get("coverage", {}).get("assertions", {}).items():
+        found.update([Feature(ASSERTION, message), *([Feature(SATISFIED, message)] if is_covered else [])])
     # Counts matter only by their order of magnitude, as in AFL.
     found.add(Feature(LEADER_CHANGES, str(leader_changes(verdict).bit_length())))
     return frozenset(each for each in found if each.name)
+
+
+def assertions_in(seen: Collection[Feature]) -> dict[str, bool]:
+    """Return the assertions that some runs had to cover, and whether any did."""
+    return {name: Feature(SATISFIED, name) in seen for sort, name in sorted(seen) if sort == ASSERTION}
 
 
 def leader_changes(verdict: Mapping[str, Any]) -> int:

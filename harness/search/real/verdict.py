@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from ...faults.base import not_promised
 from ...plugins.revisions import revision_of
 from ...store.run_journals import Runs, record_runs
-from .coverage import CRASH_POINT, ERROR, LOG_LINE, STRIKE
+from .coverage import CRASH_POINT, ERROR, LOG_LINE, STRIKE, assertions_in
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -111,6 +111,7 @@ def _coverage(space: Space, progress: Progress) -> dict[str, Any]:
         "crash_points": sorts[CRASH_POINT],
         "crash_points_hit": sorts[STRIKE],
         "leader_changes": sum(each.leader_changes for each in progress.trials),
+        "assertions": assertions_in(progress.seen),
         "last_new_run": progress.last_new,
     }
 
