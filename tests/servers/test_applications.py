@@ -27,7 +27,8 @@ WORKERS = """nodes = {
             return super().start(node)
         ready = '''echo '{"antithesis_setup": {"status": "complete"}}' >> $ANTITHESIS_SDK_LOCAL_OUTPUT'''
         bye = '''bye() { date +'{"kind":"bye","now":%s}' >> $SPLITBRAIN_EVENTS; exit 7; }'''
-        return ["sh", "-c", f"{bye}; trap '' TERM; trap bye USR1; {ready}; while date > now; do sleep 0.02; done"]
+        work = "while date > now; do sleep 0.02; done"
+        return ["sh", "-c", f"{bye}; trap '' TERM; trap bye USR1; {ready}; {work}"]
 """
 
 

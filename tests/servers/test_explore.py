@@ -11,7 +11,7 @@ from splitbrain.campaign.plan import read_plan
 from splitbrain.campaign.real import _options
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
-from splitbrain.search.real.coverage import assertions_in, kind_of
+from splitbrain.search.real.coverage import assertions_in, features_of, kind_of
 from splitbrain.search.real.generate import CaseGenerator, case_of
 from splitbrain.search.real.search import Progress, Trial
 from splitbrain.search.real.space import open_space
