@@ -151,6 +151,9 @@ class Actions:
     def _RunCommand(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # named by the action's class
         self._server(command).run_fault(command, partial(self._done, ticket))
 
+    def _Execute(self, ticket: int, command: dict[str, Any]) -> None:  # noqa: N802  # as above, for `CommandClients`
+        self._server(command).execute(command["command"], command["timeout"], partial(self._done, ticket))
+
     def _server(self, command: dict[str, Any]) -> ServerProcess:
         """Return the node of an action that the controller sends to servers only."""
         return cast("ServerProcess", self._node(command))

@@ -59,6 +59,8 @@ class Launch(TypedDict, total=False):
     user: str | None
     build: dict[str, Any]
     """The program or image to run instead of what the PATH has (`servers/builds.py`)."""
+    container: dict[str, Any]
+    """How to run the image with runc (`servers/container.py`), unless bubblewrap runs it."""
     packages: dict[str, str]
     path: list[str]
     faults: dict[str, dict[str, list[str]]]

@@ -53,6 +53,11 @@ def descendants(root: int) -> list[int]:
     return found
 
 
+def is_alive(pid: int) -> bool:
+    """Return whether a process has a thread that has not ended."""
+    return not _states(pid) <= DEAD
+
+
 def stop(root: int, unblock: Callable[[], None] = lambda: None) -> tuple[list[int], list[int]]:
     """Stop all descendants of a process. Return them, and those that were not seen stopped in time."""
     deadline = time.monotonic() + TIMEOUT_SECONDS

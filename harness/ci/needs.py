@@ -15,13 +15,18 @@ from splitbrain.systems.program import Program
 
 from ..backends.capabilities import STEPS, can
 from ..errors import UsageError
+from ..faults.lookup import hits_disks
+from ..faults.targets import split_aim
+from ..plugins import registry
 from ..plugins.allowed_code import code_files
 from ..plugins.siblings import imports_of
 from ..plugins.source_files import FILE_MODULE_PREFIX, roots_of
 from ..runner.prepare import RunOptions, prepare
 from ..servers import Servers
 from ..servers.builds import IMAGE, PROGRAM, asked_builds
+from ..servers.compose.project import TOOLS as PROJECT_TOOLS
 from ..servers.images import TOOLS, Image
+from ..servers.roles import compose_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -50,7 +55,9 @@ class Needs(NamedTuple):
     others: tuple[str, ...]
 
 
-def needs_of(found: Plugin, on: str | None, settings: Sequence[str] = ()) -> Needs:
+def needs_of(
+    found: Plugin, on: str | None, settings: Sequence[str] = (), faults: Sequence[str] | None = ()
+) -> Needs:
     """Return what a job needs to run a system on a backend; None is the system's own choice.
 
     `settings` are as `--setting` takes them.
@@ -59,13 +66,15 @@ def needs_of(found: Plugin, on: str | None, settings: Sequence[str] = ()) -> Nee
     nodes = [role.node for role in system.roles.values()]
     programs = [node.command[0] for node in nodes if issubclass(node, Program) and node.command]
     is_server = not can(system, STEPS)
-    privileged = is_server or (on or system.defaults.get("on")) == "netns"
+    privileged = is_server or _needs_a_disk(faults) or (on or system.defaults.get("on")) == "netns"
     wanted = [*getattr(system, "packages", {}).values(), *filter(None, map(_package_for, programs))]
     if issubclass(system, Servers):
         builds = asked_builds(system, dict(each.partition("=")[::2] for each in settings))
         wanted = [] if IMAGE in builds or PROGRAM in builds else wanted
         for build in builds.values():
             wanted += TOOLS.values() if isinstance(build, Image) else [f"the program {build}"]
+    if compose_files(system):
+        wanted += [*PROJECT_TOOLS.values(), "buildah", "the program docker-compose, version 2 or later"]
     if is_server and not wanted:
         wanted.append(f"the programs of {system.name}, which names no `packages`")
     # As in `Servers.packages`, a text with a blank is no Debian package.
@@ -77,6 +86,12 @@ def needs_of(found: Plugin, on: str | None, settings: Sequence[str] = ()) -> Nee
         packages=tuple(sorted(packages.union(FOR_REAL_FAULTS if privileged else ()))),
         others=tuple(sorted({each for each in wanted if " " in each})),
     )
+
+
+def _needs_a_disk(faults: Sequence[str] | None) -> bool:
+    """Return whether a fault may need FUSE and a mount namespace, which a plain container lacks."""
+    named = {split_aim(name)[0] for name in faults or ()}.intersection(registry.names("faults"))
+    return any(hits_disks(registry.find("faults", name).value) for name in named)
 
 
 def needs_of_all(several: Sequence[Needs]) -> Needs:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 import click
@@ -73,7 +74,9 @@ def ci(
     if command is campaign:
         needs, seconds = needs_of_plan(Path(system))
     else:
-        needs = needs_of(registry.find("systems", system), asked["on"], asked["settings"])
+        needs = needs_of(registry.find("systems", system), asked["on"], asked["settings"], asked["faults"])
+    if install and not install.startswith((".", "/", "~")) and os.path.exists(install):  # noqa: PTH110  it never raises
+        install = f"./{install}"  # pip would fetch a package of that name
     job = kind(from_here(system), needs, from_here(install or installed_from()), seconds, setup, options)
     write, usual = SERVICES[provider]
     target = Path(usual.format(job.name)) if output is None or str(output) == "-" else output

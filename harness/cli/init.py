@@ -2,29 +2,43 @@
 
 from __future__ import annotations
 
+import json
 import keyword
 import os
 import re
 import shlex
+from contextlib import suppress
 from importlib.resources import files
 from pathlib import Path
+from string import Template
+from typing import TYPE_CHECKING
 
 import click
 
-from ..errors import UsageError
+from ..errors import UsageError, writing
 from .options import emit
 
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+COMPOSE_FILES = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml")
 PLACEHOLDER = "mydb"
 """The name that the starters' own text uses."""
 
 
 @click.command()
-@click.argument("file", type=click.Path(path_type=Path), default=f"{PLACEHOLDER}.py")
-def init(file: Path) -> None:
+@click.argument("file", type=click.Path(path_type=Path), required=False)
+def init(file: Path | None) -> None:
     """Write a starter for testing your own server: FILE ends with .py or .toml [default: mydb.py].
 
     A small server is written beside it, so the starter runs as it is. No file is overwritten.
+    Without FILE, a folder with a compose file gets test commands for that project instead.
     """
+    project = next((Path(name) for name in COMPOSE_FILES if Path(name).is_file()), None)
+    if file is None and project is not None:
+        _init_project(project)
+        return
+    file = file or Path(f"{PLACEHOLDER}.py")
     if file.suffix not in (".py", ".toml"):
         raise UsageError(
             f"{file} must end with .py for a Python class, or with .toml for an adapter without Python."
@@ -38,19 +52,47 @@ def init(file: Path) -> None:
     adapter = re.sub(f"(?i){PLACEHOLDER}", lambda found: file.stem if found[0].islower() else name, adapter)
     server = file.with_name(f"{file.stem}_server.py")
     written = {file: adapter, server: _starter("server.py")}
-    try:
-        if server.is_file() and server.read_bytes() == written[server].encode():
+    with suppress(OSError):
+        if server.read_bytes() == written[server].encode():
             del written[server]  # written earlier, with the other kind of starter
-        for path in filter(os.path.lexists, written):
-            raise UsageError(f"{path} exists already; remove it, or choose another name.")
-        file.parent.mkdir(parents=True, exist_ok=True)
-        for path, text in written.items():
-            path.write_text(text, encoding="utf-8")
-    except OSError as error:
-        raise UsageError(f"{error.filename or file} can't be written: {error.strerror}.") from error
+    _write(written)
     place = str(file) if file.is_absolute() else f"./{file}"
     reference = f"{place}:{name}" if file.suffix == ".py" else place
     emit(f"Wrote {' and '.join(map(str, written))}. Try it:\n\n    splitbrain run {shlex.quote(reference)}")
+
+
+def _init_project(project: Path) -> None:
+    """Write a test template, and a second compose file that mounts it into a copy of a service."""
+    from ..servers.compose.project import read_project  # noqa: PLC0415  keeps --help fast
+
+    services = read_project([project.absolute()])["services"]
+    needed = {name for service in services.values() for name in service.get("depends_on", ())}
+    front = next(name for name in services if name not in needed)
+    keys = services[front]
+    # Its image is likely to have a client. Build arguments are left out, since they may be secrets.
+    build = {key: keys["build"][key] for key in ("dockerfile", "target") if key in keys.get("build", ())}
+    if "build" in keys:
+        build["context"] = os.path.relpath(keys["build"]["context"])
+    source = f"build: {json.dumps(build)}" if build else f"image: {json.dumps(keys['image'])}"
+    overlay, folder = Path("compose.splitbrain.yaml"), Path("splitbrain-tests")
+    texts = {
+        overlay: "compose.yaml",
+        **{folder / name: name for name in ("parallel_driver_use", "finally_check")},
+    }
+    fields = {"source": source, "service": front, "networks": json.dumps(list(keys.get("networks", ())))}
+    _write({path: Template(_starter(name)).safe_substitute(fields) for path, name in texts.items()})
+    emit(f"Wrote {overlay} and test commands in {folder}. Try it:\n\n    splitbrain run {project},{overlay}")
+
+
+def _write(texts: Mapping[Path, str]) -> None:
+    for path in filter(os.path.lexists, texts):
+        raise UsageError(f"{path} exists already; remove it, or choose another name.")
+    for path, text in texts.items():
+        with writing(path):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text, encoding="utf-8")
+            if not path.suffix:  # a test command
+                path.chmod(0o755)
 
 
 def _class_name(stem: str) -> str:

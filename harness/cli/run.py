@@ -183,6 +183,7 @@ def run(
       etcd             a database with a built-in adapter, from the same list
       ./mydb.py:MyDb   your server's adapter, which `splitbrain init` starts
       ./mydb.toml      the same without Python
+      compose.yaml     a compose project, with its test commands
       ./node -- ARGS   a program that speaks Maelstrom's protocol
       ./mine.py:Mine   a System: nodes in Python, a Python library, or a
                        lockstep program in any language

@@ -13,7 +13,7 @@ from ..servers.roles import clients_role, command_faults, roles_of
 from .aimed import aimed, among
 from .base import IMPLIED_BY_PARTITION
 from .kinds.administration import ServerMembership, command_fault, maintenance_fault
-from .kinds.process import Stop
+from .kinds.process import PowerCut, Stop
 from .kinds.upgrade import Upgrade
 from .targets import split_aim
 
@@ -68,16 +68,26 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
     if aim is not None:
         return replace(found, reference=f"{found.reference}@{aim}", value=aimed(found.value, system, aim))
     claim = "kill" if found.value is Stop else plain
-    if claim not in own and 0 < len(roles := _tolerating(system, claim)) < len(system.roles):
+    roles = () if claim in own else _tolerating(system, claim, on_disk=hits_disks(found.value))
+    if 0 < len(roles) < len(system.roles):
         return replace(found, value=among(found.value, system, roles))
     return found
 
 
-def _tolerating(system: type[System], fault: str) -> tuple[str, ...]:
+def hits_disks(fault: type[Fault]) -> bool:
+    """Return whether a fault acts on the files of its targets."""
+    return issubclass(fault, PowerCut) or not {"disks", "full-disk", "files"}.isdisjoint(fault.asks)
+
+
+def _tolerating(system: type[System], fault: str, *, on_disk: bool = False) -> tuple[str, ...]:
     """Return the roles that tolerate a fault, or else those that tolerate any. Only an adapter's differ."""
     if not issubclass(system, Servers):
         return ()
-    claims = {name: role.tolerates or () for name, role in roles_of(system).items()}
+    claims = {
+        name: role.tolerates or ()
+        for name, role in roles_of(system).items()
+        if role.keeps_data or not on_disk
+    }
     return tuple([name for name in claims if fault in claims[name]] or filter(claims.get, claims))
 
 

@@ -6,7 +6,8 @@ There are three ways to name a class of any kind, including built-in ones:
     package.module:Class         importable
     ./mine.py:Class              a file; ./mine:Class a folder that is a package
 
-A system may also be the path of an executable that speaks Maelstrom's protocol, such as ./node.
+A system may also be the path of an executable that speaks Maelstrom's protocol, such as ./node, or of a
+compose file.
 
 Files name others in turn: a workload its model, a system its workloads and invariants, a plan its faults. A
 relative path in such a name is resolved beside the file of the class or plan that names it (`beside`).
@@ -54,6 +55,9 @@ PROGRAM, PROGRAMS = "splitbrain.systems.program:Program", "splitbrain.maelstrom.
 
 DESCRIBED = "splitbrain.servers.described"
 """The module that makes a system of a TOML file."""
+
+COMPOSE = "splitbrain.servers.compose.system"
+"""The same for a compose file."""
 
 CLIENT_LIBRARIES = {
     "etcd3gw": "etcd3gw",
@@ -182,8 +186,10 @@ def find(kind: str, name: str, *, beside: type | Path | None = None, others: Col
         value = _fitting(kind, lent, name)
         return Plugin(value.name, name, None, value)
     name = f"{name}:Servers" if kind == "systems" and name.lower().endswith(".toml") else name
-    if kind == "systems" and _is_executable(name):
-        return importlib.import_module(PROGRAMS).find_executable(name)  # type: ignore[no-any-return]  # see `Kind`
+    is_project = name.lower().endswith((".yaml", ".yml"))
+    if kind == "systems" and (is_project or _is_executable(name)):
+        module = importlib.import_module(COMPOSE if is_project else PROGRAMS)
+        return (module.find_project if is_project else module.find_executable)(name)  # type: ignore[no-any-return]  # see `Kind`
     if ":" in name:
         return _from_reference(kind, name, beside)
     word = KINDS[kind].word

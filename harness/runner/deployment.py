@@ -28,20 +28,24 @@ from ..plugins import registry
 from ..plugins.allowed_code import admit_beside, admit_program
 from ..plugins.siblings import siblings_of
 from ..servers import Servers
-from ..servers.builds import UPGRADE_TO, fetch_builds
+from ..servers.builds import COMPOSE, UPGRADE_TO, fetch_builds
 from ..servers.checks import check_backend, check_methods
 from ..servers.launch import Deployment, describe
 from ..servers.local_files import adapter_files, files_beside, texts_of
+from ..servers.roles import compose_files, roles_of
+from .members import read_settings
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Mapping, Sequence
     from pathlib import Path
+
+    from splitbrain.systems.system import System
 
     from ..agent.launch import Launch
     from ..backends.parts import Placement, Setup
     from ..backends.process_cluster import ProcessCluster
     from .resolve import Resolved
-    from .spec import RunSpec
+    from .spec import Place, RunSpec
 
 TIMEOUT_SHARE = 0.9
 """A client library gets this share of the operation timeout, so that its own error is what is recorded."""
@@ -57,8 +61,10 @@ class SteppedNodes:
 
     resolved: Resolved
     spec: RunSpec
-    shares_ports = False
-    """Whether all nodes want the same ports, so that each needs an address of its own."""
+
+    def addresses(self) -> dict[str, str] | None:
+        """Return the fixed addresses of some nodes if each needs one of its own, and None if they don't."""
+        return None
 
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
         """Return the run with its builds named exactly, and the files beside the system that it runs.
@@ -143,20 +149,24 @@ class Roles(SteppedNodes):
     """The servers of an adapter, a TOML file or a compose file."""
 
     system: type[Servers]
-    shares_ports = True
+
+    def addresses(self) -> dict[str, str]:
+        roles = roles_of(self.system)
+        return {name: address for name, role, _ in self.spec.members if (address := roles[role].address)}
 
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
         from ..servers.described import Described  # noqa: PLC0415  it imports an HTTP client
 
         system, spec, workload = self.system, self.spec, self.resolved.workload
         builds = fetch_builds(system, spec.settings, over_ssh=bool(spec.hosts))
-        if UPGRADE_TO not in builds and any(
+        if UPGRADE_TO not in (*builds, *spec.settings) and any(
             isinstance(fault, Upgrade) for fault in self.resolved.faults.values()
         ):
             raise UsageError("The fault upgrade needs --upgrade-to, with a program, its folder or an image.")
         spec = self.spec = structs.replace(spec, settings={**spec.settings, **builds})
         check_backend(system, spec.on, len(spec.members), len(spec.hosts))
-        check_methods(system, workload.name, (*workload.functions, *workload.other_functions))
+        if not hasattr(system, "splitbrain_clients"):
+            check_methods(system, workload.name, (*workload.functions, *workload.other_functions))
         for entry in spec.plan.faults:
             if entry.when is not None and not entry.when.on_disk:
                 raise UsageError(
@@ -170,7 +180,7 @@ class Roles(SteppedNodes):
         texts = [text for launch in describe(system, deployment).values() for text in texts_of(launch)]
         if isinstance(adapter := deployment.adapter(system), Described):
             texts += [word for node in deployment.cluster(system) for word in adapter.client_words(node)]
-        adapters = adapter_files(system)
+        adapters = [] if compose_files(system) else adapter_files(system)  # a container sees none of them
         if files := files_beside(adapters, texts):
             admit_beside(adapters[0], files)
         return spec, files
@@ -182,7 +192,10 @@ class Roles(SteppedNodes):
 
         assert isinstance(placement, Hosts)
         deployment = self._deployment({node: placement.place_for(node) for node in self.spec.names})
-        clients = AdapterClients(self.system, deployment)
+        own = getattr(self.system, "splitbrain_clients", None)  # a compose project without an adapter
+        clients = (
+            own(self.spec.workload_options, deployment) if own else AdapterClients(self.system, deployment)
+        )
         config = {"watch": self.resolved.workload.awaited_notes}
         return Setup(describe(self.system, deployment), clients, registry.Shipment("", None), config)
 
@@ -191,6 +204,43 @@ class Roles(SteppedNodes):
         settings, timeout = {**self.system.settings, **spec.settings}, TIMEOUT_SHARE * spec.operation_timeout
         deployment = Deployment(spec.system, workload.name, settings, timeout, model=workload.model)
         return replace(deployment, nodes=[(name, role, *places[name]) for name, role, _ in spec.members])
+
+
+def with_roles(system: Any, settings: Sequence[str], on: str | None) -> tuple[type[System], dict[str, Any]]:
+    """Return a system with all its roles, and the settings that fix them. `settings` are as typed.
+
+    Only those of a compose project are not known yet. Raises UsageError if it can't be read or built.
+    """
+    if not compose_files(system):
+        return system, {}
+    from ..servers.compose.system import pin_project, with_services  # noqa: PLC0415  few systems need it
+
+    check_backend(system, on or NETNS, 0, 0)  # before anything is built
+    given = {name: text for name, _, text in (word.partition("=") for word in settings)}
+    pinned = {COMPOSE: pin_project(system, given)[COMPOSE]}
+    return with_services(system, {**pinned, **read_settings(system, settings, "")}), pinned
+
+
+def with_project(spec: RunSpec) -> RunSpec:
+    """Return a run whose compose project, if it has one, is on this machine. It is built only if allowed."""
+    if COMPOSE not in spec.settings:
+        return spec
+    from ..servers.compose.system import pin_project  # noqa: PLC0415  as above
+
+    return structs.replace(
+        spec, settings=pin_project(registry.find("systems", spec.system).value, spec.settings)
+    )
+
+
+def load_defaults(
+    system: Any, workload: str, members: Sequence[Place], settings: Mapping[str, Any], seed: int
+) -> dict[str, Any]:
+    """Return the defaults of a run that depend on its nodes: the commands of a compose project."""
+    if not hasattr(system, "splitbrain_clients"):
+        return {}
+    from ..servers.compose.system import load_options  # noqa: PLC0415  as above
+
+    return load_options(system, workload, members, {**system.settings, **settings}, seed)
 
 
 def source_of_launches(resolved: Resolved, spec: RunSpec) -> SteppedNodes:
@@ -223,14 +273,14 @@ def cluster_for(
     if any(issubclass(node, Service) for node in resolved.classes.values()):
         needs.add(OWN_SOCKETS)
     source = source_of_launches(resolved, spec)
-    placement = _placement(spec, directory.parent.name, shares_ports=source.shares_ports)
+    placement = _placement(spec, directory.parent.name, source.addresses())
     return ProcessCluster(
         placement, source.setup(placement), directory=directory, seed=spec.seed, needs=needs
     )
 
 
-def _placement(spec: RunSpec, run: str, *, shares_ports: bool) -> Placement:
-    if spec.on == LOCAL and not shares_ports:
+def _placement(spec: RunSpec, run: str, addresses: Mapping[str, str] | None) -> Placement:
+    if spec.on == LOCAL and addresses is None:
         from ..backends.local.placement import Local  # noqa: PLC0415  one placement a run
 
         return Local(spec.names)
@@ -242,8 +292,8 @@ def _placement(spec: RunSpec, run: str, *, shares_ports: bool) -> Placement:
         return Hosts(spec.names, reach(spec.hosts), f"{run}-{secrets.token_hex(4)}")
     from ..backends.netns.placement import Namespaces, on_loopback  # noqa: PLC0415  as above
 
-    if place := {NETNS: Namespaces, LOCAL: on_loopback}.get(spec.on):
-        return place(spec.names)
+    if spec.on in (NETNS, LOCAL):
+        return Namespaces(spec.names, addresses) if spec.on == NETNS else on_loopback(spec.names)
     raise UsageError(f"There is no backend {spec.on!r} for a real run; use local, netns or ssh.")
 
 

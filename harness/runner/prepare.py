@@ -33,7 +33,7 @@ from ..plugins.source_files import is_ours, source_of
 from ..servers.builds import UPGRADE_TO
 from ..servers.checks import check_attributes
 from ..store.directory import RunDirectory, is_run
-from .deployment import source_of_launches
+from .deployment import load_defaults, source_of_launches, with_project, with_roles
 from .measurements import parse_requirements
 from .members import read_members, read_settings
 from .record import read_record
@@ -108,7 +108,7 @@ def prepare(options: RunOptions) -> Prepared:
         UsageError: something that was asked for does not exist or does not fit together.
     """
     found = registry.find("systems", options.system)
-    system: type[System] = found.value
+    system, pinned = with_roles(found.value, options.settings, options.on)
     check_attributes(system)
     bugs = named_bugs(system, options.bugs)
     # A bug's plan exposes it under the bug's own conditions, so a control run uses them too.
@@ -123,12 +123,12 @@ def prepare(options: RunOptions) -> Prepared:
         raise UsageError(
             f"--on {on} takes no hosts." if options.hosts else "--on ssh needs --host or --hosts."
         )
-    settings = {**defaults.get("settings", {}), **read_settings(system, options.settings, sizes)}
+    settings = {**defaults.get("settings", {}), **read_settings(system, options.settings, sizes), **pinned}
     workload = _workload(system, options.workload or defaults.get("workload"))
     system = system.for_run(registry.find("workloads", workload).value, settings)
     if options.workload is not None:
         of_bugs.pop("workload_options", None)  # they are those of the bug's own workload
-    defaults = {**system.defaults, **of_bugs}
+    defaults = {**system.defaults, **load_defaults(system, workload, members, settings, seed), **of_bugs}
     spec = RunSpec(
         on=on,
         system=found.reference if found.file else options.system,
@@ -160,6 +160,7 @@ def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:
         UsageError: something that it names does not exist or does not fit together.
     """
     check_limits(spec)
+    spec = with_project(spec)
     resolved = resolve(spec)
     spec, programs = source_of_launches(resolved, spec).check()
     _usable(resolved.faults, spec.on, resolved.system)

@@ -14,7 +14,7 @@ from ..backends.capabilities import BUILDS, FOREIGN, OWN_CLIENT, OWN_FILES
 from .roles import (
     Method,
     ServerRole,
-    clients_role,
+    clients_roles,
     command_faults,
     declared_roles,
     hooks_of,
@@ -127,8 +127,8 @@ class Servers(System):
     """How many servers there are, or how many of each role. A `ServerRole` says more than a number."""
     port: ClassVar[int | Mapping[str, int]]
     """The TCP port for clients, or that of each role. A node is up when it accepts a connection."""
-    clients_use: ClassVar[str] = ""
-    """The role that clients connect to; by default the first."""
+    clients_use: ClassVar[str | tuple[str, ...]] = ""
+    """The role or roles that clients connect to; by default the first."""
     packages: ClassVar[Mapping[str, str]] = {}
     """Programs and files that a host needs, each with the Debian package that has it."""
     path: ClassVar[tuple[str, ...]] = ()
@@ -257,4 +257,4 @@ class Servers(System):
     @classmethod
     def served_by(cls, members: Sequence[Member]) -> tuple[str, ...]:
         """Return the members that clients connect to."""
-        return tuple(member.name for member in members if member.role == clients_role(cls))
+        return tuple(member.name for member in members if member.role in clients_roles(cls))

@@ -14,7 +14,7 @@ from threading import Event, Lock, Thread
 from typing import TYPE_CHECKING, Any
 
 from .launch import blame, error_text
-from .roles import clients_role, method_of, roles_of
+from .roles import clients_roles, method_of, roles_of
 from .sessions import PROGRAMMING_ERRORS, Caller, Session
 
 if TYPE_CHECKING:
@@ -138,11 +138,11 @@ class Administrator:
         return self._repeat(method, choose, _after(MEMBERSHIP_SECONDS), node)
 
     def _leader(self, role: str = "") -> ServerNode | None:
-        role = role or clients_role(type(self._adapter))
+        roles = (role,) if role else clients_roles(type(self._adapter))
         claims = {
             name: term
             for name, term in self.terms.items()
-            if term is not None and self._nodes[name].role == role
+            if term is not None and self._nodes[name].role in roles
         }
         return self._nodes[max(claims, key=claims.__getitem__)] if claims else None
 

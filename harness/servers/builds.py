@@ -8,26 +8,31 @@ adapter doesn't see those settings.
 from __future__ import annotations
 
 import os
+import shutil
+import signal
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ..agent.servers.container import CAPABILITIES
 from ..errors import UsageError
 from ..plugins.allowed_code import admit_build, remember_build
 from ..plugins.source_files import source_of
-from .images import Image, check_tools
-from .roles import roles_of
+from .images import TOOLS, Image, check_tools
+from .roles import compose_files, roles_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from .adapter import Servers
+    from .adapter import ServerNode, Servers
 
 IMAGE, PROGRAM, UPGRADE_TO = BUILD_SETTINGS = "server.image", "server.program", "server.upgrade_to"
+COMPOSE = "server.compose"
+"""The ID of a resolved compose project, which has the images of its services."""
 
 
 def is_build_setting(name: str) -> bool:
     """Return whether a setting chooses a build. `server.image.ROLE` is for a role with its own image."""
-    return name in BUILD_SETTINGS or name.startswith(f"{IMAGE}.")
+    return name in (*BUILD_SETTINGS, COMPOSE) or name.startswith(f"{IMAGE}.")
 
 
 def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str, Path | Image]:
@@ -36,6 +41,12 @@ def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str
     Raises:
         UsageError: one is malformed, or there are two to start with.
     """
+    if compose_files(system):
+        for name in set(filter(is_build_setting, settings)) - {COMPOSE, UPGRADE_TO}:
+            raise UsageError(
+                f"The compose file names the images, so leave out {name.replace('server.', '--')}."
+            )
+        return {}
     if IMAGE in settings and PROGRAM in settings:
         raise UsageError("--image and --program can't be combined; leave one out.")
     own = {UPGRADE_TO: system.upgrade_to} | ({} if PROGRAM in settings else {IMAGE: system.image})
@@ -81,16 +92,24 @@ def fetch_builds(system: type[Servers], settings: Mapping[str, Any], *, over_ssh
         admit_build(
             settings.get(name, str(build)),
             named_by=None if name in settings else Path(source_of(system)),
-            needs_fetching=isinstance(build, Image) and not build.is_cached,
+            needs_fetching=isinstance(build, Image) and not _as_run(system, build).is_cached,
         )
-        exact[name] = str(_fetched(build) if isinstance(build, Image) else build)
+        exact[name] = str(_fetched(_as_run(system, build)) if isinstance(build, Image) else build)
         remember_build(exact[name])
     return exact
 
 
+def _as_run(system: type[Servers], image: Image) -> Image:
+    """Return an image for a container, if root has runc. An adapter's `user` expects to own all its files."""
+    has_user = any(role.user for role in roles_of(system).values())
+    return image if has_user or not shutil.which("runc") else image.for_containers()
+
+
 def _fetched(image: Image) -> Image:
-    check_tools()
-    pinned = image.pinned()
+    check_tools(
+        {name: package for name, package in TOOLS.items() if name != "bwrap" or not image.keeps_owners}
+    )
+    pinned = image.nearest().pinned()
     pinned.unpack()
     return pinned
 
@@ -98,13 +117,48 @@ def _fetched(image: Image) -> Image:
 def describe_builds(system: type[Servers], settings: Mapping[str, Any], role: str) -> list[dict[str, Any]]:
     """Describe the first build of a role, and any upgraded one, for the agent."""
     builds = asked_builds(system, settings)
+    if compose_files(system):
+        return [{}] * (1 + (UPGRADE_TO in settings))  # its role has them
     if own := builds.get(f"{IMAGE}.{role}"):
-        return [_describe(own)]
+        return [_describe(system, own)]
     first = builds.get(IMAGE) or builds.get(PROGRAM)
-    return [_describe(each) for each in ([first, builds[UPGRADE_TO]] if UPGRADE_TO in builds else [first])]
+    return [
+        _describe(system, build)
+        for build in ([first, builds[UPGRADE_TO]] if UPGRADE_TO in builds else [first])
+    ]
 
 
-def _describe(build: Path | Image | None) -> dict[str, Any]:
+def _describe(system: type[Servers], build: Path | Image | None) -> dict[str, Any]:
     if isinstance(build, Image):
-        return {"image": str(build), "root": str(build.folder / "rootfs"), "config": build.config()}
+        return describe_image(_as_run(system, build))
     return {} if build is None else {"program": str(build)}
+
+
+def describe_image(image: Image) -> dict[str, Any]:
+    """Describe an unpacked image for the agent."""
+    root = str(image.folder / "rootfs")
+    return {"image": str(image), "root": root, "config": image.config(), "keeps_owners": image.keeps_owners}
+
+
+def plain_container(node: ServerNode) -> dict[str, Any]:
+    """Return the container in which an adapter's commands run (`agent/servers/container.py`)."""
+    return {
+        "hostname": node.name,
+        "hosts": "".join(f"{other.address}\t{other.name}\n" for other in node.cluster),
+        "working_dir": str(node.folder),
+        "has_folder": True,
+        "mounts": [],
+        "read_only": False,
+        "capabilities": CAPABILITIES,
+        "ulimits": {},
+        "sysctls": {},
+        "shm_size": "64m",
+        "health": None,
+    }
+
+
+def signal_name(name: str) -> str:
+    """Return the name of a signal that an image or a compose file gives as "15", "TERM" or "SIGTERM"."""
+    if name.isdecimal() and int(name) in list(signal.Signals):
+        return signal.Signals(int(name)).name
+    return f"SIG{name.upper().removeprefix('SIG')}"

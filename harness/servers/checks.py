@@ -9,11 +9,20 @@ from collections.abc import Mapping
 from graphlib import CycleError, TopologicalSorter
 from typing import TYPE_CHECKING, Any
 
-from ..backends.capabilities import SIM, STEPS, can
+from ..backends.capabilities import NETNS, SIM, STEPS, can
 from ..errors import UsageError, meant
 from ..plugins.source_files import source_of
 from .adapter import Servers
-from .roles import ServerRole, clients_role, command_faults, declared_roles, hooks_of, roles_of
+from .roles import (
+    ServerRole,
+    clients_role,
+    clients_roles,
+    command_faults,
+    compose_files,
+    declared_roles,
+    hooks_of,
+    roles_of,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -57,13 +66,17 @@ _TEXT = ("a string", lambda value: value is None or isinstance(value, str))
 _TEXTS, _SECONDS = ("a tuple of strings", _are_texts), ("a number of seconds", _is_seconds)
 _TABLE = ("a dict", lambda value: isinstance(value, Mapping))
 FORMS: Mapping[str, tuple[str, Callable[[Any], bool]]] = {
-    **dict.fromkeys(("image", "upgrade_to", "user", "clients_use"), _TEXT),
+    **dict.fromkeys(("image", "upgrade_to", "user"), _TEXT),
+    "clients_use": (
+        "a role or a tuple of roles",
+        lambda value: value is None or isinstance(value, str) or _are_texts(value),
+    ),
     **dict.fromkeys(("path", "tolerates", "promises", "skipped_gates"), _TEXTS),
     **dict.fromkeys(("startup", "recovery", "stop_grace"), _SECONDS),
     **dict.fromkeys(("packages", "settings", "variations", "defaults"), _TABLE),
     "restart": ('True, False or "on-failure"', lambda value: value in (True, False, "on-failure")),
     "once": ("True or False", lambda value: isinstance(value, bool)),
-    "stop_signal": ('a name such as "SIGINT"', lambda value: value in list(signal.Signals.__members__)),
+    "stop_signal": ('a name such as "SIGINT"', lambda value: value in (None, *signal.Signals.__members__)),
     "after": (
         'a role, a tuple of roles, or a dict of "started" or "ready" by role',
         lambda value: (
@@ -94,7 +107,7 @@ def check_attributes(system: type) -> None:
             name in ("image", "upgrade_to") and callable(getattr(system, name))
         ):
             _check_form(where, name, getattr(system, name))
-    if system.clients_use not in ("", None, *system.roles):
+    if not set(clients_roles(system)) <= set(system.roles):
         raise UsageError(f"{where}: `clients_use` has to be one of the roles {', '.join(system.roles)}.")
     _check_roles(system, where)
     _check_extras(system, where)
@@ -219,6 +232,8 @@ def check_backend(system: type[Servers], on: str, nodes: int, hosts: int) -> Non
     """Raise `UsageError`, with advice, if servers can't run on this backend and these hosts."""
     if on == SIM:
         check_simulable(system)
+    if compose_files(system) and on != NETNS:
+        raise UsageError("A compose project runs only --on netns, where its services can reach nothing else.")
     if platform.system() != "Linux":
         raise UsageError("Servers can be tested from Linux only; use a virtual machine or a container.")
     if 0 < hosts < nodes:

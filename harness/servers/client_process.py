@@ -4,7 +4,7 @@ It is started inside the run's network, so every thread and pool of the library 
 hangs, or holds the interpreter lock, can't delay the controller. JSON lines on standard input and output:
 
     {"deployment": {...}, "served": [node], "path": sys.path, "sessions": descriptor}     first
-    {"form": role}                                  -> {"formed": role} or {"unformed": {sentence, mistake}}
+    {"form": [role]}                                -> {"formed": [role]} or {"unformed": {sentence, mistake}}
     and once a role is formed, from time to time: {"leads": node, "term": number or null}
     {"ticket": n, "action": name, ...}              -> {"done": {ticket, outcome, error}}
 
@@ -34,7 +34,7 @@ from ..plugins import registry
 from .adapter import Servers
 from .administration import Administrator, NotDoneError
 from .launch import Deployment, blame, error_text
-from .roles import method_of, roles_of
+from .roles import compose_files, method_of, roles_of
 from .sessions import PROGRAMMING_ERRORS, Caller, Session
 
 if TYPE_CHECKING:
@@ -61,6 +61,10 @@ class SessionPool:
 
     def __init__(self, deployment: Deployment, served: Sequence[str], output: int) -> None:
         system = registry.find("systems", deployment.reference).value
+        if compose_files(system):
+            from .compose.system import with_services  # noqa: PLC0415  few adapters need it
+
+            system = with_services(system, deployment.settings)
         self._adapter = deployment.adapter(system)
         self._model = deployment.model
         self._nodes = {node.name: node for node in deployment.cluster(system)}
@@ -119,12 +123,12 @@ class SessionPool:
 
     # Before the run.
 
-    def _form(self, role: str) -> None:
-        """Wait until the nodes of a role serve, as its `form`, `ready` and `leads` say."""
-        adapter, system = self._adapter, type(self._adapter)
+    def _form(self, roles: Sequence[str]) -> None:
+        """Wait until the nodes of a role, or of the clients' roles, serve, as their methods say."""
+        adapter, system, role = self._adapter, type(self._adapter), roles[0]
         startup = roles_of(system)[role].startup or adapter.startup
         call, deadline = Caller(startup), time.monotonic() + startup
-        sessions = [Session(adapter, node, call) for node in self._nodes.values() if node.role == role]
+        sessions = [Session(adapter, node, call) for node in self._nodes.values() if node.role in roles]
         form, ready, leads = (method_of(system, event, role) for event in ("form", "ready", "leads"))
         if leads and getattr(system, leads) is Servers.leads:
             leads = None
@@ -142,7 +146,7 @@ class SessionPool:
         except NotFormedError as error:
             self._say({"unformed": {"sentence": str(error), "mistake": error.mistake}})
             return
-        self._say({"formed": role})
+        self._say({"formed": roles})
         for session in sessions if leads else ():
             Thread(target=self._watch, args=(session.node.name, leads), daemon=True).start()
         for session in sessions:

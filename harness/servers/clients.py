@@ -22,7 +22,7 @@ from ..backends.base import CLIENTS, ActionDone, ChangeMembers, ClientMessage, H
 from ..backends.parts import Clients
 from ..errors import UndecidedError, UsageError
 from .adapter import LEADS, LEFT
-from .roles import clients_role, method_of
+from .roles import clients_roles, method_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -34,6 +34,29 @@ if TYPE_CHECKING:
 LOG = "clients.log"
 HUNG_SECONDS = 10.0
 """How long after its deadline the client process may take to say that a role did not form."""
+
+
+def check_none_exited(cluster: ProcessCluster) -> None:
+    """Raise `UsageError` if a server has exited while the cluster starts."""
+    for event in cluster.events:
+        if isinstance(event, NodeExited):
+            command = " ".join(cluster.launches[event.node]["start"])
+            told = f"{event.node} exited before it served: {event.status}. Its command was `{command}`."
+            raise UsageError(with_log(told, event.log))
+
+
+def refuse_for_servers(cluster: ProcessCluster, ticket: int, action: base.Action) -> bool:
+    """Fail an action that works on no server, and return whether it is one."""
+    if isinstance(action, base.Request | base.Harass) or (
+        isinstance(action, base.Arm) and not is_disk_effect(action.effect)
+    ):
+        why = f"{type(action).__name__} works only with nodes that speak splitbrain's own protocol."
+    elif isinstance(action, base.Probe) and CLIENTS in (action.source, action.destination):
+        why = "The links between a server and its clients can't be probed."
+    else:
+        return False
+    cluster.events.append(ActionDone(ticket, {}, why))
+    return True
 
 
 class AdapterClients(Clients):
@@ -60,7 +83,7 @@ class AdapterClients(Clients):
         """Start the process in this thread's network. It imports its library while the servers start."""
         self._cluster, self._selector, self._log = cluster, cluster.selector, cluster.directory / LOG
         deployment = self._deployment
-        served = [name for name, role, _, _ in deployment.nodes if role == clients_role(self._system)]
+        served = [name for name, role, _, _ in deployment.nodes if role in clients_roles(self._system)]
         self._log.parent.mkdir(parents=True, exist_ok=True)
         (its_input, write), (read, its_output) = os.pipe(), os.pipe()
         self._opener, listener = socket.socketpair(type=socket.SOCK_SEQPACKET)
@@ -91,17 +114,14 @@ class AdapterClients(Clients):
             UndecidedError: the servers are up, but clients get only errors.
         """
         cluster, system = self._cluster, self._system
-        for role in set(roles).difference(self._formed, self._forming):
+        for role in set(roles).difference(self._formed):
+            group = clients_roles(system) if role in clients_roles(system) else (role,)
             if not any(method_of(system, event, role) for event in ("form", "ready", "leads")):
                 self._formed.add(role)
-            elif are_all_up:
-                self._forming[role] = cluster.clock() + round((cluster.startup + HUNG_SECONDS) * SECOND)
-                self._pipe.write({"form": role})
-        for event in cluster.events:
-            if isinstance(event, NodeExited):
-                command = " ".join(cluster.launches[event.node]["start"])
-                told = f"{event.node} exited before it served: {event.status}. Its command was `{command}`."
-                raise UsageError(with_log(told, event.log))
+            elif are_all_up and set(group) <= set(roles) and group[0] not in self._forming:
+                self._forming[group[0]] = cluster.clock() + round((cluster.startup + HUNG_SECONDS) * SECOND)
+                self._pipe.write({"form": group})
+        check_none_exited(cluster)
         if self._unformed is not None:
             raise (UsageError if self._unformed["mistake"] else UndecidedError)(self._unformed["sentence"])
         if any(cluster.clock() > deadline for deadline in self._forming.values()):
@@ -109,7 +129,10 @@ class AdapterClients(Clients):
                 f"A call of {system.name}'s client hung for {cluster.startup:g} s before the run, so nothing "
                 "was tested. Pass `timeout` to the client library in `connect`."
             )
-        return self._formed
+        # One of the clients' roles may wait for another, which can't be formed without it.
+        return self._formed | (
+            set(roles) & set(clients_roles(system)) if set(clients_roles(system)).difference(roles) else set()
+        )
 
     # Actions
 
@@ -121,26 +144,16 @@ class AdapterClients(Clients):
             self._leaving.add(action.node)
         if isinstance(action, base.Maintain | ChangeMembers):
             self._pipe.write({"ticket": ticket, "action": type(action).__name__, **asdict(action)})
-        elif problem := self._problem(action):
-            self._cluster.events.append(ActionDone(ticket, {}, problem))
-        else:
-            return False
-        return True
-
-    def _problem(self, action: base.Action) -> str | None:
-        if isinstance(action, base.Request | base.Harass) or (
-            isinstance(action, base.Arm) and not is_disk_effect(action.effect)
-        ):
-            return f"{type(action).__name__} works only with nodes that speak splitbrain's own protocol."
+            return True
         if (
             isinstance(action, base.SpoilDisk)
             and action.how == "replace"
             and action.node not in self._removed
         ):
-            return f"The folder of {action.node} was not emptied, because its removal was not confirmed."
-        if isinstance(action, base.Probe) and CLIENTS in (action.source, action.destination):
-            return "The links between a server and its clients can't be probed."
-        return None
+            why = f"The folder of {action.node} was not emptied, because its removal was not confirmed."
+            self._cluster.events.append(ActionDone(ticket, {}, why))
+            return True
+        return refuse_for_servers(self._cluster, ticket, action)
 
     def heard(self, kind: str, what: Mapping[str, Any]) -> bool:
         """Run the hook after a restart, which is not done before that, and excuse a server that has left."""
@@ -176,8 +189,8 @@ class AdapterClients(Clients):
         elif "done" in message:
             self._administered(**message["done"])
         elif "formed" in message:
-            del self._forming[message["formed"]]
-            self._formed.add(message["formed"])
+            del self._forming[message["formed"][0]]
+            self._formed.update(message["formed"])
         else:
             self._unformed = message["unformed"]
 

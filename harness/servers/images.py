@@ -1,7 +1,7 @@
 """Fetches OCI images with skopeo, and unpacks each once with umoci, into a cache by digest.
 
-No container engine is involved: `agent/servers/sandbox.py` runs a server from the unpacked files. They are
-always unpacked as the files of the current user, so a run is the same with and without root.
+No container engine is involved: `agent/servers/sandbox.py` or `container.py` runs a server from the unpacked
+files. They belong to the current user, except in root's copy for containers, which has the image's owners.
 """
 
 from __future__ import annotations
@@ -14,11 +14,17 @@ import re
 import shutil
 import subprocess
 import sys
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from ..agent.commands import WHERE
+from ..agent.servers.account import has_one_user
 from ..errors import UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
 
 TOOLS = {"skopeo": "skopeo", "umoci": "umoci", "bwrap": "bubblewrap"}
 """The programs that images need, each with its Debian package."""
@@ -43,6 +49,7 @@ class Image:
 
     source: str
     digest: str = ""
+    keeps_owners: bool = False
 
     @classmethod
     def parse(cls, reference: str, beside: Path | None = None) -> Image:
@@ -81,12 +88,31 @@ class Image:
     @property
     def folder(self) -> Path:
         """Where it is unpacked. Only for an image with a digest."""
-        return cache_folder() / self.digest.replace(":", "-")
+        return cache_folder() / (self.digest.replace(":", "-") + "-owners" * self.keeps_owners)
 
     @property
     def is_cached(self) -> bool:
         """Whether it can be run without fetching anything."""
         return bool(self.digest) and self.folder.is_dir()
+
+    def for_containers(self) -> Image:
+        """Return it with the owners of its files, if this process can have several users."""
+        return replace(self, keeps_owners=not has_one_user())
+
+    def nearest(self) -> Image:
+        """Return the image of that name in Podman's or Docker's local store, or else itself."""
+        name = self.source.removeprefix(REGISTRY)
+        if self.digest or not self.is_remote or self.source in json.loads(os.environ.get(PINS, "{}")):
+            return self
+        stored = local_images()
+        for prefix in ("", "localhost/", "docker.io/", "docker.io/library/"):
+            if prefix + name in stored:
+                return Image(f"containers-storage:{prefix}{name}")
+        if shutil.which("docker"):
+            with suppress(UsageError):
+                _run("docker", "image", "inspect", name, about=self, timeout=LOOKUP_TIMEOUT_SECONDS)
+                return Image(f"docker-daemon:{name}")
+        return self
 
     def pinned(self) -> Image:
         """Return it with the digest that its source has now, unless it has one.
@@ -100,7 +126,7 @@ class Image:
         digest = pins.get(self.source) or _digest(self.source)
         if self.is_remote:
             os.environ[PINS] = json.dumps({**pins, self.source: digest})
-        return Image(self.source, digest)
+        return replace(self, digest=digest)
 
     def unpack(self) -> None:
         """Fetch an image with a digest and unpack it, unless it is cached. Other runs may do so meanwhile.
@@ -125,19 +151,29 @@ class Image:
             raise UsageError(f"The image {self} can't be unpacked: {error}.") from error
 
     def _unpack(self, work: Path) -> None:
-        sys.stderr.write(f"{'Pulling' if self.is_remote else 'Unpacking'} {self} into {cache_folder()}\n")
+        doing = f"Pulling {self}" if self.is_remote else f"Unpacking {self.source}"
+        sys.stderr.write(f"{doing} into {cache_folder()}\n")
         source = self.source
         if self.is_remote:  # skopeo takes a tag or a digest, not both
             source = f"{re.sub(r':[^:/]+$', '', source)}@{self.digest}"
         elif (now := _digest(source)) != self.digest:
             raise UsageError(f"{source} has changed: its digest is {now}, and the run needs {self.digest}.")
-        _run("skopeo", "copy", "--quiet", source, "oci:layout:image", about=self, folder=work)
-        _run("umoci", "unpack", "--rootless", "--image", "layout:image", "bundle", about=self, folder=work)
+        # umoci can't read layers in zstd. Those in gzip, or not compressed, stay as they are.
+        layers = (
+            "--dest-compress-format=gzip",
+            "--dest-compress-level=1",
+            "--dest-oci-accept-uncompressed-layers",
+        )
+        _run("skopeo", "copy", "--quiet", *layers, source, "oci:layout:image", about=self, folder=work)
+        rootless = () if self.keeps_owners else ("--rootless",)
+        _run("umoci", "unpack", *rootless, "--image", "layout:image", "bundle", about=self, folder=work)
         done = work / "done"
         done.mkdir()
         (work / "bundle" / "rootfs").chmod(0o755)
         root = (work / "bundle" / "rootfs").rename(done / "rootfs")
-        config = _run("skopeo", "inspect", "--config", "oci:layout:image", about=self, folder=work)
+        config = _run(
+            "skopeo", "inspect", "--config", "--raw", source, about=self
+        )  # OCI has no health checks
         (done / "config.json").write_bytes(config)
         for path in (root / each for each in MOUNT_POINTS):
             if not path.parent.is_symlink() and not os.path.lexists(path):  # a link may lead out of the image
@@ -154,9 +190,24 @@ def cache_folder() -> Path:
     return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "splitbrain" / "images"
 
 
-def check_tools() -> None:
+def local_images() -> dict[str, str]:
+    """Return the ID of each name in the store that Podman and buildah share."""
+    for program in filter(shutil.which, ("buildah", "podman")):
+        with suppress(UsageError, ValueError):
+            listed = json.loads(
+                _run(
+                    program, "images", "--json" if program == "buildah" else "--format=json", about=Image("")
+                )
+            )
+            entries = [{key.lower(): value for key, value in entry.items()} for entry in listed or ()]
+            return {name: entry["id"] for entry in entries for name in entry.get("names") or ()}
+    return {}
+
+
+def check_tools(tools: Mapping[str, str] = TOOLS) -> None:
     """Raise `UsageError` if a program that images need is missing."""
-    if missing := [package for program, package in TOOLS.items() if not shutil.which(program)]:
+    path = f"{os.environ.get('PATH', os.defpath)}:{WHERE}"
+    if missing := [package for program, package in tools.items() if not shutil.which(program, path=path)]:
         raise UsageError(f"To run a server from an image, install these: apt install {' '.join(missing)}")
 
 

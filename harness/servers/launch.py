@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from ..errors import UsageError
 from ..plugins.source_files import line_of, source_of
 from .adapter import ServerNode, Servers
-from .builds import describe_builds, is_build_setting
+from .builds import describe_builds, is_build_setting, plain_container, signal_name
 from .node_path import NodePath
 from .roles import command_faults, roles_of
 
@@ -78,7 +78,8 @@ def describe(system: type[Servers], deployment: Deployment) -> dict[str, Launch]
             upgraded = _launch(
                 adapter, replace(node, upgraded=True), replace(restarted, upgraded=True), build
             )
-            launches[node.name]["upgraded"] = upgraded
+            if build or upgraded["build"] != launches[node.name]["build"]:  # not every service is upgraded
+                launches[node.name]["upgraded"] = upgraded
     return launches
 
 
@@ -117,7 +118,7 @@ def _launch(adapter: Servers, node: ServerNode, restarted: ServerNode, build: di
         "folder": str(node.folder),
         "home": str(node.home),
         "events": str(node.home / "events.jsonl"),
-        "stop_signal": role.stop_signal,
+        "stop_signal": role.stop_signal or signal_name(build.get("config", {}).get("StopSignal") or "TERM"),
         "stop_grace": role.stop_grace,
         "user": role.user,
         "build": build,
@@ -125,7 +126,9 @@ def _launch(adapter: Servers, node: ServerNode, restarted: ServerNode, build: di
         "path": list(system.path),
         "faults": _fault_commands(adapter, node),
     }
-    launch.update(role.launch)  # type: ignore[typeddict-item]  # our own, see `ServerRole.launch`
+    if build.get("keeps_owners"):
+        launch["container"] = plain_container(node)
+    launch.update(role.launch(node))  # type: ignore[typeddict-item]  # our own, see `ServerRole.launch`
     return launch
 
 

@@ -8,12 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass, field, replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar, get_args
+
+from ..plugins.source_files import is_ours, source_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .adapter import Servers
+    from .adapter import ServerNode, Servers
 
 Method = TypeVar("Method", bound="Callable[..., Any]")
 Event = Literal["connect", "form", "ready", "leads", "restarted"]
@@ -37,11 +40,17 @@ class ServerRole:
     image: str | None = None
     startup: float | None = None
     tolerates: tuple[str, ...] | None = None
-    stop_signal: str = "SIGTERM"
+    stop_signal: str | None = None
+    """By default that of its image, or SIGTERM."""
     stop_grace: float = 10.0
     """Seconds between `stop_signal` and SIGKILL. The default is that of `docker stop`."""
-    launch: Mapping[str, Any] = field(default_factory=dict, repr=False)
-    """Further fields of its nodes' `Launch`, for the sources of roles that are part of splitbrain."""
+    # The rest is for the sources of roles that are part of splitbrain.
+    address: str | None = None
+    """The address that its one node must have."""
+    keeps_data: bool = True
+    """Whether it has files that disk faults can hit."""
+    launch: Callable[[ServerNode], Mapping[str, Any]] = field(default=lambda _node: {}, repr=False)
+    """Returns further fields of a node's `Launch`."""
 
     @property
     def waits_for(self) -> dict[str, Literal["started", "ready"]]:
@@ -56,9 +65,28 @@ def declared_roles(nodes: Any) -> dict[str, Any]:
     return dict(nodes) if isinstance(nodes, Mapping) else {"server": nodes}
 
 
+def clients_roles(system: type[Servers]) -> tuple[str, ...]:
+    """Return the roles that clients connect to."""
+    named = system.clients_use or next(iter(system.roles))
+    return (named,) if isinstance(named, str) else tuple(named)
+
+
 def clients_role(system: type[Servers]) -> str:
-    """Return the role that clients connect to."""
-    return system.clients_use or next(iter(system.roles))
+    """Return the first of them."""
+    return clients_roles(system)[0]
+
+
+def compose_files(system: type) -> list[Path]:
+    """Return the compose files that a system's services come from, if any.
+
+    An adapter that starts its servers itself may use the name `compose` for anything.
+    """
+    named = getattr(system, "compose", None)
+    owners = [base for base in system.__mro__ if "start" in vars(base) and "services" not in vars(base)]
+    if not isinstance(named, str | list | tuple) or not owners or not all(map(is_ours, owners)):
+        return []
+    beside = Path(source_of(system)).parent
+    return [beside / str(file) for file in ([named] if isinstance(named, str) else named)]
 
 
 def roles_of(system: type[Servers]) -> dict[str, ServerRole]:
@@ -69,7 +97,7 @@ def roles_of(system: type[Servers]) -> dict[str, ServerRole]:
         port = getattr(system, "port", None)
         if isinstance(port, Mapping):
             port = port.get(name)
-        elif role is declared and name != clients_role(system):
+        elif role is declared and name not in clients_roles(system):
             port = None
         usual: dict[str, Any] = {"port": port, "user": system.user, "startup": system.startup}
         usual["tolerates"] = () if role.once else system.tolerates
@@ -103,15 +131,16 @@ def marked(system: type, mark: str) -> dict[str, Any]:
 def hooks_of(system: type[Servers]) -> dict[tuple[str, str], str]:
     """Return the name of the method for each event and role that has one marked."""
     return {
-        (event, role or clients_role(system)): name
+        (event, role): name
         for name, hooks in marked(system, "splitbrain_hooks").items()
-        for event, role in hooks
+        for event, named in hooks
+        for role in ([named] if named else clients_roles(system))
     }
 
 
 def method_of(system: type[Servers], event: Event, role: str) -> str | None:
     """Return the name of a role's method for an event. The plain methods are those of the clients' role."""
-    plain = event if event != "restarted" and role == clients_role(system) else None
+    plain = event if event != "restarted" and role in clients_roles(system) else None
     return hooks_of(system).get((event, role), plain)
 
 

@@ -12,6 +12,11 @@ UNPRIVILEGED_ID = 65534
 """The kernel's overflow user and group ID, which owns no files."""
 
 
+def has_one_user() -> bool:
+    """Return whether this process can't become another user: it isn't root, or only of a user namespace."""
+    return os.geteuid() != 0 or Path("/proc/self/uid_map").read_text(encoding="ascii").split()[2:] == ["1"]
+
+
 class Account:
     """A user by name, or None for the agent's own.
 
@@ -28,8 +33,7 @@ class Account:
         self._mapped = False
         if name is None or os.geteuid() != 0:
             return
-        has_one_uid = Path("/proc/self/uid_map").read_text(encoding="ascii").split()[2:] == ["1"]
-        self._mapped = keeps_owner or has_one_uid
+        self._mapped = keeps_owner or has_one_user()
         try:
             entry = pwd.getpwnam(name)
         except KeyError:

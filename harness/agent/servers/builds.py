@@ -79,18 +79,26 @@ def _on_host(server: Mapping[str, Any]) -> dict[str, Any]:
 def _in_image(server: Mapping[str, Any]) -> dict[str, Any]:
     image, name, asked = server["build"]["image"], server["start"][0], server["version_command"]
     sandbox = Sandbox(server["build"]["root"], server["build"]["config"])
-    environment = _own_variables(server) | sandbox.environment
-    environment["PATH"] = search_path(server["path"], sandbox.path(), sandbox.glob)
+    container = server.get("container")
+    # A service of a compose file gets no defaults of ours. runc finds its HOME, and its program.
+    is_service = container is not None and not container["has_folder"]
+    environment = (
+        {"HOSTNAME": server["container"]["hostname"]} if is_service else _own_variables(server)
+    ) | sandbox.environment
+    environment["PATH"] = search_path(
+        server["path"], environment["PATH"] if is_service else sandbox.path(), sandbox.glob
+    )
     environment |= server["environment"]
     is_own_file = name.startswith((server["home"], server["folder"]))
-    path = name if is_own_file else sandbox.which(name, environment["PATH"])
+    path = name if is_own_file or is_service else sandbox.which(name, environment["PATH"])
     if path is None:
         where = "" if "/" in name else f" on its PATH ({environment['PATH']}); name its folder in `path`"
         raise OSError(f"The image {image} has no {name}{where}.")
     return {
         **server,
         "environment": environment,
-        "sandbox": sandbox.prefix(Path(server["folder"]).parent, server["user"]),
+        "host_path": os.pathsep.join([os.environ.get("PATH", os.defpath), *SBIN]),
+        "sandbox": [] if container else sandbox.prefix(Path(server["folder"]).parent, server["user"]),
         "libdl": LIBDL if any(sandbox.glob(f"{each}/{LIBDL}") for each in LIBRARY_FOLDERS) else "",
         "user": None,
         "version_command": [name, "--version"] if asked is None and not is_own_file else asked,

@@ -9,7 +9,8 @@ server's status, and it kills the server when the agent is gone.
 It also answers probes, as UDP packets between the addresses of the nodes.
 
 If its configuration has `only`, it runs just that command, as the server's user and in its surroundings, and
-reports {"ran": {status, output}}.
+reports {"executed": {code, status, output}}. So it does for {"execute": {id, command, timeout}}, which runs
+a command in its container.
 """
 
 from __future__ import annotations
@@ -26,16 +27,21 @@ import sys
 import tempfile
 import time
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
-from typing import IO, Any, NoReturn
+from typing import IO, TYPE_CHECKING, Any, NoReturn
 
 from .. import process_tree
 from ..bootstrap import MARK
 from ..event_loop import CHILD_POLL_INTERVAL_NS, Loop, changed_children
 from ..json_pipe import JsonPipe
 from .account import Account
+from .container import Container, Created
 from .sandbox import in_sandbox
 from .static_clocks import Tracer
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 PORT_POLL_SECONDS = 0.02
 """Seconds between attempts to connect to a starting server."""
@@ -46,6 +52,9 @@ RUNNING_SECONDS = 0.1
 COMMAND_TIMEOUT_SECONDS = 25.0
 """The time for the command of a fault. The nemesis gives up an action after 30 s."""
 MAX_OUTPUT_BYTES = 2_000
+
+HEALTH_POLL_SECONDS = 0.2
+"""Seconds between the health checks of a starting container, whatever its own interval is."""
 
 VERSION_TIMEOUT_SECONDS = 5.0
 MAX_VERSION_CHARACTERS = 200
@@ -62,12 +71,15 @@ class Launcher:
         self._probes = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._config: dict[str, Any] = {}
         self._commands: list[list[str]] = []
-        self._child: subprocess.Popen[bytes] | None = None
+        self._child: subprocess.Popen[bytes] | Created | None = None
+        self._container: Container | None = None
+        self._log: int | None = None
+        """The pipe from which a container's output is copied."""
         self._tracer: Tracer | None = None
         self._is_terminating = self._is_up = False
         self._termination = ""
-        self._output: IO[bytes] | None = None
-        """Where the `only` command prints, until its end is reported."""
+        self._awaited: dict[int, Callable[[int], None]] = {}
+        """What to call with the exit code of each command that runs beside the server."""
 
     def run(self) -> NoReturn:
         """Serve until the server exits or the agent ends it."""
@@ -80,6 +92,8 @@ class Launcher:
                 if ended and self._child is not None and pid == self._child.pid:
                     self._child.returncode = os.waitstatus_to_exitcode(status)
                     self._exited(self._child.returncode)
+                elif ended and pid in self._awaited:
+                    self._awaited.pop(pid)(os.waitstatus_to_exitcode(status))
 
     def _order(self, message: dict[str, Any]) -> None:
         if "config" in message:
@@ -92,6 +106,9 @@ class Launcher:
             packet = f"{self._config['token']} {self._config['name']} {message['probe']['id']}"
             with suppress(OSError):
                 self._probes.sendto(packet.encode(), tuple(self._config["peers"][message["probe"]["dest"]]))
+        elif "execute" in message:
+            order = message["execute"]
+            self._execute(order["command"], order["timeout"], partial(self._executed, id=order["id"]))
         elif "terminate" in message:
             self._terminate()
         elif "stop" in message:
@@ -101,7 +118,7 @@ class Launcher:
         config = self._config
         self._account = Account(config["user"], keeps_owner=config["keeps_owner"])
         if "only" in config:
-            self._run_only()
+            self._execute(config["only"], COMMAND_TIMEOUT_SECONDS, self._executed)
             return
         if config["port"] and self._port_is_open():
             # Clients would write to an unrelated, real database.
@@ -115,24 +132,51 @@ class Launcher:
         self._commands.append(config["command"])
         self._next()
 
-    def _run_only(self) -> None:
-        config = self._config
-        self._output = tempfile.TemporaryFile()  # noqa: SIM115  it ends with this process
-        try:
-            self._child = self._start(config["only"], config["environment"], config["folder"], self._output)
-        except (OSError, subprocess.SubprocessError) as error:
-            self._ran(f"the error {getattr(error, 'strerror', error)!r}")
-        self._loop.after(
-            COMMAND_TIMEOUT_SECONDS, lambda: self._ran(f"a timeout of {COMMAND_TIMEOUT_SECONDS:g} s")
-        )
+    def _execute(self, command: list[str], timeout: float, ended: Callable[[dict[str, Any]], None]) -> None:
+        """Run a command in the running container, or else as the server would be run."""
+        config, output = self._config, tempfile.TemporaryFile()  # noqa: SIM115  closed when the command ends
 
-    def _ran(self, status: str) -> None:
-        output, self._output = self._output, None
-        if output is not None:
-            output.seek(max(0, output.seek(0, os.SEEK_END) - MAX_OUTPUT_BYTES))
-            self._pipe.write(
-                {"ran": {"status": status, "output": output.read().decode(errors="replace").strip()}}
-            )
+        def report(code: int | None, status: str) -> None:
+            with output:
+                output.seek(max(0, output.seek(0, os.SEEK_END) - MAX_OUTPUT_BYTES))
+                ended(
+                    {"code": code, "status": status, "output": output.read().decode(errors="replace").strip()}
+                )
+
+        def exited(code: int) -> None:
+            child.returncode = code
+            # When PID 1 of a container ends, the kernel kills the others, and runc can't enter it any more.
+            was_killed = code in (-signal.SIGKILL, 128 + signal.SIGKILL) or (code and self._has_ended())
+            report(None if was_killed else code, _status(code))
+
+        def overdue() -> None:
+            if self._awaited.get(child.pid) is exited:
+                self._awaited[child.pid] = lambda code: setattr(child, "returncode", code)
+                with suppress(ProcessLookupError):
+                    process_tree.kill(child.pid)
+                    os.kill(child.pid, signal.SIGKILL)
+                report(None, f"a timeout of {timeout:g} s")
+
+        if not command:
+            report(0, "it runs")
+            return
+        try:
+            if self._container is None:
+                child = self._start(command, config["environment"], config["folder"], output)
+            else:
+                words = self._container.entering(command)
+                child = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=output, stderr=output)  # noqa: S603  the user's own command
+        except (OSError, subprocess.SubprocessError) as error:
+            report(None, f"the error {getattr(error, 'strerror', error)!r}")
+            return
+        self._awaited[child.pid] = exited
+        self._loop.after(timeout, overdue)
+
+    def _executed(self, outcome: dict[str, Any], **more: int) -> None:
+        self._pipe.write({"executed": outcome | more})
+
+    def _has_ended(self) -> bool:
+        return self._child is not None and not process_tree.is_alive(self._child.pid)
 
     def _next(self) -> None:
         command, config = self._commands.pop(0), self._config
@@ -153,15 +197,22 @@ class Launcher:
         try:
             self._child = self._start(command, environment, config["folder"], sys.stderr)
         except (OSError, subprocess.SubprocessError) as error:
-            self._fail(f"{command[0]} can't be started: {getattr(error, 'strerror', error)}")
+            self._fail(f"{command[0]} can't be started: {getattr(error, 'strerror', None) or error}")
         if is_server and config["up_when"] == "listening":
             self._await_port()
         elif is_server and config["up_when"] == "running":
             self._loop.after(RUNNING_SECONDS, self._up)
+        elif is_server and config["up_when"] == "healthy":
+            self._await_health()
 
     def _start(
         self, command: list[str], environment: dict[str, str], folder: str, output: IO[Any]
-    ) -> subprocess.Popen[bytes]:
+    ) -> subprocess.Popen[bytes] | Created:
+        if "container" in self._config:
+            self._container = self._container or Container(self._config)
+            created = self._tracer.attach if self._tracer else lambda _pid: None
+            descriptor = self._log_pipe() if output is sys.stderr else output.fileno()
+            return self._container.start(command, environment, descriptor, created)
         sandbox = self._config["sandbox"]
         return subprocess.Popen(  # noqa: S603  the adapter's own command
             in_sandbox(sandbox, command, environment, folder) if sandbox else command,
@@ -175,6 +226,19 @@ class Launcher:
             preexec_fn=self._enter,  # noqa: PLW1509  this process has one thread
         )
 
+    def _log_pipe(self) -> int:
+        """Return a pipe to the log. Programs in images open /dev/stderr anew, which would truncate a file."""
+        if self._log is None:
+            self._log, self._log_input = os.pipe()
+            os.set_blocking(self._log, False)
+            self._loop.selector.register(self._log, selectors.EVENT_READ, self._copy_log)
+        return self._log_input
+
+    def _copy_log(self, _mask: int = 0) -> None:
+        with suppress(BlockingIOError):
+            if self._log is not None:
+                os.write(2, os.read(self._log, 1 << 20))
+
     def _enter(self) -> None:
         if self._tracer is not None:
             self._tracer.attach()
@@ -185,13 +249,12 @@ class Launcher:
         """Return the first line with a digit that the version command prints, or "" if it fails."""
         config = self._config
         with tempfile.TemporaryFile() as output, suppress(OSError, subprocess.SubprocessError):
-            with self._start(
-                config["version_command"], config["environment"], config["home"], output
-            ) as child:
-                try:
-                    child.wait(VERSION_TIMEOUT_SECONDS)
-                finally:
-                    process_tree.kill(os.getpid())  # whatever it started
+            child = self._start(config["version_command"], config["environment"], config["home"], output)
+            deadline = time.monotonic() + VERSION_TIMEOUT_SECONDS
+            while process_tree.is_alive(child.pid) and time.monotonic() < deadline:
+                time.sleep(0.005)
+            process_tree.kill(os.getpid())  # and whatever it started
+            child.returncode = os.waitpid(child.pid, 0)[1]
             output.seek(0)
             found = re.search(r".*\d.*", output.read(1 << 16).decode(errors="replace"))
             if found and not child.returncode:
@@ -203,6 +266,17 @@ class Launcher:
             self._loop.after(PORT_POLL_SECONDS, self._await_port)
             return
         self._up()
+
+    def _await_health(self) -> None:
+        def checked(outcome: dict[str, Any]) -> None:
+            if outcome["code"] == 0:
+                self._up()
+            elif not self._is_up:
+                self._pipe.write({"unhealthy": outcome["output"].rpartition("\n")[2] or outcome["status"]})
+                self._loop.after(HEALTH_POLL_SECONDS, self._await_health)
+
+        health = self._config["container"]["health"]
+        self._execute(health["command"], health["timeout"], checked)
 
     def _up(self) -> None:
         if self._is_up:
@@ -248,11 +322,8 @@ class Launcher:
     def _exited(self, code: int) -> None:
         if self._config["sandbox"] and code - 128 in signal.valid_signals():
             code = 128 - code  # bubblewrap reports a signal as a shell does
-        status = f"exit status {code}" if code >= 0 else f"signal {-code}"
-        if "only" in self._config:
-            self._ran(status)
-        elif self._is_terminating:
-            self._report_termination(status)
+        if self._is_terminating:
+            self._report_termination(_status(code))
         elif code == 0 and self._commands:
             self._next()
         elif code == 0 and self._config["may_finish"]:
@@ -272,12 +343,17 @@ class Launcher:
         process_tree.kill(os.getpid())
         for _ in changed_children():
             pass
+        self._copy_log()
         if code < 0:
             resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
             with suppress(OSError):  # SIGKILL has no handler
                 signal.signal(-code, signal.SIG_DFL)
             os.kill(os.getpid(), -code)
         os._exit(code)
+
+
+def _status(code: int) -> str:
+    return f"exit status {code}" if code >= 0 else f"signal {-code}"
 
 
 def main() -> None:

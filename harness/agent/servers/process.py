@@ -7,6 +7,7 @@ a folder that the controller names, which is deleted with the run (`leftovers.py
 from __future__ import annotations
 
 import hashlib
+import itertools
 import json
 import os
 import shlex
@@ -27,6 +28,7 @@ from .builds import configure_builds, name_of
 from .damage import files_under
 from .devices import ServerDevices
 from .events import SETUP_COMPLETE, Events
+from .launcher import COMMAND_TIMEOUT_SECONDS
 from .links import ServerLinks
 
 if TYPE_CHECKING:
@@ -50,7 +52,7 @@ def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
         account = Account(builds[0]["user"], keeps_owner=builds[0]["keeps_owner"])
         folder.parent.mkdir()  # fails if it exists, so what is deleted at the end is ours
         (site.folder / OUTSIDE).symlink_to(folder.parent)
-        folder.parent.chmod(0o711)
+        folder.parent.chmod(0o700 if all("container" in build for build in builds) else 0o711)
         account.make_folder(folder)
         account.make_folder(Path(launch["home"]))
     except OSError as error:
@@ -82,10 +84,13 @@ class ServerProcess(NodeProcess):
         self._build = self._started_build = 0
         self._versions: dict[int, str] = {}
         self._terminated: Callable[[str], None] | None = None
+        self._unhealthy = ""
         self.running = ""
         """The command that the launcher started last: one of the set-up, or the server."""
         self._was_up = self._failed = False
-        self._faults: dict[str, JsonPipe] = {}
+        self._executing: dict[int, Callable[[dict[str, Any]], None]] = {}
+        self._numbers = itertools.count()
+        self._faults: dict[str, list[JsonPipe]] = {}
         """The launchers of the user's own faults that are under way."""
         self._evidence: dict[str, Any] = {}
         self._events = Events(Path(launch["events"]), self.directory, site.loop, self._noted)
@@ -98,10 +103,13 @@ class ServerProcess(NodeProcess):
 
         def heard(message: dict[str, Any]) -> None:
             self.running = message.get("running", self.running)
+            self._unhealthy = message.get("unhealthy", self._unhealthy)
             if "version" in message:
                 self._versions[build] = message["version"]
             if "terminated" in message and self._terminated is not None:
                 self._terminated(message["terminated"])
+            if "executed" in message:
+                self._executing.pop(message["executed"].pop("id"))(message["executed"])
             if "set_up" in message:
                 self.devices.blank = False
                 self.devices.tell_disk("installed")
@@ -111,6 +119,8 @@ class ServerProcess(NodeProcess):
         self._config |= {
             "ask_version": build not in self._versions,
             "set_up": self.devices.blank,
+            # A health check may need other nodes, which a fault can still hold.
+            **({"up_when": "running"} if self._was_up and self.launch["up_when"] == "healthy" else {}),
             "command": self._config["restart_command" if self._was_up else "start"],
             "clock": self.devices.clock_environment,
         }
@@ -145,7 +155,7 @@ class ServerProcess(NodeProcess):
 
     def left_behind(self) -> dict[str, Path]:
         """Return the folders of a server that did not come up: many servers log to a file of their own."""
-        if not self._failed:
+        if not self._failed or "container" in self.launch:  # its volumes may hold secrets
             return {}
         place, room, kept = Path(self.launch["folder"]).parent, MAX_KEPT_BYTES, {}
         files = [path for name in ("folder", "home") for path in files_under(Path(self._config[name]))]
@@ -153,6 +163,28 @@ class ServerProcess(NodeProcess):
             if (room := room - size) >= 0:
                 kept[str(path.relative_to(place))] = path
         return kept
+
+    def execute(self, command: Sequence[str], timeout: float, ran: Callable[[dict[str, Any]], None]) -> None:
+        """Run a command in the running container. `ran` gets its status, output and exit code, if it has one.
+
+        An empty command only tells whether the container runs.
+        """
+        incarnation, number = self.incarnation, next(self._numbers)
+        if incarnation is None or incarnation.ready is None or incarnation.stopped:
+            ran({"code": None, "status": f"{self.name} was not running", "output": ""})
+            return
+        self._executing[number] = ran
+        self.tell({"execute": {"id": number, "command": command, "timeout": timeout}})
+
+    def reaped(self) -> Incarnation:
+        """Also read the last events, and end the commands that ran in its container."""
+        self._events.flush()
+        incarnation = super().reaped()
+        while self._executing:
+            self._executing.popitem()[1](
+                {"code": None, "status": f"{self.name} ended meanwhile", "output": ""}
+            )
+        return incarnation
 
     def run_fault(self, order: Mapping[str, Any], done: Callable[[dict[str, Any], str | None], None]) -> None:
         """Run the command that begins or ends a fault of the user's (the action `RunCommand`).
@@ -162,42 +194,40 @@ class ServerProcess(NodeProcess):
         """
         commands, occurrence = self._config["faults"][order["name"]], order["fault"]
         undo = self._site.folder / f"{UNDO}{hashlib.sha256(occurrence.encode()).hexdigest()[:16]}"
-        is_end = order["step"] == "end"
+        command, launchers = commands.get(order["step"]), self._faults.setdefault(occurrence, [])
 
         def ran(outcome: dict[str, Any]) -> None:
-            if is_end:
+            if order["step"] == "end":
                 undo.unlink(missing_ok=True)
-                self._faults.pop(occurrence, launcher).close()
-                launcher.close()
-            told = (
-                f"`{shlex.join(command)}` on {self.name} ended with {outcome['status']}: {outcome['output']}"
-            )
-            done(outcome, None if outcome["status"] == "exit status 0" else f"{told.rstrip(':. ')}.")
+            # A launcher of a container holds its files mounted, which the next one mounts again.
+            while launchers and (order["step"] == "end" or "container" in self.launch):
+                launchers.pop().close()
+            told = f"`{shlex.join(command or ())}` on {self.name} ended with {outcome['status']}"
+            told += f": {outcome['output']}"
+            done(outcome, None if outcome["code"] == 0 else f"{told.rstrip(':. ')}.")
 
-        if is_end and "end" not in commands:
-            if occurrence in self._faults:
-                self._faults.pop(occurrence).close()
-            done({}, None)
-            return
         if "end" in commands:
             undo.write_text(json.dumps({"config": {**self._config, "only": commands["end"]}}))
         if order["damages"]:
             self.devices.was_damaged()
-        command = commands[order["step"]]
-        launcher = self.run_beside(command, ran)
-        self._faults.setdefault(occurrence, launcher)
+        if command is None:
+            ran({"code": 0, "status": "nothing to undo", "output": ""})
+        elif "container" in self.launch and self.incarnation is not None:
+            self.execute(command, COMMAND_TIMEOUT_SECONDS, ran)
+        else:
+            launchers.append(self._run_beside(command, ran))
 
-    def run_beside(
-        self, command: Sequence[str], ran: Callable[[dict[str, Any]], None], **more: Any
-    ) -> JsonPipe:
+    def _run_beside(self, command: Sequence[str], ran: Callable[[dict[str, Any]], None]) -> JsonPipe:
         """Run a command as the server would be run. Closing the returned pipe kills what is left of it."""
         (its_input, write), (read, its_output) = os.pipe(), os.pipe()
         process = subprocess.Popen(self._command, stdin=its_input, stdout=its_output, process_group=0)  # noqa: S603  our own archive
         process.returncode = 0  # the supervisor reaps it, so Popen must not
         os.close(its_input)
         os.close(its_output)
-        pipe = JsonPipe(self._site.loop.selector, read, write, lambda said: ran(said["ran"]), lambda: None)
-        pipe.write({"config": {**self._config, "only": command, **more}})
+        pipe = JsonPipe(
+            self._site.loop.selector, read, write, lambda said: ran(said["executed"]), lambda: None
+        )
+        pipe.write({"config": {**self._config, "only": command, "set_up": False}})
         return pipe
 
     def change_build(self, done: Callable[[dict[str, Any]], None], *, upgraded: bool) -> None:
@@ -226,11 +256,6 @@ class ServerProcess(NodeProcess):
         # The launcher keeps the grace period, but another fault may pause or kill it meanwhile.
         self._site.loop.after(self.launch["stop_grace"] + 1, lambda: terminated("by another fault"))
 
-    def reaped(self) -> Incarnation:
-        """Also read the last events."""
-        self._events.flush()
-        return super().reaped()
-
     def _noted(self, kind: str, fields: Mapping[str, Any]) -> None:
         if kind == SETUP_COMPLETE or kind in self._site.config.get("watch", ()):
             self._site.tell({"noted": {"node": self.name, "kind": kind, "fields": fields}})
@@ -258,7 +283,10 @@ class ServerProcess(NodeProcess):
     def overdue(self, incarnation: Incarnation) -> None:
         """Record what the start was waiting for."""
         launch = self.launch
-        waits = {"healthy": "its health check did not pass", "finished": "it did not finish"}
+        waits = {
+            "healthy": f"its health check ({self._unhealthy}) did not pass",
+            "finished": "it did not finish",
+        }
         what = waits.get(launch["up_when"], "it did not start")
         if launch["up_when"] == "listening":
             what = f"nothing listened on {launch['address']}:{launch['port']}"

@@ -1,5 +1,7 @@
 """Runs a server from the files of an unpacked image (`servers/images.py`), with bubblewrap.
 
+That needs neither root nor runc. With both, and for a compose project, `container.py` does it.
+
 The server stays in the launcher's process tree and network, so faults reach it like any other. Only its
 view of the files and its user change. This is no security boundary.
 
@@ -45,9 +47,9 @@ class Sandbox:
     def which(self, program: str, path: str) -> str | None:
         """Return where a program is in the image, or None."""
         candidates = [str(PurePosixPath(each, program)) for each in path.split(":")]
-        return next((each for each in candidates if self._on_host(each).is_file()), None)
+        return next((each for each in candidates if self.on_host(each).is_file()), None)
 
-    def _on_host(self, path: str) -> Path:
+    def on_host(self, path: str) -> Path:
         """Return the file of a path in the image, whose links are relative to the image's root."""
         parts, found, links = path.split("/"), self._root, 0
         while parts and links < MAX_LINKS:
@@ -82,11 +84,18 @@ class Sandbox:
             return int(entry[2])
         raise OSError(f"The image runs as {self._config['User']}, but has no {name} in /etc/{table}.")
 
+    def groups(self, user: int) -> list[int]:
+        """Return the further groups of a user."""
+        name = (self._entry("passwd", str(user)) or [":"])[0]  # no name has a colon
+        return [int(group[2]) for group in self._entries("group") if name in group[3].split(",")]
+
     def _entry(self, table: str, name: str) -> list[str] | None:
-        file = self._on_host(f"/etc/{table}")
+        return next((entry for entry in self._entries(table) if name in (entry[0], entry[2])), None)
+
+    def _entries(self, table: str) -> list[list[str]]:
+        file = self.on_host(f"/etc/{table}")
         lines = file.read_text(encoding="utf-8", errors="replace").splitlines() if file.is_file() else ()
-        entries = (line.split(":") for line in lines if line.count(":") >= 3)
-        return next((each for each in entries if name in (each[0], each[2]) and each[2].isdecimal()), None)
+        return [entry for line in lines if len(entry := line.split(":")) >= 4 and entry[2].isdecimal()]
 
     def prefix(self, place: Path, user: str | None) -> list[str]:
         """Return bubblewrap's command for a node whose files are in `place`.
@@ -103,7 +112,7 @@ class Sandbox:
             )
         overlay = ["--overlay-src", str(self._root), "--tmp-overlay"]
         if _problem([*trial, *overlay, "/sys", "true"]):  # it needs bubblewrap 0.11 and Linux 5.11
-            volumes = [each for each in self._config.get("Volumes") or () if self._on_host(each).is_dir()]
+            volumes = [each for each in self._config.get("Volumes") or () if self.on_host(each).is_dir()]
             command += ["--ro-bind", str(self._root), "/"]
             command += [word for each in ("/tmp", "/var/tmp", *volumes) for word in ("--tmpfs", each)]  # noqa: S108  private
         else:

@@ -64,10 +64,10 @@ class Tracer:
         os.close(requests)
         os.close(answers)
 
-    def attach(self) -> None:
-        """Have the calling process traced, where the host allows it. Call it between fork and exec."""
+    def attach(self, pid: int | None = None) -> None:
+        """Have a process traced, where the host allows it, before its exec. By default it is the caller."""
         _libc.prctl(PR_SET_PTRACER, self._pid, 0, 0, 0)  # Yama allows only ancestors otherwise
-        os.write(self._request, WORD.pack(os.getpid()))
+        os.write(self._request, WORD.pack(pid or os.getpid()))
         os.read(self._answer, 1)
 
     def detach(self) -> None:

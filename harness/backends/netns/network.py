@@ -18,6 +18,7 @@ import platform
 import subprocess
 import sys
 from contextlib import contextmanager
+from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
@@ -33,12 +34,12 @@ MAX_HOSTS = 253
 
 
 class Network:
-    """Hosts by name, in the order of their addresses. Use it with `with`, in one thread."""
+    """Hosts by name, in the order of their addresses or with a `fixed` one. Use it in one thread."""
 
-    def __init__(self, hosts: Sequence[str]) -> None:
-        self.addresses: Mapping[str, str] = {
-            host: f"10.0.0.{number}" for number, host in enumerate(hosts, start=1)
-        }
+    def __init__(self, hosts: Sequence[str], fixed: Mapping[str, str] | None = None) -> None:
+        self._fixed = fixed = fixed or {}
+        free = (address for number in count(1) if (address := f"10.0.0.{number}") not in fixed.values())
+        self.addresses: Mapping[str, str] = {host: fixed.get(host) or next(free) for host in hosts}
         self._outside: int | None = None
         self._switch = -1
         self._hosts: dict[str, int] = {}
@@ -83,10 +84,17 @@ class Network:
                 f"link add port{number} type veth peer name eth0 netns /proc/self/fd/{namespace}",
                 f"link set port{number} master switch up",
             ]
-        _ip(bridge, tuple(self._hosts.values()))
+        # Each fixed address may be of another network, and all are on the one bridge.
+        routes = (
+            [f"route replace {address}" for address in ("10.0.0.0/24", *self._fixed.values())]
+            if self._fixed
+            else []
+        )
+        _ip([*bridge, *(f"{route} dev switch" for route in routes)], tuple(self._hosts.values()))
         for host, address in self.addresses.items():
             with self.inside(host):
-                _ip(["link set lo up", f"address add {address}/24 dev eth0", "link set eth0 up"])
+                own = ["link set lo up", f"address add {address}/24 dev eth0", "link set eth0 up"]
+                _ip([*own, *(f"{route} dev eth0" for route in routes)])
 
     @contextmanager
     def inside(self, host: str) -> Iterator[None]:

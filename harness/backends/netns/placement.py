@@ -13,7 +13,7 @@ from ..hosts.transport import CommandTransport, Ends
 from .network import Network
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
 
 class InsideTransport(CommandTransport):
@@ -42,8 +42,8 @@ def hosts_of(network: Network) -> list[Host]:
 class Namespaces(Hosts):
     """A network namespace for each node. While the cluster is open, this thread is in their network."""
 
-    def __init__(self, nodes: Sequence[str]) -> None:
-        self._network = Network(nodes)
+    def __init__(self, nodes: Sequence[str], fixed: Mapping[str, str] | None = None) -> None:
+        self._network = Network(nodes, fixed)
         super().__init__(nodes, hosts_of(self._network), f"netns-{secrets.token_hex(6)}")
 
     def enter(self) -> None:

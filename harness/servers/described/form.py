@@ -111,7 +111,8 @@ class Server(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
     name: str | None = None
     summary: str | None = None
     roles: dict[str, Role] = {}
-    clients_use: str | None = None
+    compose: str | tuple[str, ...] | None = None
+    clients_use: str | tuple[str, ...] | None = None
     member: str = "${address}"
     settings: dict[str, Any] = {}
     variations: dict[str, list[Any]] | None = None
@@ -235,6 +236,12 @@ def _check_server(path: Path, server: Server, settings: list[str]) -> None:
 
 def _check_required(path: Path, server: Server) -> None:
     """Check that each node has one command to start it."""
+    if server.compose is not None:
+        for name in filter(lambda name: getattr(server, name), ("nodes", "start", "roles", "image", "user")):
+            raise UsageError(
+                f"{path}: the compose file says how to start the services, so leave out `{name}`."
+            )
+        return
     if not server.roles:
         for name in ("port", "start"):
             if getattr(server, name) is None:

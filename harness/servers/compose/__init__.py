@@ -1,0 +1,8 @@
+"""A compose file as one more source of roles: `splitbrain run compose.yaml`. See docs/compose.md.
+
+keys.py       which keys are honoured, ignored or refused
+project.py    has Compose read the files, builds or finds the images, and keeps the result
+launches.py   a service as a role and a container
+system.py     the system of a project, alone or with an adapter
+commands.py   finds test commands, and runs them and health checks in the containers
+"""

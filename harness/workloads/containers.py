@@ -1,0 +1,199 @@
+"""The load of a compose project without an adapter: its test commands, or else its health checks.
+
+An operation's key is the command, as TEMPLATE/NAME, and its value the node in whose container it runs. It is
+ok if the command exits with status 0, fail with any other, and info if it was killed or took too long.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from random import Random
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from splitbrain.systems.contract import SECOND
+from splitbrain.systems.promise import Broken, Promise
+
+from .. import generators as gen
+from ..errors import UsageError
+from ..servers.compose.commands import kind_of
+from .base import Workload
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from splitbrain.systems.promise import Run
+
+AT_THE_END = ("finally", "eventually")
+"""In this order: a check that the system has recovered may write, and the final checks don't expect that."""
+HEALTH_RETRY_SECONDS = 0.5
+MAX_SENTENCE_OUTPUT = 200
+
+
+@dataclass(frozen=True, slots=True)
+class Drivers(gen.Generator):
+    """Draws commands at random, and holds one back while a driver runs that it may not overlap.
+
+    Commands are (node, command). `running` has the kinds of the open drivers.
+    """
+
+    commands: tuple[tuple[str, str], ...]
+    running: tuple[str, ...] = ()
+    chosen: tuple[str, str] | None = None
+
+    def op(self, context: gen.Context) -> gen.Answer:
+        if not self.commands and self.chosen is None:
+            return None, self
+        node, command = chosen = self.chosen or Random(context.draw).choice(self.commands)
+        kind = kind_of(command)
+        is_blocked = (
+            self.running if kind == "serial_driver" else kind != "anytime" and "serial_driver" in self.running
+        )
+        if is_blocked or not context.free:
+            return gen.PENDING, replace(self, chosen=chosen)  # it is kept, or a serial driver would starve
+        process = context.processes[context.free_thread()]
+        return gen.Invocation("run", command, node, process, context.time), replace(self, chosen=None)
+
+    def update(self, context: gen.Context, event: gen.Event) -> gen.Generator:
+        del context
+        running = list(self.running)
+        kind = str(kind_of((event if isinstance(event, gen.Invocation) else event.invocation).key))
+        if isinstance(event, gen.Invocation) and kind.endswith("driver"):
+            running.append(kind)
+        elif kind in running:
+            running.remove(kind)
+        return replace(self, running=tuple(running))
+
+
+class TestCommands(Workload):
+    """The commands of one test template. `commands` has each as [node, TEMPLATE/NAME]."""
+
+    __test__ = False  # for pytest
+    name = "test-commands"
+    summary = "the test commands in the images of a compose project"
+    functions = ("run",)
+    other_functions = ("first", *AT_THE_END)
+    promises = ("commands-succeed",)
+    options: ClassVar[Mapping[str, Any]] = {"commands": []}
+
+    def generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
+        """Return the first command, and then either one singleton driver or the other drivers."""
+        singletons, anytime = _of(options, "singleton_driver"), _of(options, "anytime")
+        others = (*_of(options, "parallel_driver"), *_of(options, "serial_driver"))
+        if singletons and (not others or random.random() < 0.5):
+            drivers = Drivers(anytime, chosen=random.choice(singletons))
+        else:
+            drivers = Drivers((*others, *anytime))
+        return gen.phases(
+            *({"f": "first", "key": command, "value": node} for node, command in _of(options, "first")),
+            drivers,
+        )
+
+    def final_generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
+        """Return the commands of the end, one at a time."""
+        del random
+        last = [
+            {"f": kind, "key": command, "value": node}
+            for kind in AT_THE_END
+            for node, command in _of(options, kind)
+        ]
+        return gen.phases(*last) if last else None
+
+
+def _of(options: Mapping[str, Any], kind: str) -> tuple[tuple[str, str], ...]:
+    return tuple((node, command) for node, command in options["commands"] if kind_of(command) == kind)
+
+
+class CommandsSucceed(Promise):
+    """No test command exits with a status other than 0."""
+
+    name = "commands-succeed"
+    summary = "every test command exits with status 0"
+    method = "operations"
+
+    def check(self, run: Run) -> Iterator[Broken]:
+        """Yield the first failure of each command, with its output."""
+        seen = set()
+        for operation in run.operations:
+            if operation.status == "fail" and operation.key not in seen:
+                seen.add(operation.key)
+                status, _, output = _error(operation).partition("\n")
+                last = output.rpartition("\n")[2][-MAX_SENTENCE_OUTPUT:].rstrip(".")
+                sentence = (
+                    f"{operation.key} failed on {operation.value} with {status}{f': {last}' if last else ''}."
+                )
+                yield Broken("COMMAND", sentence, ((operation, output or "it printed nothing"),))
+
+    check_so_far = check
+
+    def untested(self, run: Run) -> str:
+        """Name a command of the start or the end whose result is not known."""
+        unknown = (op for op in run.operations if op.status == "info" and op.f != "run")
+        return next((f"{op.key} did not end: {_error(op).partition(chr(10))[0]}" for op in unknown), "")
+
+
+class Health(Workload):
+    """The health check of each of the `nodes`. One without a check only has to run."""
+
+    name = "health"
+    summary = "the health checks of a compose project, and no other load"
+    functions = ("health",)
+    other_functions = ("final-health",)
+    promises = ("healthy-again",)
+    options: ClassVar[Mapping[str, Any]] = {"nodes": [], "patience": 30.0}
+
+    def generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
+        if not options["nodes"]:
+            raise UsageError("it needs a compose project with a service that keeps running.")
+        return gen.mix([gen.repeat({"f": "health", "value": node}) for node in options["nodes"]], random)
+
+    def final_generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
+        """Check each node until it passes, for `patience` seconds at most."""
+        del random
+        checks = (gen.repeat({"f": "final-health", "value": node}) for node in options["nodes"])
+        return gen.time_limit(
+            options["patience"],
+            gen.any_of(*(gen.until_ok(gen.delay(HEALTH_RETRY_SECONDS, check)) for check in checks)),
+        )
+
+
+class HealthyAgain(Promise):
+    """Each service passes its health check once all faults have ended."""
+
+    name = "healthy-again"
+    summary = "every service passes its health check after the faults"
+    method = "operations"
+    LEAST_SECONDS = 20
+    """A run that was cut short before this proves nothing."""
+
+    def check(self, run: Run) -> Iterator[Broken]:
+        """Yield the nodes that failed all their final checks."""
+        for node, checks in _final_checks(run).items():
+            seconds = ((checks[-1].end_time or 0) - (checks[0].time or 0)) / SECOND
+            if seconds >= self.LEAST_SECONDS:
+                sentence = f"{node} still failed its health check {seconds:.0f} s after all faults had ended."
+                yield Broken("UNHEALTHY", sentence, ((checks[-1], _error(checks[-1])),))
+
+    def untested(self, run: Run) -> str:
+        """Name a node that was not seen healthy at the end."""
+        return next((f"{node} was not seen healthy at the end" for node in _final_checks(run)), "")
+
+    def unjudged(self, run: Run) -> str:
+        """Say how little such a run tests."""
+        del run
+        return (
+            "There was no load: only health checks, crashes and assertions were judged. Add test commands or "
+            "an adapter to test more."
+        )
+
+
+def _final_checks(run: Run) -> dict[Any, list[Any]]:
+    """Return the final checks of each node that passed none."""
+    checks: dict[Any, list[Any]] = {}
+    for operation in run.operations:
+        if operation.f == "final-health":
+            checks.setdefault(operation.value, []).append(operation)
+    return {node: own for node, own in checks.items() if all(check.status != "ok" for check in own)}
+
+
+def _error(operation: object) -> str:
+    return str(getattr(operation, "error", None) or "no result")

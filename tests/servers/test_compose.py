@@ -1,0 +1,162 @@
+"""Compose projects, on images of busybox that the tests build."""
+
+import json
+import os
+import shutil
+import subprocess
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from splitbrain import generators as gen
+from splitbrain.errors import UsageError
+from splitbrain.servers.compose.project import read_project
+from splitbrain.workloads.containers import TestCommands
+
+from .test_runs import plan, splitbrain
+
+DOCKERFILE = r"""FROM scratch
+COPY busybox /bin/busybox
+RUN ["/bin/busybox", "sh", "-c", "/bin/busybox --install -s /bin && mkdir -p /etc /data /tmp /www && \
+  echo seeded >/data/first && printf 'root:x:0:0::/:/bin/sh\\napp:x:999:999::/:/bin/sh\\n' >/etc/passwd"]
+CMD ["sleep", "infinity"]
+"""
+PROJECT = """services:
+  web:
+    build: image
+    command:
+      - sh
+      - -c
+      - |
+        echo $$$$ >>/www/starts; echo changed >/bound/file; chown app /data
+        cp /data/first /run/secrets/word /www
+        exec su app -c 'id -u >/data/user; exec httpd -f -p 80 -h /www'
+    networks: {default: {aliases: [front]}}
+    secrets: [word]
+    volumes: ["data:/data", "./bound:/bound"]
+    healthcheck: {test: "wget -qO- 127.0.0.1/first && grep 999 /data/user"}
+  migrate:
+    build: image
+    command: sh -c 'wget -qO /common/migrated front/first'
+    volumes: ["common:/common"]
+    depends_on: {web: {condition: service_healthy}}
+  tester:
+    build: image
+    environment: [STARTS]
+    volumes: ["./tests:/opt/antithesis/test/v1/main", "common:/common"]
+    depends_on: {migrate: {condition: service_completed_successfully}}
+volumes: {data: , common: }
+secrets: {word: {file: word.txt}}
+"""
+COMMANDS = {
+    "first_look": "grep seeded /common/migrated && wget -qO- web/word | grep -q swordfish",
+    "parallel_driver_get": "timeout 1 wget -qO- web/first; true",
+    "helper_unused": "false",
+    "finally_count": 'pids=$(wget -qO- web/starts | xargs); echo "PIDs: $pids"; [ "$pids" = "$STARTS" ]',
+}
+
+
+@pytest.fixture
+def compose():
+    if not shutil.which("docker-compose"):
+        pytest.skip("this needs docker-compose")
+
+
+@pytest.fixture
+def project(compose, namespaces, tmp_path, monkeypatch):
+    if not all(map(shutil.which, ("busybox", "buildah", "runc", "skopeo", "umoci"))):
+        pytest.skip("this needs busybox-static, buildah, runc, skopeo and umoci")
+    storage = f'[storage]\ndriver="vfs"\ngraphroot="{tmp_path}/graph"\nrunroot="{tmp_path}/run"\n'
+    files = {
+        "compose.yaml": PROJECT,
+        "image/Dockerfile": DOCKERFILE,
+        "bound/file": "mine",
+        "word.txt": "swordfish",
+    }
+    files |= {f"tests/{name}": f"#!/bin/sh\n{text}\n" for name, text in COMMANDS.items()}
+    for name, text in {**files, "../storage.conf": storage}.items():
+        (path := tmp_path / "app" / name).parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+        path.chmod(0o755)
+    shutil.copy(shutil.which("busybox"), tmp_path / "app/image")
+    monkeypatch.setenv("CONTAINERS_STORAGE_CONF", str(tmp_path / "storage.conf"))
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    return tmp_path / "app"
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_a_project_runs_as_its_authors_meant_and_a_failing_command_is_a_violation(project, monkeypatch):
+    kill = plan(
+        project, {"fault": "kill", "at": 0.3, "for": 0.3, "target": "web"}, duration=1.5, recovery=1.0
+    )
+
+    def run(starts):
+        monkeypatch.setenv("STARTS", starts)
+        return splitbrain("run", "compose.yaml", "--plan", kill, "--json", folder=project)
+
+    passed = run("1 1")  # PID 1 both times, in a root file system that survived
+    assert json.loads(passed.stdout)["valid"] is True, passed.stdout
+    assert (project / "bound/file").read_text() == "mine"
+    assert subprocess.call(["grep", "-rq", "swordfish", project / "store"]) == 1
+
+    failed = run("1")
+    assert (failed.returncode, "Building" in failed.stderr) == (1, False)
+    assert "main/finally_count failed on tester with exit status 1: PIDs: 1 1" in failed.stdout
+
+    shutil.rmtree(Path(os.environ["XDG_CACHE_HOME"]))  # as on another machine
+    assert splitbrain("check", "store/app/latest", folder=project).returncode == 1
+    refused = splitbrain("replay", "store/app/latest", folder=project)
+    assert (refused.returncode, "--allow" in refused.stderr) == (64, True)
+
+
+def test_all_that_a_run_cannot_give_is_refused_at_once(compose, tmp_path):
+    (file := tmp_path / "compose.yaml").write_text(
+        "services:\n"
+        "  a: {image: x, privileged: true, network_mode: host, labels: {a: b}, cap_add: [SYS_ADMIN]}\n"
+        "  b: {image: x, volumes: ['/var/run/absent.sock:/s'], runtime: other, ports: ['80:80']}\n"
+    )
+    with pytest.raises(UsageError) as refusal:
+        read_project([file])
+    lines = str(refusal.value).splitlines()[1:]
+    assert len(lines) == 5
+    assert all(
+        word in str(lines) for word in ("privileged", "network_mode", "SYS_ADMIN", "absent.sock", "runtime")
+    )
+
+
+def test_init_writes_test_commands_that_compose_accepts(compose, tmp_path):
+    (tmp_path / "compose.yaml").write_text("services: {db: {image: a}, api: {image: b, depends_on: [db]}}")
+    assert "run compose.yaml,compose.splitbrain.yaml" in splitbrain("init", folder=tmp_path).stdout
+    services = read_project([tmp_path / "compose.yaml", tmp_path / "compose.splitbrain.yaml"])["services"]
+    assert services["splitbrain-tests"]["image"] == "b"
+    assert os.access(tmp_path / "splitbrain-tests/finally_check", os.X_OK)
+
+
+def test_a_job_for_a_project_is_privileged_and_installs_a_folder_by_its_path(tmp_path):
+    (tmp_path / "vendor").mkdir()
+    words = ("ci", "github", "compose.yaml", "--install", "vendor", "--output", "-")
+    ended = splitbrain(*words, folder=tmp_path)
+    assert all(word in ended.stdout for word in ("--privileged", "runc", "buildah", " ./vendor"))
+    assert "docker-compose" in ended.stderr
+
+
+def test_a_serial_driver_overlaps_no_other_driver_and_is_not_starved():
+    options = {
+        "commands": [["n1", f"t/{kind}_x"] for kind in ("serial_driver", "parallel_driver", "anytime")]
+    }
+    generator, random = gen.lift(TestCommands().generator(options, Random(1))), Random(2)
+    running, together = {}, set()
+    for _ in range(500):
+        free = sum(1 << thread for thread in range(4) if thread not in running)
+        context = gen.Context(0, free, 15, (0, 1, 2, 3), random.getrandbits(64))
+        event, generator = generator.op(context)
+        if isinstance(event, gen.Invocation):
+            running[event.process] = event
+        else:
+            event = gen.Completion(running.pop(random.choice(list(running))), "ok", None, 0)
+        generator = generator.update(context, event)
+        together.add(tuple(sorted(call.key[2] for call in running.values() if "driver" in call.key)))
+    assert {kinds for kinds in together if "s" in kinds} == {("s",)}
+    assert ("p", "p") in together
