@@ -212,7 +212,7 @@ def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
         what = "an acknowledgement"
     elif (
         name in OF_ONE_VALUE
-        and "watch" not in draft.functions
+        and {"watch", "poll"}.isdisjoint(draft.functions)
         and len(answered.answers) >= MIN_DELIBERATE_RESULTS
         and not _is_request(draft.values[answered.indices[0]])
         and all(isinstance(answer, str | int | float | dict) for answer in answered.answers)

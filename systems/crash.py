@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import inspect
+import re
 import sys
 import traceback
 from pathlib import Path
 
 FRAMEWORK_PREFIX = "splitbrain.systems."
 """Prefix of the framework's modules. The reference systems are subpackages under the same prefix."""
+
+SIMULATOR_FILE = re.compile(
+    r"/(?:splitbrain|harness)/(?:backends/sim|maelstrom)/|/systems/(?:service/|library/|node.py)"
+)
 
 PROGRAM_MARK = "__splitbrain_call__"
 """A global that marks the modules of a simulated program (`service/instrument.py`)."""
@@ -37,6 +42,16 @@ def program_line(error: BaseException) -> str:
         if PROGRAM_MARK in frame.f_globals
     ]
     return places[-1] if places else ""
+
+
+def program_traceback(error: BaseException) -> str:
+    """Return an exception as Python prints it, without the frames of the simulator."""
+    top = traceback.TracebackException.from_exception(error)
+    cause: traceback.TracebackException | None = top
+    while cause is not None:
+        cause.stack[:] = [frame for frame in cause.stack if not SIMULATOR_FILE.search(frame.filename)]
+        cause = cause.__cause__ or cause.__context__
+    return "".join(top.format())
 
 
 def returned_nothing(machine: object) -> TypeError:

@@ -132,7 +132,10 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
     if seconds is None and options["seeds"] is None:
         seconds = DEFAULT_SECONDS
     sample = 1 if options["coverage"] else SAMPLE
-    task = plan_campaign(options["system"], options["bugs"], limits, sample=sample, seconds=seconds)
+    with ExplorationLine() as line:
+        task = plan_campaign(
+            options["system"], options["bugs"], limits, sample=sample, seconds=seconds, progress=line.pilots
+        )
     with ExplorationLine() as line:
 
         def progress(tally: Tally) -> None:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..search.verdict import article
 from .coverage import render_coverage
-from .progress import LiveLine
+from .progress import LOG_LINE_SECONDS, LiveLine
 from .text import GAP, plural, render_table, terminal_width, wrap
 from .verdict import command_line, headline, indented, joined, with_witness
 
@@ -27,6 +27,11 @@ class ExplorationLine(LiveLine):
         rate = runs / seconds if seconds > 0 else 0.0
         done = f"{plural(runs, 'run')}  {rate:,.1f} runs/s  {virtual:.2f} virtual hours"
         self.say(f"{seconds:6.1f} s  {done}  {plural(violations, 'violation')}", seconds)
+
+    def pilots(self, seconds: float) -> None:
+        """Show that the pilot runs go on, if they are slow enough to notice."""
+        if seconds >= LOG_LINE_SECONDS:
+            self.say(f"{seconds:6.1f} s  pilot runs", seconds)
 
     def points(self, *, tried: int, points: int, harmful: int, seconds: float) -> None:
         """Show how many points of a scenario were tried."""

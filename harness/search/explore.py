@@ -6,6 +6,7 @@ the first seed and the number of runs alone, and not on how many processes share
 
 from __future__ import annotations
 
+import math
 from contextlib import nullcontext
 from dataclasses import replace
 from itertools import count
@@ -38,9 +39,17 @@ LAST_RUN_SECONDS = 1.0
 
 
 def plan_campaign(
-    system: str, bugs: tuple[str, ...], limits: Limits, *, sample: int = SAMPLE, seconds: float | None = None
+    system: str,
+    bugs: tuple[str, ...],
+    limits: Limits,
+    *,
+    sample: int = SAMPLE,
+    seconds: float | None = None,
+    progress: Callable[[float], object] = lambda _seconds: None,
 ) -> Task:
     """Make the pilot runs, and return the task of a search whose time limit is `seconds`.
+
+    `progress` is called with the seconds so far, also in the middle of a pilot run.
 
     Raises:
         UsageError: something that it names does not exist.
@@ -49,7 +58,13 @@ def plan_campaign(
     # Building a program may take any time.
     for resolved in open_space(system, bugs, limits).resolved.values():
         prepare_nodes(resolved.classes.values())
-    with within(None if seconds is None else max(seconds, PILOT_SECONDS), f"The {PILOTS} pilot runs"):
+    began, most = monotonic(), math.inf if seconds is None else max(seconds, PILOT_SECONDS)
+
+    def is_overdue() -> bool:
+        progress(monotonic() - began)
+        return monotonic() - began >= most
+
+    with time_limit(is_overdue, f"The {PILOTS} pilot runs took more than {most:g} s: raise --time."):
         return Task(system, bugs, limits, surveyed(system, bugs, limits).vocabulary, sample)
 
 

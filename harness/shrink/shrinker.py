@@ -158,7 +158,9 @@ def shrink(
         except BudgetSpentError:
             complete = False
         best = search.best
-        return Shrunk(best, facts.kind, before, size_of(best), trier.runs, complete)
+        # A race may not survive the listing of its operations. Then the case still has all of them.
+        after = search.size() if best.operations is None else size_of(best)
+        return Shrunk(best, facts.kind, before, after, trier.runs, complete)
 
 
 def processors() -> int:
@@ -202,6 +204,10 @@ class _Search:
         self._trier = trier
         self._progress = progress
         self._been = {repr(case)}
+
+    def size(self) -> Size:
+        """Return the size of the best case as it ran, with the operations that its workload generated."""
+        return size_of(spelled_out(self.best, self._facts.outcome), self._facts)
 
     def to_the_end(self) -> None:
         """Run all passes until none makes progress."""

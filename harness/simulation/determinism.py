@@ -48,6 +48,7 @@ if TYPE_CHECKING:
 
 HASH_SEEDS = ("1", "2")
 """Hash seeds of the other processes. There are two, since a small set may keep its order under one."""
+SHOWN_CHARS = 100
 NOTHING = "(the trace ended)"
 
 
@@ -71,11 +72,22 @@ class Divergence:
         """Return it as text of a few lines."""
         if self.here == self.there:
             return self.hint
+        differing = (at for at, (one, other) in enumerate(zip_longest(self.here, self.there)) if one != other)
+        start = max(0, next(differing) - SHOWN_CHARS // 2)
+        here, there = (_excerpt(entry, start) for entry in (self.here, self.there))
         return (
             f"The same case ran differently a second time, first at step {self.step}, "
             f"{self.time / 1e9:.6f} s, on {self.node or 'no node'}:\n"
-            f"  one run:   {self.here}\n  the other: {self.there}\n{self.hint}"
+            f"  one run:   {here}\n  the other: {there}\n{self.hint}"
         )
+
+
+def _excerpt(entry: str, start: int) -> str:
+    """Return the head of a trace entry, and its part from `start` on. An entry may hold a whole file."""
+    if len(entry) <= 2 * SHOWN_CHARS:
+        return entry
+    head = entry[:start] if start <= SHOWN_CHARS // 2 else f"{entry[: SHOWN_CHARS // 2]}..."
+    return f"{head}{entry[start : start + SHOWN_CHARS]}{'...' * (start + SHOWN_CHARS < len(entry))}"
 
 
 def compare_traces(
@@ -186,6 +198,10 @@ def _hint(case: RunSpec, other: _Other) -> str:
     kept = outside(case, other.hash_seed)
     if kept:
         return explain_outside(kept)
+    if other.hash_seed == os.environ.get("PYTHONHASHSEED"):
+        return (
+            "Fresh processes agree, so an installed library keeps state between runs: name it in `packages`."
+        )
     return (
         "The difference depends on PYTHONHASHSEED: a decision depends on the iteration order of a set (or "
         "of a dict made from one); use a list or `sorted`."

@@ -13,6 +13,8 @@ import sysconfig
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from splitbrain.systems.crash import PROGRAM_MARK, is_authors
+
 if TYPE_CHECKING:
     from collections.abc import Callable
     from types import FrameType
@@ -82,19 +84,17 @@ def _name_of_call(called: Any, shared: object) -> str | None:
 
 
 def _place(frame: FrameType | None, library: tuple[str, ...]) -> tuple[str, int] | None:
-    """Return the innermost place outside the standard library, None if that is the harness."""
+    """Return the innermost place outside the standard library, None if that is the harness or a library."""
     while frame is not None:
         file = frame.f_code.co_filename
-        ours = _is_harness(frame.f_globals.get("__name__", ""))
-        if ours:
-            return None
-        if not file.startswith(("<", *library)) or "site-packages" in file:
+        is_ours = PROGRAM_MARK not in frame.f_globals and _is_harness(frame.f_globals.get("__name__", ""))
+        if is_ours or "site-packages" in file or "dist-packages" in file:
+            return None  # a library's `id` or clock is nothing that the user could change
+        if not file.startswith(("<", *library)):
             return file, frame.f_lineno
         frame = frame.f_back
     return None
 
 
 def _is_harness(module: str) -> bool:
-    return module == "__main__" or (
-        module.startswith("splitbrain.") and not module.startswith("splitbrain.systems.")
-    )
+    return module == "__main__" or (module.startswith("splitbrain.") and not is_authors(module))

@@ -74,6 +74,8 @@ class Outcome:
     """If not `quick`, the time from which they were, if ever."""
     steered: RunSpec | None = None
     """The case that repeats the run, if it was extended while it ran."""
+    logs: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """What each Python program printed and logged."""
 
 
 class Lines:
@@ -180,7 +182,7 @@ def simulate(
             served=seen_served,
             fail_fast=enough is not None,
         )
-    case = live.case() if steer else case
+    case, logs = live.case() if steer else case, world.processes.logs
     return Outcome(
         system=system,
         members=members,
@@ -189,7 +191,12 @@ def simulate(
         notes=world.notes,
         records=nemesis.records,
         exits=course.exits,
-        remarks=[*course.remarks, *interpreter.remarks],
+        remarks=[
+            *course.remarks,
+            *interpreter.remarks,
+            *{remark: None for log in logs.values() for remark in log.remarks},
+        ],
+        logs={node: log.entries for node, log in logs.items() if log.entries},
         reach=[Reach(*each) for each in world.reach],
         ended=course.ended,
         cut_short=course.interrupted,

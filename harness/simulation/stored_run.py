@@ -142,6 +142,11 @@ def write_files(directory: RunDirectory, outcome: Outcome) -> None:
         folder = directory.nodes / node
         folder.mkdir(parents=True, exist_ok=True)
         (folder / "notes.jsonl").write_bytes(b"".join(map(_line_of, notes)))
+    for node, entries in outcome.logs.items():
+        (directory.nodes / node).mkdir(parents=True, exist_ok=True)
+        (directory.nodes / node / "node.log").write_bytes(
+            "".join(f"{entry}\n" for entry in entries).encode(errors="replace")
+        )
 
 
 def _line_of(note: NodeNote) -> bytes:

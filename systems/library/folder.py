@@ -8,7 +8,8 @@ that survived. So a node always restarts with a state that its folder really had
     {"type": "append", "path", "data"}    one file grew, and nothing else changed; a power cut may tear it
     {"type": "files", "changes"}          by path: null (removed), "folder", or [size, [[offset, data], ...]]
 
-Data is Base64. After any change all files are read, so this suits folders of kilobytes, not of gigabytes.
+Both have the simulated time of the change as `at`, which becomes the files' time. Data is Base64. After any
+change all files are read, so this suits folders of kilobytes, not of gigabytes.
 """
 
 from __future__ import annotations
@@ -20,14 +21,17 @@ import tempfile
 from base64 import b64decode, b64encode
 from contextlib import suppress
 from io import FileIO
+from os import lstat  # the original: during a step, `os.lstat` is a stand-in
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from time import time_ns
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
+from ..contract import SECOND
 from ..json_text import parse
 from .watch import FolderWatch
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
 
     from ..contract import Json
 
@@ -35,6 +39,8 @@ BLOCK_BYTES = 128
 """Files are compared in blocks of this many bytes."""
 
 RAM_FOLDER = "/dev/shm"  # noqa: S108  only the parent of a private temporary folder
+SHARED_MEMORY = "-shm"
+"""The ending of SQLite's index of a WAL: memory that it rebuilds at each start, and never syncs."""
 TORN_APPEND = re.compile(r'\{"type":"append","path":("(?:[^"\\]|\\.)*"),"data":"((?:[A-Za-z0-9+/]{4})+)')
 
 
@@ -44,6 +50,8 @@ class Change(NamedTuple):
     kind: str
     fields: dict[str, Json]
     synced: bool
+    foreign: str | None = None
+    """A file that changed although no Python code had opened it."""
 
 
 class Folder:
@@ -62,6 +70,9 @@ class Folder:
         """Paths that were opened since the last comparison, and whether their syncs will be seen."""
         self._dirty: set[int] = set()
         """The files with contents that were not synced."""
+        self._opened: set[int] = set()
+        self._times: dict[str, int] = {}
+        self._real_since = self._device = 0
 
     def create(self, place: Path | None) -> Path:
         """Make the real folder from the log, at `place` or as a temporary one."""
@@ -76,8 +87,10 @@ class Folder:
                 (place / name).mkdir()
             else:
                 (place / name).write_bytes(data + self._torn.get(name, b""))
-        self.path = place
+        self.path, self._real_since, self._device = place, time_ns() - SECOND, place.stat().st_dev
         self._inodes = {name: inode for name, inode, _ in _read(str(place), "")}
+        for name in self._inodes.keys() & self._times.keys():
+            os.utime(place / name, ns=(self._times[name],) * 2)
         for name in ("", *(name for name, data in self._logged.items() if data is None)):
             self._watch.add(str(place / name), files_closed=True)
         return place
@@ -95,9 +108,24 @@ class Folder:
             or (file.st_dev == home.st_dev and file.st_ino in self._inodes.values())
         )
 
-    def observe(self, file: os.stat_result) -> None:
-        """Record that Python code opened a file, so that its syncs will be seen."""
-        self._observed.add(file.st_ino)
+    def observe(self, file: os.stat_result, *, synchronous: bool) -> None:
+        """Record that Python code opened a file. Unless it is synchronous, its syncs will be seen."""
+        self._opened.add(file.st_ino)
+        self._observed.update(() if synchronous else [file.st_ino])
+
+    def is_real_time(self, nanoseconds: int) -> bool:
+        """Return whether a file's time came from the real clock, since the folder was made."""
+        return self.path is not None and self._real_since <= nanoseconds <= time_ns() + SECOND
+
+    def with_simulated_times(self, file: os.stat_result, now: int) -> os.stat_result:
+        """Return a file's status. If it still has a real time, it was written during this step."""
+        if file.st_dev != self._device or not self.is_real_time(file.st_ctime_ns):
+            return file
+        time = now if self.is_real_time(file.st_mtime_ns) else file.st_mtime_ns
+        fields, named = cast("Any", file.__reduce__())[1]
+        for name in ("st_atime", "st_mtime", "st_ctime"):
+            named |= {name: time / SECOND, f"{name}_ns": time}
+        return os.stat_result((*fields[:7], *[time // SECOND] * 3), named)
 
     def expect(self, path: str, *, syncs_seen: bool) -> None:
         """Record that a path is about to be opened for writing."""
@@ -112,12 +140,15 @@ class Folder:
         """Record that everything up to the last comparison was synced."""
         self._dirty.clear()
 
-    def compare(self) -> Change | None:
-        """Return the record that brings the log up to date, or None if it is."""
+    def compare(self, now: int | None = None) -> Change | None:
+        """Return the record that brings the log up to date, if any. Changed files get the time `now`."""
         if self.path is None or not self._watch.may_have_changed():
             return None
         found = sorted(_read(str(self.path), ""))
         contents = {name: data for name, _, data in found}
+        for path in (f"{self.path}/{name}" for name in ("", *contents)):
+            if now is not None and self.is_real_time(lstat(path).st_mtime_ns):
+                os.utime(path, ns=(now, now))
         for name, data in contents.items():
             if data is None:
                 self._watch.add(f"{self.path}/{name}")
@@ -128,20 +159,26 @@ class Folder:
         changed = {name: data for name, data in contents.items() if self._logged.get(name, 0) != data}
         removed = [name for name in self._logged if name not in contents]
         synced = self._counts_as_synced(changed, former)
+        written = (
+            name for name, data in changed.items() if data and self._inodes[name] not in former.values()
+        )
+        foreign = next((name for name in written if self._inodes[name] not in self._opened), None)
+        at = {} if now is None else {"at": now}
         if len(changed) == 1 and not removed:
             ((name, data),) = changed.items()
             before = self._logged.get(name)
             # A longer file that was renamed over the old one replaces it atomically: that is no append.
             same_file = former.get(name) == self._inodes[name]
             if same_file and data is not None and before is not None and data.startswith(before):
-                return Change("append", {"path": name, "data": _text(data[len(before) :])}, synced)
+                return Change("append", {"path": name, "data": _text(data[len(before) :]), **at}, synced)
         changes = {name: _change(self._logged.get(name), data) for name, data in changed.items()}
-        return Change("files", {"changes": dict.fromkeys(removed) | changes}, synced)
+        return Change("files", {"changes": dict.fromkeys(removed) | changes, **at}, synced, foreign)
 
     def _update_observed(self) -> None:
         for path, syncs_seen in self._expected.items():
             with suppress(OSError, ValueError):
-                (self._observed.add if syncs_seen else self._observed.discard)(Path(path).stat().st_ino)
+                self._opened.add(inode := Path(path).stat().st_ino)
+                (self._observed.add if syncs_seen else self._observed.discard)(inode)
         self._expected.clear()
         self._observed.intersection_update(self._inodes.values())
 
@@ -162,6 +199,10 @@ class Folder:
     def everything(self) -> dict[str, Json]:
         """Return the changes that lead from an empty folder to what the log says."""
         return {name: _change(None, data) for name, data in self._logged.items()}
+
+    def apply_time(self, names: Iterable[str], at: int | None) -> None:
+        """Apply the time of a record. Those of earlier releases have none."""
+        self._times.update({} if at is None else dict.fromkeys(names, at))
 
     def apply_append(self, path: str, data: str) -> None:
         """Apply an `append` record."""
@@ -195,7 +236,7 @@ def _read(folder: str, prefix: str) -> Iterator[tuple[str, int, bytes | None]]:
         if entry.is_dir(follow_symlinks=False):
             yield prefix + entry.name, entry.inode(), None
             yield from _read(entry.path, f"{prefix}{entry.name}/")
-        elif entry.is_file(follow_symlinks=False):
+        elif entry.is_file(follow_symlinks=False) and not entry.name.endswith(SHARED_MEMORY):
             with FileIO(entry.path) as file:
                 yield prefix + entry.name, entry.inode(), file.readall()
 

@@ -211,9 +211,17 @@ class Library(Node, External):
 
     def file_opened(self, file: os.stat_result, *, synchronous: bool) -> None:
         """Log that a file was created or truncated. Writes to a synchronous file count as synced."""
-        if not synchronous:
-            self.__files.observe(file)
+        self.__files.observe(file, synchronous=synchronous)
         self.__log_files()
+
+    def file_status(self, file: os.stat_result) -> os.stat_result:
+        """Return the status of a file, with simulated times if it is in the node's folder."""
+        return (
+            self.__files.with_simulated_times(file, self.clock.wall) if self.process_folder is None else file
+        )
+
+    def file_written_in_c(self, name: str) -> None:
+        """Run when a file appears that no Python code opened. Its writes count as synced."""
 
     def file_synced(self, file: os.stat_result | None) -> bool:
         """Make all later effects wait for what was written so far, if the file is in the node's folder."""
@@ -228,17 +236,22 @@ class Library(Node, External):
         """Replace the whole log, as any node can, but keep the files."""
         return super().replace_log([("files", {"changes": self.__files.everything()}), *records])
 
-    def wrote_append(self, path: str, data: str) -> None:
+    def wrote_append(self, path: str, data: str, at: int | None = None) -> None:
         """Apply the record of a file that grew."""
+        self.__files.apply_time([path], at)
         self.__files.apply_append(path, data)
 
-    def wrote_files(self, changes: dict[str, Json]) -> None:
+    def wrote_files(self, changes: dict[str, Json], at: int | None = None) -> None:
         """Apply the record of changed files."""
+        self.__files.apply_time(changes, at)
         self.__files.apply_changes(changes)
 
     def __log_files(self) -> None:
-        change = None if self._replaying else self.__files.compare()
+        now = self.clock.wall if self.process_folder is None else None
+        change = None if self._replaying else self.__files.compare(now)
         if change is not None:
+            if change.foreign is not None:
+                self.file_written_in_c(change.foreign)
             awaited = self.__awaited()
             number = self.persist(change.kind, **change.fields)
             self.__unsynced = None if change.synced else (number, awaited)

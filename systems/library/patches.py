@@ -88,10 +88,7 @@ class Patches:
                     self._adopt_attributes(module, name)
 
     def _is_adoptable(self, name: str) -> bool:
-        package = name.partition(".")[0]
-        if package in sys.stdlib_module_names:
-            return name in self._stdlib
-        return package != "splitbrain" and package not in TEST_TOOLS
+        return name in self._stdlib or is_third_party(name)
 
     def _adopt_attributes(self, owner: Any, module: str) -> None:
         for name, value in list(vars(owner).items()):
@@ -114,6 +111,12 @@ class Patches:
         for cell in function.__closure__ or ():
             with suppress(ValueError):  # an empty cell
                 cell.cell_contents = stand_in(id(cell.cell_contents), cell.cell_contents)
+
+
+def is_third_party(module: str) -> bool:
+    """Return whether a module belongs neither to Python, nor to splitbrain, nor to a tool that runs tests."""
+    package = module.partition(".")[0]
+    return package not in sys.stdlib_module_names and package != "splitbrain" and package not in TEST_TOOLS
 
 
 def _is_class_of(value: Any, module: str) -> bool:

@@ -14,10 +14,13 @@ import io
 import mmap
 import os
 import random
+import stat
 import sys
 import tempfile
 import threading
 import time
+import uuid
+import zlib
 from contextlib import contextmanager
 from functools import cache
 from typing import TYPE_CHECKING, Any, Protocol
@@ -31,6 +34,7 @@ if TYPE_CHECKING:
 WALL_CLOCKS = (time.CLOCK_REALTIME, 5)
 """The clock IDs that tell the time of day. 5 is Linux's CLOCK_REALTIME_COARSE, which Python doesn't name."""
 
+GREGORIAN_TO_UNIX_100NS = 0x01B2_1DD2_1381_4000
 WRITE_FLAGS = os.O_WRONLY | os.O_RDWR
 SYNC_FLAGS = os.O_SYNC | os.O_DSYNC
 
@@ -38,6 +42,7 @@ SYNC_FLAGS = os.O_SYNC | os.O_DSYNC
 class SimulatedMachine(Protocol):
     """What a node offers in place of the machine."""
 
+    name: str
     random: random.Random
 
     def read_clock(self, wait: int = 0) -> Now:
@@ -51,6 +56,9 @@ class SimulatedMachine(Protocol):
 
     def file_opened(self, file: os.stat_result, *, synchronous: bool) -> None:
         """Record that a file was opened for writing."""
+
+    def file_status(self, file: os.stat_result) -> os.stat_result:
+        """Return the status of a file, with simulated times if it is one of the node's."""
 
     def file_renaming(self) -> None:
         """Record that a file is about to be renamed."""
@@ -81,6 +89,7 @@ class _StandIn:
 
 
 _real_open, _real_os_open, _real_fsync, _real_getpid = io.open, os.open, os.fsync, os.getpid
+_real_utime = os.utime
 
 
 def _wall_seconds(node: SimulatedMachine) -> float:
@@ -131,8 +140,28 @@ def _os_open(node: SimulatedMachine, path: Any, flags: int, *arguments: Any, **o
 
 
 def _fsync(node: SimulatedMachine, file: Any) -> None:
-    if not node.file_synced(os.fstat(file if isinstance(file, int) else file.fileno())):
+    status = os.fstat(file if isinstance(file, int) else file.fileno())
+    if not node.file_synced(status) and not stat.S_ISCHR(status.st_mode):  # a log that went to /dev/null
         _real_fsync(file)
+
+
+def _with_simulated_times(original: Callable[..., os.stat_result]) -> Callable[..., os.stat_result]:
+    return lambda node, *arguments, **options: node.file_status(original(*arguments, **options))
+
+
+def _touch(node: SimulatedMachine, path: Any, times: Any = None, **options: Any) -> None:
+    now: dict[str, Any] = {} if times or "ns" in options else {"ns": (node.read_clock().wall,) * 2}
+    _real_utime(path, times, **now, **options)
+
+
+def _uuid1(machine: SimulatedMachine, node: int | None = None, clock_seq: int | None = None) -> uuid.UUID:
+    """The original would ask libuuid, and keep its last time stamp in a global."""
+    stamp = machine.read_clock().wall // 100 + GREGORIAN_TO_UNIX_100NS
+    sequence = machine.random.getrandbits(14) if clock_seq is None else clock_seq & 0x3FFF
+    times = stamp & 0xFFFF_FFFF, stamp >> 32 & 0xFFFF, stamp >> 48
+    return uuid.UUID(
+        fields=(*times, *divmod(sequence, 256), uuid.getnode() if node is None else node), version=1
+    )
 
 
 class _Mapping(mmap.mmap):
@@ -149,7 +178,7 @@ class _Mapping(mmap.mmap):
 
 def _simulated() -> Iterator[tuple[Any, str, Callable[..., Any]]]:
     """Yield each module and name to replace, and a function of the node and the original's arguments."""
-    for name in ("monotonic", "perf_counter"):
+    for name in ("monotonic", "perf_counter", "process_time", "thread_time"):
         yield time, name, lambda node: node.read_clock().steady / SECOND
         yield time, f"{name}_ns", lambda node: node.read_clock().steady
     yield time, "time", _wall_seconds
@@ -166,6 +195,12 @@ def _simulated() -> Iterator[tuple[Any, str, Callable[..., Any]]]:
             yield random, name, _seed if name == "seed" else _drawing(name)
     yield os, "urandom", _drawing("randbytes")
     yield random, "_urandom", _drawing("randbytes")  # behind SystemRandom and `secrets`
+    yield os, "getrandom", lambda node, size, flags=0: node.random.randbytes(size)  # noqa: ARG005  Python's signature
+    yield uuid, "uuid1", _uuid1
+    yield uuid, "getnode", lambda node: 1 << 40 | zlib.crc32(node.name.encode())
+    for name in ("stat", "lstat", "fstat"):
+        yield os, name, _with_simulated_times(getattr(os, name))
+    yield os, "utime", _touch
     yield tempfile, "_get_candidate_names", _temporary_names
     yield os, "getpid", lambda node: node.process_id() or _real_getpid()
     yield builtins, "open", _open
@@ -191,15 +226,17 @@ PATCHES = Patches(
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     """Report the files that are opened past the stand-ins, such as by `io.FileIO`."""
-    if event not in ("open", "os.rename", "sqlite3.connect") or (node := current.node) is None:
+    if event == "sqlite3.connect":
+        with suspended():
+            from .sqlite import connecting  # noqa: PLC0415  a Python may lack sqlite3
+
+        connecting(is_simulated=current.node is not None)
+    if event not in ("open", "os.rename") or (node := current.node) is None:
         return
     if event == "os.rename":
         node.file_renaming()
-    elif isinstance(path := arguments[0], str | bytes | os.PathLike):
-        if event == "sqlite3.connect":
-            node.file_opening(os.fsdecode(path), syncs_seen=False)
-        elif arguments[2] & WRITE_FLAGS:
-            node.file_opening(os.fsdecode(path), syncs_seen=not arguments[2] & SYNC_FLAGS)
+    elif isinstance(path := arguments[0], str | bytes | os.PathLike) and arguments[2] & WRITE_FLAGS:
+        node.file_opening(os.fsdecode(path), syncs_seen=not arguments[2] & SYNC_FLAGS)
 
 
 def _replace_class_method(cls: type, name: str, simulated: Callable[..., Any]) -> None:

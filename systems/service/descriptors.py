@@ -14,10 +14,11 @@ import stat
 from typing import TYPE_CHECKING, Any, Self
 
 from .network import Endpoint, connected_pair, os_error
+from .refusals import refuse
 from .threads import current, wait
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Sequence
 
     from .process import Process
 
@@ -25,6 +26,8 @@ FIRST_DESCRIPTOR = 1 << 24
 """Above every real descriptor."""
 
 READ, WRITE = selectors.EVENT_READ, selectors.EVENT_WRITE
+POLLRDHUP, EPOLLONESHOT, EPOLLET = 1 << 13, 1 << 30, 1 << 31
+"""Linux's values, which Python names only there."""
 
 
 class Files:
@@ -138,12 +141,19 @@ class _RawFile(io.RawIOBase):
 
 
 def _number(file: Any) -> int:
-    return file if isinstance(file, int) else int(file.fileno())
+    number = file if isinstance(file, int) else int(file.fileno())
+    if number < 0:
+        raise ValueError(f"file descriptor cannot be a negative integer ({number})")
+    return number
 
 
-def _wait_for_events(wanted: Iterable[tuple[int, int, Any]], timeout: float | None) -> list[tuple[Any, int]]:
+def _wait_for_events(
+    wanted: Sequence[tuple[int, int, Any]], timeout: float | None, is_news: Callable[[Endpoint], bool] = bool
+) -> list[tuple[Any, int]]:
     """Wait for any of (descriptor, events, token); return (token, events) of those that are ready."""
     files = current().process.files
+    if any(2 < number < FIRST_DESCRIPTOR for number, _, _ in wanted):
+        refuse("a real file descriptor in a poll")
     watched = [
         (files.endpoints[number], events, token)
         for number, events, token in wanted
@@ -152,7 +162,7 @@ def _wait_for_events(wanted: Iterable[tuple[int, int, Any]], timeout: float | No
 
     def is_any_ready() -> bool:
         for end, events, _ in watched:
-            if (events & READ and end.readable()) or (events & WRITE and end.writable()):
+            if ((events & READ and end.readable()) or (events & WRITE and end.writable())) and is_news(end):
                 return True
         return False
 
@@ -166,6 +176,7 @@ def _wait_for_events(wanted: Iterable[tuple[int, int, Any]], timeout: float | No
         (token, found)
         for end, events, token in watched
         if (found := events & (end.readable() * READ | (events & WRITE and end.writable() * WRITE)))
+        and is_news(end)
     ]
 
 
@@ -192,13 +203,14 @@ class Poll:
 
     timeout_unit_seconds = 0.001
 
-    def __init__(self, *_size_hint: int) -> None:
+    def __init__(self, *_size_hint: int, **_options: int) -> None:
         self._events: dict[int, int] = {}
+        self._reported: dict[Endpoint | None, object] = {}
+        """For each edge-triggered endpoint, its state when it was last reported."""
 
     def register(self, file: Any, events: int = select.POLLIN | select.POLLOUT) -> None:
-        self._events[_number(file)] = (
-            bool(events & select.POLLIN) * READ | bool(events & select.POLLOUT) * WRITE
-        )
+        self._events[_number(file)] = events
+        self._reported.pop(current().process.files.endpoints.get(_number(file)), None)
 
     modify = register
 
@@ -207,17 +219,34 @@ class Poll:
 
     def poll(self, timeout: float | None = None, *_most: int) -> list[tuple[int, int]]:
         seconds = None if timeout is None or timeout < 0 else timeout * self.timeout_unit_seconds
-        found = _wait_for_events(
-            [(number, events, number) for number, events in self._events.items()], seconds
-        )
-        return [
-            (number, bool(events & READ) * select.POLLIN | bool(events & WRITE) * select.POLLOUT)
-            for number, events in found
+        wanted = [
+            (number, bool(events & select.POLLIN) * READ | bool(events & select.POLLOUT) * WRITE, number)
+            for number, events in self._events.items()
         ]
+        found = _wait_for_events(wanted, seconds, lambda end: self._reported.get(end) != _state(end))
+        return [(number, self._report(number, ready)) for number, ready in found]
+
+    def _report(self, number: int, ready: int) -> int:
+        end, asked = current().process.files.endpoints.get(number), self._events.get(number, 0)
+        if end is None:
+            return select.POLLNVAL  # another thread closed it meanwhile
+        if asked & EPOLLET:
+            self._reported[end] = _state(end)
+        if asked & EPOLLONESHOT:
+            self._events[number] = 0
+        events = bool(ready & READ) * select.POLLIN | bool(ready & WRITE) * select.POLLOUT
+        events |= bool(end.error and not end.error_reported) * select.POLLERR | end.at_eof * (
+            asked & POLLRDHUP
+        )
+        return events | bool(end.at_eof and (end.error or end.shut_down)) * select.POLLHUP
+
+
+def _state(end: Endpoint) -> object:
+    return end.edges, end.at_eof, end.error, end.writable()
 
 
 class Epoll(Poll):
-    """`select.epoll`, always level-triggered."""
+    """`select.epoll`."""
 
     timeout_unit_seconds = 1.0
 

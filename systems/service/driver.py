@@ -14,6 +14,7 @@ from ..contract import SECOND, Now, TimerFired
 from ..crash import describe_crash
 from ..library import Library, stand_ins
 from ..node import NEWEST, Node
+from .output import ProgramLog
 from .requests import CLIENT_ADDRESS, CLIENT_HOST, OperationRunner
 
 if TYPE_CHECKING:
@@ -42,6 +43,7 @@ class ProgramNode(Library):
         self.__process: Process | None = None
         self.__child: Child | None = None
         self.__wake: int | None = None
+        self.program_log = ProgramLog()
         super().__init__(me, members)
         self.__attributes = {*vars(self), "_ProgramNode__attributes"}
         self._names |= {CLIENT_HOST}  # so that its segments are not taken for operations
@@ -168,6 +170,12 @@ class ProgramNode(Library):
     def printed(self, line: bytes) -> None:
         """Handle a line of the program's standard output."""
         self.process.output.log_line(line)
+
+    def file_written_in_c(self, name: str) -> None:
+        if self.__process is not None and not self.__process.scheduler.killed:
+            from .refusals import refuse  # noqa: PLC0415  a real node needs no greenlet
+
+            refuse(f"storage in C, which wrote {name}")
 
     def awaited_record(self) -> int | None:
         """Return the record of files that must be durable before a message leaves."""

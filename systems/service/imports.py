@@ -8,21 +8,27 @@ from __future__ import annotations
 
 import builtins
 import importlib
+import re
 import site
 import sys
 import sysconfig
 from functools import cache
 from importlib.machinery import ModuleSpec, SourceFileLoader
+from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
+from greenlet import getcurrent
+
 from .instrument import compile_file
-from .refusals import UNSUPPORTED_PACKAGES, UnsupportedImportError
-from .threads import running
+from .refusals import UNSUPPORTED_PACKAGES, UnsupportedImportError, stop
+from .threads import Thread, running
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
-    from pathlib import Path
+
+ALWAYS_OWN = ("twisted",)
+"""Libraries whose event loop is a global, which is made when they are imported."""
 
 BOOTSTRAP: Any = importlib._bootstrap
 _find_and_load = BOOTSTRAP._find_and_load
@@ -35,20 +41,29 @@ def _installed_folders() -> tuple[str, ...]:
     return tuple(f"{each}/" for each in folders)
 
 
-def _is_installed(file: str) -> bool:
-    return file.startswith(_installed_folders()) or "/site-packages/" in file or "/dist-packages/" in file
+@cache
+def _installed_in(folder: Path) -> frozenset[str]:
+    """Return the top-level names of what pip has put into a folder, as with `--target`."""
+    lines = (line for record in folder.glob("*.dist-info/RECORD") for line in record.read_text().splitlines())
+    return frozenset(re.split(r"[/.,]", line)[0] for line in lines)
+
+
+def _is_installed(file: str, package: str) -> bool:
+    if file.startswith(_installed_folders()) or "/site-packages/" in file or "/dist-packages/" in file:
+        return True
+    return any(package in _installed_in(Path(folder)) for folder in sys.path if file.startswith(f"{folder}/"))
 
 
 class Modules:
     """The own modules of one process. `hooks` go into the globals of each."""
 
     def __init__(self, packages: Collection[str], hooks: Mapping[str, Any]) -> None:
-        self._packages, self._hooks = packages, hooks
+        self._packages, self._hooks = {*packages, *ALWAYS_OWN}, hooks
         self._names = {"__main__"}
         """The names in `sys.modules` that mean something else, or nothing, in this process."""
         self._own: dict[str, ModuleType] = {"__main__": ModuleType("__main__")}
         self._hidden: dict[str, ModuleType] = {}
-        self._shadow({*packages, *UNSUPPORTED_PACKAGES})
+        self._shadow({*self._packages, *UNSUPPORTED_PACKAGES})
 
     def swap_in(self) -> None:
         modules = sys.modules
@@ -71,7 +86,7 @@ class Modules:
         """Put a folder first on `sys.path`. Its modules hide those of the same names that the harness has."""
         sys.path.insert(0, str(folder))
         names = {each.stem for each in folder.iterdir() if each.suffix == ".py" or each.name in sys.modules}
-        names -= {"splitbrain", *sys.stdlib_module_names}
+        names -= {"splitbrain", *_installed_in(folder), *sys.stdlib_module_names}
         for name in self._shadow({each for each in names if _is_importable(folder / each)}):
             self._hidden[name] = sys.modules.pop(name)
 
@@ -91,6 +106,11 @@ class Modules:
         vars(module).update(self._hooks, __builtins__=builtins)
         exec(compile_file(file), vars(module))  # noqa: S102  the program that the user named
 
+    def is_shared(self, name: str) -> bool:
+        """Return whether a loaded module is an installed one, which all processes share."""
+        package, file = name.partition(".")[0], vars(sys.modules[name]).get("__file__") or ""
+        return package not in self._packages and name not in self._names and _is_installed(file, package)
+
     def claim(self, name: str) -> ModuleSpec | None:
         """Return how to load a module if it is the program's own, and remember its name."""
         package, parent = name.partition(".")[0], name.rpartition(".")[0]
@@ -100,7 +120,7 @@ class Modules:
         if spec is None or not (spec.origin is None or isinstance(spec.loader, SourceFileLoader)):
             return None
         place = spec.origin or next(iter(spec.submodule_search_locations or ()), "")
-        if _is_installed(place) and package not in self._packages:
+        if _is_installed(place, package) and package not in self._packages:
             return None
         if spec.origin is not None:
             spec.loader = _Loader(name, spec.origin, self)
@@ -156,6 +176,13 @@ def find_and_load(name: str, import_: Any) -> Any:
     if parent:
         setattr(sys.modules[parent], child, module)
     return module
+
+
+def refuse_thread_of_library() -> None:
+    """Stop a shared library that starts a thread as it is imported: that would be a real one."""
+    if _importing_outside and isinstance(getcurrent(), Thread):
+        package = _importing_outside[-1].partition(".")[0]
+        stop(f'The library {package} starts a thread when it is imported. Add "{package}" to `packages`')
 
 
 _importing_outside: list[str] = []

@@ -12,6 +12,8 @@ from __future__ import annotations
 import errno
 import ipaddress
 import os
+import socket
+import struct
 from collections import deque
 from typing import TYPE_CHECKING, Any
 
@@ -28,10 +30,11 @@ if TYPE_CHECKING:
 BUFFER_BYTES = 256 * 1024
 """How much may be sent on a connection and not yet read, before the sender blocks."""
 
+NO_LINGERING = struct.pack("ii", 1, 0)
 MAX_QUEUED_DATAGRAMS = 1024
 FIRST_EPHEMERAL_PORT = 32768
 LOCAL_NAMES = ("", "0.0.0.0", "127.0.0.1", "localhost", "::", "::1", None)  # noqa: S104  nothing real is bound
-EVERY_NODE = "*"
+EVERY_NODE, ANY_HOST = "*", "0.0.0.0"  # noqa: S104  as above
 
 
 def os_error(code: int) -> OSError:
@@ -47,6 +50,13 @@ class Endpoint:
         self.queue: deque[Any] = deque()
         """Datagrams with their senders, or connections to accept."""
         self.port: Any = 0
+        self.host: str | None = None
+        """The address that the program bound it to, if it did."""
+        self.family = socket.AF_INET
+        self.options: dict[tuple[int, int], Any] = {}
+        self.listening = self.error_reported = False
+        self.edges = 0
+        """Counts the events that wake an edge-triggered poll."""
         self.peer: tuple[str, int] | None = None
         self.remote = ""
         """The node at the other end, unless that is this one."""
@@ -60,17 +70,34 @@ class Endpoint:
         return BUFFER_BYTES - (self.in_flight if self.twin is None else len(self.twin.data))
 
     def readable(self) -> bool:
-        return bool(self.data or self.queue or self.at_eof)
+        return bool(self.data or self.queue or self.at_eof or self.error)
 
     def writable(self) -> bool:
         return not self.stream or bool(self.error) or (self.connected and self.room() > 0)
 
     def fail(self, code: int) -> None:
-        self.error, self.at_eof = code, True
+        self.error, self.at_eof, self.error_reported = code, self.stream, False
+
+    def take_error(self) -> int:
+        """Return the pending error, which is reported once. A connection stays broken."""
+        code = 0 if self.error_reported else self.error
+        self.error, self.error_reported = errno.EPIPE if self.error and self.stream else 0, bool(self.error)
+        return code
+
+    def option(self, name: int) -> Any:
+        return self.options.get((socket.SOL_SOCKET, name), 0)
+
+    def may_share_port(self, other: Endpoint) -> bool:
+        if self.host != other.host and ANY_HOST not in (self.host, other.host):
+            return True
+        reuses_address = self.option(socket.SO_REUSEADDR) and other.option(socket.SO_REUSEADDR)
+        reuses_port = self.option(socket.SO_REUSEPORT) and other.option(socket.SO_REUSEPORT)
+        return bool(reuses_port or (reuses_address and not (other.stream and other.listening)))
 
 
-def connected_pair() -> tuple[Endpoint, Endpoint]:
-    one, other = Endpoint(), Endpoint()
+def connected_pair(*, stream: bool = True) -> tuple[Endpoint, Endpoint]:
+    one, other = Endpoint(stream=stream), Endpoint(stream=stream)
+    one.family = other.family = socket.AF_UNIX
     _join(one, other)
     return one, other
 
@@ -87,7 +114,7 @@ class Network:
         self._process, self._node = process, process.node
         self._random, self._split_share = random, split_share
         self._names = {host: name for name, host in self._node.hosts.items()} | {CLIENT_ADDRESS: CLIENT_HOST}
-        self._bound: dict[tuple[bool, Any], Endpoint] = {}
+        self._bound: dict[tuple[bool, Any], list[Endpoint]] = {}
         self._connections: dict[str, Endpoint] = {}
         self._incarnation = f"{self._node.name}.{random.getrandbits(32):x}"
         self._last_port = FIRST_EPHEMERAL_PORT
@@ -108,23 +135,35 @@ class Network:
             return self._node.owner_of(port)
         if host in self._names:
             return self._names[host]
+        if host.startswith("127."):
+            return self._node.name
         return EVERY_NODE if host.endswith(".255") or ipaddress.ip_address(host).is_multicast else None
 
     def bind(self, endpoint: Endpoint, port: Any = 0) -> None:
-        if (endpoint.stream, port) in self._bound:
-            raise os_error(errno.EADDRINUSE)
         self._last_port += not port
-        endpoint.port = port or self._last_port
-        if not endpoint.stream:
-            self.listen(endpoint)
+        self._refuse_clash(endpoint, port or self._last_port)
+        endpoint.port, endpoint.listening = port or self._last_port, not endpoint.stream
+        self._bound.setdefault((endpoint.stream, endpoint.port), []).append(endpoint)
+
+    def _refuse_clash(self, endpoint: Endpoint, port: Any) -> None:
+        others = (other for other in self._bound.get((endpoint.stream, port), ()) if other is not endpoint)
+        if not all(map(endpoint.may_share_port, others)):
+            raise os_error(errno.EADDRINUSE)
 
     def listen(self, endpoint: Endpoint) -> None:
         if not endpoint.port:
             self.bind(endpoint)
-        self._bound[endpoint.stream, endpoint.port] = endpoint
+        self._refuse_clash(endpoint, endpoint.port)
+        endpoint.listening = True
 
     def is_listening(self, port: int) -> bool:
-        return (True, port) in self._bound
+        return self._receiver(port, 0, stream=True) is not None
+
+    def _receiver(self, port: Any, source: int, host: str | None = None, *, stream: bool) -> Endpoint | None:
+        """Return the socket that gets what comes from a source port. Several that share a port take turns."""
+        listening = [end for end in self._bound.get((stream, port), ()) if end.listening]
+        fitting = [end for end in listening if end.host == (host or self._node.host)] or listening
+        return fitting[source % len(fitting)] if fitting else None
 
     def connect(self, endpoint: Endpoint, host: str, port: Any) -> None:
         """Begin to connect. The endpoint becomes writable when that has succeeded or failed."""
@@ -141,14 +180,20 @@ class Network:
             self._connections[endpoint.connection[0]] = endpoint
             self._control(endpoint, "connect")
         elif self.is_listening(port):
-            _join(endpoint, self._accepted(port, (host, endpoint.port)))
+            _join(endpoint, self._accepted(port, (host, endpoint.port), host))
         else:
             endpoint.fail(errno.ECONNREFUSED)
 
-    def _accepted(self, port: Any, peer: tuple[str, int]) -> Endpoint:
-        endpoint = Endpoint()
+    def _accepted(self, port: Any, peer: tuple[str, int], host: str | None = None) -> Endpoint:
+        endpoint, listener = (
+            Endpoint(),
+            self._receiver(port, peer[1] if type(peer[1]) is int else 0, host, stream=True),
+        )
+        assert listener is not None
+        endpoint.family, endpoint.options = listener.family, dict(listener.options)
+        listener.edges += 1
         endpoint.port, endpoint.peer, endpoint.connected = port, peer, True
-        self._bound[True, port].queue.append(endpoint)
+        listener.queue.append(endpoint)
         return endpoint
 
     def write(self, endpoint: Endpoint, data: bytes) -> None:
@@ -160,6 +205,8 @@ class Network:
             endpoint.fail(errno.EPIPE)
         else:
             endpoint.twin.data += data
+            endpoint.twin.edges += 1
+        endpoint.edges += endpoint.room() <= 0
 
     def read(self, endpoint: Endpoint, size: int, *, may_split: bool = True) -> bytes:
         size = min(size, len(endpoint.data))
@@ -181,7 +228,8 @@ class Network:
         target = self._route(host, port)
         for node in self._node.hosts if target == EVERY_NODE else filter(None, [target]):
             if node == self._node.name:
-                self._take_datagram(node, endpoint.port, port, data)
+                if not self._take_datagram(node, endpoint.port, port, data) and endpoint.peer is not None:
+                    endpoint.fail(errno.ECONNREFUSED)  # between nodes, the ICMP message counts as lost
             else:
                 payload = [endpoint.port, port, data.decode("latin-1")]
                 self._process.send(node, {**self._process.describe(data), BYTES: payload})
@@ -193,19 +241,25 @@ class Network:
             self._control(endpoint, "shutdown")
         endpoint.shut_down = True
 
+    def unbind(self, endpoint: Endpoint) -> None:
+        sharing = self._bound.pop((endpoint.stream, endpoint.port), [])
+        if others := [other for other in sharing if other is not endpoint]:
+            self._bound[endpoint.stream, endpoint.port] = others
+        endpoint.listening = False
+        while endpoint.stream and endpoint.queue:
+            self.close(endpoint.queue.popleft())
+
     def close(self, endpoint: Endpoint) -> None:
         endpoint.closed = True
-        if self._bound.get((endpoint.stream, endpoint.port)) is endpoint:
-            del self._bound[endpoint.stream, endpoint.port]
-            while endpoint.stream and endpoint.queue:
-                self.close(endpoint.queue.popleft())
+        self.unbind(endpoint)
+        resets = endpoint.data or endpoint.option(socket.SO_LINGER) == NO_LINGERING  # as Linux does
         if endpoint.twin is not None:
-            endpoint.twin.at_eof = True
-            if endpoint.data:
+            endpoint.twin.at_eof = endpoint.stream
+            if resets:
                 endpoint.twin.fail(errno.ECONNRESET)
                 endpoint.data.clear()
         elif endpoint.connection is not None:
-            self._control(endpoint, "reset" if endpoint.data else "close")  # as Linux does with unread data
+            self._control(endpoint, "reset" if resets else "close")
             self._connections.pop(endpoint.connection[0], None)
 
     def receive(self, node: str, body: Body) -> None:
@@ -231,10 +285,17 @@ class Network:
             return CLIENT_ADDRESS, port
         return "127.0.0.1" if self._node.ports else self._node.hosts[node], port
 
-    def _take_datagram(self, node: str, source: int, port: Any, data: bytes) -> None:
-        endpoint = self._bound.get((False, port))
-        if endpoint is not None and len(endpoint.queue) < MAX_QUEUED_DATAGRAMS:
+    def _take_datagram(self, node: str, source: int, port: Any, data: bytes) -> bool:
+        """Queue a datagram; return whether a socket was there for it. A connected one hears only its peer."""
+        endpoint = self._receiver(port, source if type(source) is int else 0, stream=False)
+        if endpoint is None or (
+            endpoint.peer and (self._route(*endpoint.peer), endpoint.peer[1]) != (node, source)
+        ):
+            return False
+        if len(endpoint.queue) < MAX_QUEUED_DATAGRAMS:
             endpoint.queue.append((data, self._address(node, source)))
+            endpoint.edges += 1
+        return True
 
     def _control(self, endpoint: Endpoint, kind: str) -> None:
         if endpoint.connection is not None and not endpoint.error:
@@ -244,6 +305,7 @@ class Network:
 def _take_segment(endpoint: Endpoint, kind: str, body: Body) -> None:
     if kind == "data":
         endpoint.data += body[BYTES].encode("latin-1")
+        endpoint.edges += 1
     elif kind == "accept":
         endpoint.connected = True
     elif kind == "window":

@@ -4,19 +4,28 @@ from __future__ import annotations
 
 import os
 import sys
-import traceback
 from collections import deque
 from typing import TYPE_CHECKING, Any
 
-from ..crash import program_line
+from ..crash import program_line, program_traceback
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from .process import Process
 
 SHOW_OUTPUT = "SPLITBRAIN_SHOW_OUTPUT"
 """If this environment variable is set, the log goes to the real standard error."""
 
-KEPT_LINES = 5
+KEPT_LINES, MAX_LOG_ENTRIES = 5, 10_000
+
+
+class ProgramLog:
+    """What all incarnations of a node logged, and `remarks` for the verdict."""
+
+    def __init__(self) -> None:
+        self.entries: deque[str] = deque(maxlen=MAX_LOG_ENTRIES)
+        self.remarks: dict[str, None] = {}
 
 
 class Output:
@@ -29,29 +38,46 @@ class Output:
         self.last_lines: deque[str] = deque(maxlen=KEPT_LINES)
 
     def log_line(self, line: bytes | str) -> None:
+        node = self._process.node
         if not self._process.scheduler.killed:
             text = line if isinstance(line, str) else line.decode(errors="replace")
             self.last_lines.append(text)
+            node.program_log.entries.append(text)
             if self._shown_on is not None:
-                self._shown_on.write(f"{self._process.node.name}: {text}\n")
+                self._shown_on.write(f"{node.name}: {text}\n")
 
-    def log_record(self, message: Any, arguments: Any, exception: Any) -> None:
-        """Handle a record of `logging`. Objects are not formatted: that would run the program's code."""
-        if self._shown_on is not None:
-            plain = [
-                each if isinstance(each, str | int | float) else type(each).__name__ for each in arguments
-            ]
-            self.log_line(f"{message if isinstance(message, str) else type(message).__name__} {plain or ''}")
+    def log_record(self, origin: str, message: Any, arguments: Any, exception: Any) -> None:
+        """Handle a record of `logging`."""
+        if len(arguments) == 1 and isinstance(arguments[0], dict) and arguments[0]:
+            arguments = arguments[0]  # as `logging` does, for "%(name)s"
+        self._log(lambda: f"{origin}: {str(message) % arguments if arguments else message}")
         if exception and not isinstance(exception, BaseException):
             exception = (exception if isinstance(exception, tuple) else sys.exc_info())[1]
         if exception:
             self.survived(exception)
 
     def survived(self, error: BaseException) -> None:
-        """Note an exception that ended a thread or a task, or was logged; once for each line."""
-        if self._shown_on is not None:
-            self.log_line("".join(traceback.format_tb(error.__traceback__)) + type(error).__name__)
+        """Log an exception that ended a thread or a task, or was logged; its traceback once for each line."""
         found = type(error).__name__, program_line(error)
-        if found[1] and found not in self._noted:
-            self._noted.add(found)
+        is_new = found not in self._noted
+        self._noted.add(found)
+        self._log(lambda: program_traceback(error).rstrip() if is_new else f"{found[0]}: {error}")
+        if is_new and found[1]:
             self._process.note("exception", error=found[0], at=found[1])
+            node = self._process.node
+            remark = f"{node.name} survived {found[0]} at {found[1]}; see nodes/{node.name}/node.log."
+            node.program_log.remarks[remark] = None
+
+    def _log(self, text: Callable[[], str]) -> None:
+        """Log a text whose making may run the program's code. That takes no time, so logs change no run."""
+        from .threads import suspended  # noqa: PLC0415  a real node needs no greenlet
+
+        scheduler = self._process.scheduler
+        ticks = scheduler.ticks
+        try:
+            with suspended():
+                line = text()
+        except Exception as error:  # noqa: BLE001  `logging` reports such errors too, and goes on
+            line = f"--- Logging error: {type(error).__name__} ---"
+        scheduler.ticks = ticks
+        self.log_line(line)

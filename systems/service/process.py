@@ -29,6 +29,7 @@ from .network import Network
 from .output import Output
 from .preemption import Preemption
 from .requests import CLIENT_HOST
+from .shared_state import WATCHED
 from .threads import Scheduler, Thread, suspended
 
 if TYPE_CHECKING:
@@ -42,6 +43,8 @@ CLOSE_ATTEMPTS = 10
 
 INHERITED_VARIABLES = (b"PATH", b"HOME", b"LANG")
 """The rest of the real environment, such as a proxy, must not change a run."""
+
+_numbers = count()
 
 
 class Process:
@@ -81,6 +84,8 @@ class Process:
         ]
         self.main_thread = threading.Thread(name="MainThread", daemon=False)
         self._spawn(self.main_thread, lambda: self._run_main(main))
+        self._number = next(_numbers)
+        WATCHED.discover(self.modules.is_shared)
         interpreter.acquire(self)
 
     def run(self, now: int) -> int | None:
@@ -93,10 +98,12 @@ class Process:
         scheduler.advance_clock(now)
         if ready := scheduler.ready_threads(now):
             home = self._swap_in(self._directory)
+            WATCHED.before_step()
             try:
                 scheduler.run(ready, now)
             finally:
                 self._swap_out(home)
+            WATCHED.after_step(self._number)
         due = scheduler.next_deadline()
         if self._deadlock_check is None:
             return due
@@ -172,6 +179,7 @@ class Process:
             if len(sys.modules) != loaded:
                 of_libraries.PATCHES.adopt()
                 stand_ins.PATCHES.adopt()
+                WATCHED.discover(self.modules.is_shared)
 
     def change_directory(self, path: Any, change: Callable[[Any], None]) -> None:
         change(path)
@@ -204,7 +212,7 @@ class Process:
             raise Unsupported(self.node.explain_load_failure(error)) from None
         except (Exception, SystemExit) as error:
             if self.output.last_lines:
-                error.add_note(f"Its output ends with: {' | '.join(self.output.last_lines)[-500:]}")
+                error.add_note("\n".join(["Its output ends with:", *self.output.last_lines]))
             raise
 
     def suspect_deadlock(self) -> None:

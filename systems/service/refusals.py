@@ -8,7 +8,7 @@ import sys
 import traceback
 from functools import cache
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from greenlet import getcurrent
 
@@ -18,13 +18,17 @@ from .errors import Unsupported
 from .network import os_error
 from .threads import Thread, raise_outside, running
 
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
 ADVICE = "Run it as a server instead (docs/servers.md), or a Maelstrom node with --on local"
 
 UNSUPPORTED_PACKAGES = frozenset(
     {"grpc", "zmq", "uvloop", "gevent", "eventlet", "pycares", "aiodns", "pycurl", "curl_cffi", "pynng"}
     | {"psycopg2", "psycopg", "MySQLdb", "confluent_kafka", "granian", "ray", "mpi4py"}
+    | {"plyvel", "leveldb", "lmdb", "rocksdb", "rocksdict", "duckdb", "apsw", "berkeleydb", "_gdbm", "_dbm"}
 )
-"""Packages whose C code opens sockets, or that switch stacks themselves."""
+"""Packages whose C code opens sockets or stores data, or that switch stacks themselves."""
 
 NETWORK_EVENTS = frozenset(
     f"socket.{name}"
@@ -48,7 +52,15 @@ REFUSED_EVENTS = {
 }
 """Audit events, and what the program is told that it uses."""
 
-FILE_EVENTS = frozenset({"open", "os.mkdir", "os.remove", "os.rename", "shutil.rmtree", "sqlite3.connect"})
+FILE_EVENTS = {
+    **dict.fromkeys(("open", "os.mkdir", "os.remove", "os.rmdir", "os.truncate", "shutil.rmtree"), (0,)),
+    **dict.fromkeys(("os.chmod", "os.chown", "os.utime"), (0,)),
+    **dict.fromkeys(("os.rename", "os.link", "os.symlink"), (0, 1)),
+}
+"""Audit events that may change files, and which of their arguments name them."""
+
+APPEND_ONLY = os.O_APPEND | os.O_WRONLY
+APPEND_FLAGS = APPEND_ONLY | os.O_RDWR
 
 _appended: set[str] = set()
 
@@ -75,27 +87,45 @@ def refuse(what: str, advice: str = ADVICE) -> NoReturn:
     stop(f"The program uses {what}{next(places, '')}, which can't be simulated. {advice}")
 
 
-def _check_file(event: str, arguments: Any, thread: Thread) -> None:
-    """Refuse to change a file outside the node's folder. A log that is only appended to is allowed."""
-    name = arguments[0]
-    if not isinstance(name, str | bytes | os.PathLike) or name == ":memory:":
-        return
-    path = os.path.abspath(os.fsdecode(name).removeprefix("file:"))  # noqa: PTH100  no need to follow links
-    if f"{path}/".startswith(thread.process.writable_folders):
-        return
-    if event == "open" and arguments[2] & os.O_APPEND and not arguments[2] & os.O_RDWR:
-        _appended.add(path)
-    elif (event == "open" and not arguments[2] & WRITE_FLAGS and path not in _appended) or (
-        event == "os.mkdir" and Path(path).is_dir()
-    ):
-        return
-    else:
-        refuse(f"the file {path} outside its working directory", "Nodes would share it: use a relative path")
+def _outside(name: Any) -> str | None:
+    """Return the absolute path of a file if a simulated thread names one outside its node's folder."""
+    if running.thread is None or not isinstance(name, str | bytes | os.PathLike):
+        return None
+    path = os.path.abspath(os.fsdecode(name))  # noqa: PTH100  no need to follow links
+    return None if f"{path}/".startswith(running.thread.process.writable_folders) else path
+
+
+def _refuse_file(path: str) -> NoReturn:
+    refuse(f"the file {path} outside its working directory", "Nodes would share it: use a relative path")
+
+
+def discarding_logs(open_: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap `open` or `os.open`, to drop what is only appended to a file outside the node's folder."""
+
+    def stand_in(*arguments: Any, **options: Any) -> Any:
+        how = arguments[1] if len(arguments) > 1 else options.get("mode", "r")
+        is_log = "a" in how and "+" not in how if isinstance(how, str) else how & APPEND_FLAGS == APPEND_ONLY
+        if is_log and arguments and (path := _outside(arguments[0])):
+            _appended.add(path)
+            arguments = (os.devnull, *arguments[1:])
+        return open_(*arguments, **options)
+
+    return stand_in
+
+
+def check_not_discarded(name: Any) -> None:
+    """Refuse a program that looks at a file whose contents were dropped: then it was no mere log."""
+    if _appended and (path := _outside(name)) in _appended:
+        _refuse_file(path)
 
 
 def _audit(event: str, arguments: Any) -> None:
-    if event in FILE_EVENTS and running.thread is not None:
-        _check_file(event, arguments, running.thread)
+    if event == "open" and not arguments[2] & WRITE_FLAGS:
+        check_not_discarded(arguments[0])
+    elif event in FILE_EVENTS:
+        for path in filter(None, (_outside(arguments[place]) for place in FILE_EVENTS[event])):
+            if event != "os.mkdir" or not Path(path).is_dir():
+                _refuse_file(path)
     elif event in REFUSED_EVENTS:
         if running.thread is not None:
             refuse(REFUSED_EVENTS[event])

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import errno
 import socket
+import struct
+import sys
 from typing import TYPE_CHECKING, Any
 
-from .network import Endpoint, connected_pair, os_error
+from .network import ANY_HOST, BUFFER_BYTES, Endpoint, connected_pair, os_error
+from .refusals import refuse
 from .requests import note_sending
 from .threads import current, wait
 
@@ -19,6 +22,9 @@ TYPE_MASK = 0xF
 
 # Operations on the enums are slow.
 MSG_DONTWAIT, MSG_PEEK, MSG_WAITALL = map(int, (socket.MSG_DONTWAIT, socket.MSG_PEEK, socket.MSG_WAITALL))
+MSG_OOB, SOCK_NONBLOCK = int(socket.MSG_OOB), int(getattr(socket, "SOCK_NONBLOCK", 0))
+NO_TIMEOUT = struct.pack("ll", 0, 0)
+DETECTING_OPTIONS = {getattr(socket, name, None): name for name in ("TCP_KEEPIDLE", "TCP_USER_TIMEOUT")}
 
 
 class Socket(socket.socket):
@@ -32,14 +38,21 @@ class Socket(socket.socket):
 
     def __init__(self, family: int = -1, type: int = -1, proto: int = -1, fileno: int | None = None) -> None:  # noqa: A002  Python's signature
         process = current().process
-        self.family = socket.AddressFamily(socket.AF_INET if family == -1 else family)
-        self.type = socket.SocketKind(socket.SOCK_STREAM if type == -1 else type & TYPE_MASK)
-        self.proto, self.timeout = max(proto, 0), process.default_timeout
-        self._io_refs, self._closed = 0, False
         self._files, self._network, self._host = process.files, process.network, process.node.host
+        self.proto, self._io_refs, self._closed = max(proto, 0), 0, False
+        self.timeout = 0.0 if type != -1 and type & SOCK_NONBLOCK else process.default_timeout
         if fileno is None:
-            fileno = self._files.add(Endpoint(stream=self.type == socket.SOCK_STREAM))
+            if type != -1 and type & TYPE_MASK not in (socket.SOCK_STREAM, socket.SOCK_DGRAM):
+                refuse("a socket that is neither for streams nor for datagrams")
+            fileno = self._files.add(Endpoint(stream=type == -1 or type & TYPE_MASK == socket.SOCK_STREAM))
+            self._files.endpoints[fileno].family = socket.AddressFamily(
+                socket.AF_INET if family == -1 else family
+            )
         self._number, self._end = fileno, self._files.endpoints[fileno]
+        self.family, self.type = (
+            self._end.family,
+            socket.SOCK_STREAM if self._end.stream else socket.SOCK_DGRAM,
+        )
 
     def __del__(self) -> None:
         self._real_close()
@@ -55,11 +68,12 @@ class Socket(socket.socket):
             self._files.close(self._number)
         self._number = -1
 
-    def _wait(self, until: Callable[[], bool], flags: int = 0) -> None:
+    def _wait(self, until: Callable[[], bool], flags: int = 0, option: int = socket.SO_RCVTIMEO) -> None:
         if self._number == -1:
             raise os_error(errno.EBADF)
         timeout = 0 if flags & MSG_DONTWAIT else self.timeout
-        if not wait(until, timeout):
+        seconds, microseconds = struct.unpack("ll", self._end.option(option) or NO_TIMEOUT)
+        if not wait(until, (seconds + microseconds / 1e6 or None) if timeout is None else timeout):
             if timeout:
                 raise TimeoutError("timed out")
             current().scheduler.count_poll(until)
@@ -92,31 +106,57 @@ class Socket(socket.socket):
     def getblocking(self) -> bool:
         return bool(self.timeout != 0)
 
-    def setsockopt(self, *_option: Any) -> None:
-        """Ignore an option."""
+    def setsockopt(self, level: int, name: int, value: Any, *_length: int) -> None:
+        self._end.options[level, name] = value if isinstance(value, int | None) else bytes(value)
+        if level == socket.IPPROTO_TCP and name in DETECTING_OPTIONS:
+            remark = (
+                f"{DETECTING_OPTIONS[name]} is not simulated, so a connection to a dead peer lasts longer."
+            )
+            current().process.node.program_log.remarks[remark] = None
 
     def set_inheritable(self, inheritable: bool) -> None:
         """Ignore it: there are no child processes."""
 
-    def getsockopt(self, level: int, name: int, *_size: int) -> Any:
-        return self._end.error if (level, name) == (socket.SOL_SOCKET, socket.SO_ERROR) else 0
+    def getsockopt(self, level: int, name: int, *size: int) -> Any:
+        end = self._end
+        if (level, name) == (socket.SOL_SOCKET, socket.SO_ERROR):
+            return end.take_error()
+        facts = {socket.SO_TYPE: self.type, socket.SO_ACCEPTCONN: end.listening and end.stream}
+        facts |= dict.fromkeys((socket.SO_RCVBUF, socket.SO_SNDBUF), BUFFER_BYTES)
+        value = end.options.get((level, name), int(facts.get(name, 0)) if level == socket.SOL_SOCKET else 0)
+        return value.to_bytes(size[0], sys.byteorder) if size and isinstance(value, int) else value
 
     def getsockname(self) -> Any:
-        return (self._end.port or "") if self.family == socket.AF_UNIX else (self._host, self._end.port)
+        end = self._end
+        host = end.host or ANY_HOST
+        host = self._host if end.peer is not None and host == ANY_HOST else host
+        return (end.port or "") if self.family == socket.AF_UNIX else (host, end.port)
 
     def getpeername(self) -> Any:
-        if self._end.peer is None and self._end.twin is None:
-            raise os_error(errno.ENOTCONN)
+        self._require_peer()
         return self._end.peer or ""
 
+    def _require_peer(self) -> None:
+        end = self._end
+        if (end.error or not end.connected) if end.stream else (end.peer is None and end.twin is None):
+            raise os_error(errno.ENOTCONN)
+
     def bind(self, address: Any) -> None:
+        if self._end.port:
+            raise os_error(errno.EINVAL)
+        if self.family != socket.AF_UNIX:
+            self._end.host = (
+                ANY_HOST if address[0] in ("", "::", ANY_HOST) else self._network.resolve(address[0])
+            )
         self._network.bind(self._end, address if self.family == socket.AF_UNIX else address[1])
 
     def listen(self, _backlog: int = 0) -> None:
         self._network.listen(self._end)
 
     def accept(self) -> tuple[Socket, Any]:
-        self._wait(self._end.readable)
+        self._wait(lambda: self._end.readable() or not self._end.listening)
+        if not self._end.listening:
+            raise os_error(errno.EINVAL)
         endpoint = self._end.queue.popleft()
         return Socket(self.family, self.type, self.proto, self._files.add(endpoint)), endpoint.peer
 
@@ -125,13 +165,22 @@ class Socket(socket.socket):
         if end.stream and end.peer is not None and not end.error:
             raise os_error(errno.EISCONN if end.connected else errno.EALREADY)
         if end.error:
-            end.error, end.at_eof, end.port = 0, False, 0  # Linux lets a refused socket try again
+            code = end.take_error()
+            self._network.unbind(end)
+            end.error, end.at_eof, end.port, end.peer = (
+                0,
+                False,
+                0,
+                None,
+            )  # Linux lets a refused socket try again
+            if code:
+                raise os_error(code)
         self._network.connect(end, *self._resolve(address))
         if end.stream and self.timeout == 0:
             raise os_error(errno.EINPROGRESS)
-        self._wait(end.writable)
+        self._wait(end.writable, option=socket.SO_SNDTIMEO)
         if end.error:
-            raise os_error(end.error)
+            raise os_error(end.take_error())
 
     def connect_ex(self, address: Any) -> int:
         try:
@@ -143,14 +192,18 @@ class Socket(socket.socket):
     def send(self, data: Any, flags: int = 0) -> int:
         end = self._end
         if not end.stream:
+            if end.twin is not None:
+                end.twin.queue.append((memoryview(data).tobytes(), None))
+                end.twin.edges += 1
+                return memoryview(data).nbytes
             if end.peer is None:
                 raise os_error(errno.EDESTADDRREQ)
             return self.sendto(data, end.peer)
         if end.shut_down or (end.peer is None and end.twin is None):
             raise os_error(errno.EPIPE)
-        self._wait(end.writable, flags)
+        self._wait(end.writable, flags, socket.SO_SNDTIMEO)
         if end.error:
-            raise os_error(end.error)
+            raise os_error(end.take_error() or errno.EPIPE)
         part = memoryview(data).tobytes()[: end.room()]
         if part:
             note_sending()
@@ -162,8 +215,18 @@ class Socket(socket.socket):
         while rest := rest[self.send(rest, flags) :]:
             pass
 
-    def sendmsg(self, buffers: Iterable[Any], *_rest: Any) -> int:
-        return self.send(b"".join(buffers))
+    def sendmsg(self, buffers: Iterable[Any], ancdata: Any = (), flags: int = 0, address: Any = None) -> int:
+        if ancdata:
+            refuse("ancillary data on a socket")
+        return (
+            self.send(b"".join(buffers), flags)
+            if address is None
+            else self.sendto(b"".join(buffers), address)
+        )
+
+    def recvmsg(self, size: int, _ancillary_size: int = 0, flags: int = 0) -> Any:
+        data, address = self.recvfrom(size, flags)
+        return data, [], 0, address
 
     def sendfile(self, file: Any, offset: int = 0, count: int | None = None) -> int:
         return self._sendfile_use_send(file, offset, count)  # type: ignore[attr-defined,no-any-return]  # inherited
@@ -172,6 +235,8 @@ class Socket(socket.socket):
         if self._end.stream:
             return self.send(data)
         self._wait(self._end.writable)
+        if self._end.error:
+            raise os_error(self._end.take_error())
         datagram = memoryview(data).tobytes()
         if len(datagram) > MAX_DATAGRAM_BYTES:
             raise os_error(errno.EMSGSIZE)
@@ -183,14 +248,19 @@ class Socket(socket.socket):
         end = self._end
         if end.stream and end.peer is None and end.twin is None and self._number != -1:
             raise os_error(errno.ENOTCONN)
+        if flags & MSG_OOB:
+            refuse("urgent data on a socket")
+        if not size:
+            return b"", None
         whole = flags & MSG_WAITALL and end.stream
         self._wait((lambda: len(end.data) >= size or end.at_eof) if whole else end.readable, flags)
+        if not end.stream and end.error:
+            raise os_error(end.take_error())
         if not end.stream:
             data, address = end.queue[0] if flags & MSG_PEEK else end.queue.popleft()
             return data[:size], address
         if not end.data and end.error not in (0, errno.EPIPE):
-            code, end.error = end.error, errno.EPIPE  # it is reported once
-            raise os_error(code)
+            raise os_error(end.take_error())
         if flags & MSG_PEEK:
             return bytes(end.data[:size]), None
         return self._network.read(end, size, may_split=not whole), None
@@ -208,19 +278,37 @@ class Socket(socket.socket):
         return self.recvfrom_into(buffer, nbytes, flags)[0]
 
     def shutdown(self, how: int) -> None:
+        if self._end.listening and self._end.stream:
+            self._network.unbind(self._end)  # which wakes `accept`
+            self._end.at_eof = True
+            return
+        self._require_peer()
         if how != socket.SHUT_RD:
             self._network.shutdown(self._end)
         if how != socket.SHUT_WR and self._end.connected:
             self._end.at_eof = True
 
 
-def socketpair(*_kind: Any) -> tuple[Socket, ...]:
-    files = current().process.files
-    return tuple(Socket(socket.AF_UNIX, fileno=files.add(each)) for each in connected_pair())
+def socketpair(family: int = socket.AF_UNIX, type: int = socket.SOCK_STREAM, proto: int = 0) -> Any:  # noqa: A002  Python's signature
+    files, ends = current().process.files, connected_pair(stream=type & TYPE_MASK == socket.SOCK_STREAM)
+    return tuple(Socket(family, type, proto, files.add(end)) for end in ends)
 
 
 def getaddrinfo(host: Any, port: Any, family: int = 0, type: int = 0, proto: int = 0, flags: int = 0) -> Any:  # noqa: A002, ARG001  Python's signature
-    return [(socket.AF_INET, type or socket.SOCK_STREAM, proto, "", (gethostbyname(host), int(port or 0)))]
+    port = port.decode() if isinstance(port, bytes) else port or 0
+    number = int(port) if str(port).isdigit() else socket.getservbyname(port)
+    is_any = host == ANY_HOST or (host is None and flags & socket.AI_PASSIVE)
+    address = ANY_HOST if is_any else gethostbyname(host), number
+    kinds = {
+        socket.SOCK_STREAM: socket.IPPROTO_TCP,
+        socket.SOCK_DGRAM: socket.IPPROTO_UDP,
+        socket.SOCK_RAW: 0,
+    }
+    return [
+        (socket.AF_INET, kind, own, "", address)
+        for kind, own in kinds.items()
+        if type in (0, kind) and proto in (0, own)
+    ]
 
 
 def gethostbyname(host: Any) -> str:

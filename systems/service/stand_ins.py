@@ -34,7 +34,7 @@ from ..library import stand_ins as of_libraries
 from ..library.patches import Patches
 from . import descriptors, imports, sockets
 from .locks import Lock, reentrant_lock
-from .refusals import refuse
+from .refusals import check_not_discarded, discarding_logs, refuse
 from .threads import current, raise_outside, running, wait
 
 if TYPE_CHECKING:
@@ -148,6 +148,14 @@ def _join(handle: Any, timeout: float | None = None) -> None:
     wait(lambda: thread.dead, timeout, blocker=thread)
 
 
+def _start(handle: threading.Thread, start: Any = threading.Thread.start) -> None:
+    if running.thread is None:
+        imports.refuse_thread_of_library()
+        start(handle)
+    else:
+        running.thread.process.start_thread(handle)
+
+
 def _start_new_thread(function: Any, arguments: Any, options: Any = None) -> Any:
     handle = threading.Thread(target=function, args=arguments, kwargs=options, daemon=True)
     handle.start()
@@ -174,7 +182,7 @@ def _threads() -> Iterator[Patch]:
     yield _replace(threading, "active_count", lambda: len(handles()))
     yield _replace(threading, "_counter", number)
     yield _replace(_thread, "start_new_thread", _start_new_thread)
-    yield _replace(threading.Thread, "start", lambda handle: current().process.start_thread(handle))  # noqa: PLW0108  the process of the moment
+    yield threading.Thread, "start", _start
     yield _replace(threading.Thread, "join", _join)
     yield _replace(threading.Thread, "is_alive", lambda handle: handle in handles())
     yield from _numbered(threading.Thread)
@@ -202,12 +210,21 @@ def _on_descriptor(owner: Any, name: str, original: Any = None) -> Patch:
     return owner, name, _NoMethod(stand_in)
 
 
+def _stat(original: Any, path: Any, **options: Any) -> Any:
+    check_not_discarded(path)
+    return original(path, **options)
+
+
 def _descriptors() -> Iterator[Patch]:
-    for name in ("read", "write", "close", "dup", "fstat", "isatty", "get_blocking", "set_blocking"):
+    for name in ("read", "write", "close", "dup", "isatty", "get_blocking", "set_blocking"):
         yield _on_descriptor(os, name)
+    of_files = of_libraries.PATCHES.stand_in
+    yield _on_descriptor(os, "fstat", of_files(os, "fstat"))
+    yield os, "open", _NoMethod(discarding_logs(of_files(os, "open")))
+    yield os, "stat", _NoMethod(_stat, of_files(os, "stat"))
     yield _on_descriptor(fcntl, "fcntl")
     for module in (builtins, io):
-        yield _on_descriptor(module, "open", of_libraries.PATCHES.stand_in(module, "open"))
+        yield _on_descriptor(module, "open", discarding_logs(of_files(module, "open")))
     yield _replace(os, "pipe", lambda: current().process.files.pipe())  # noqa: PLW0108  the process of the moment
     yield _replace(select, "select", descriptors.select_select)
     yield _replace(select, "poll", descriptors.Poll)
@@ -262,10 +279,10 @@ def _process() -> Iterator[Patch]:
 def _logging() -> Iterator[Patch]:
     """Send records to the process's log. Loggers are shared, so their configuration is ignored."""
 
-    def log(
-        _logger: Any, _level: int, message: Any, args: Any, exc_info: Any = None, **_options: Any
-    ) -> None:
-        current().process.output.log_record(message, args, exc_info)
+    def log(logger: Any, level: int, message: Any, args: Any, exc_info: Any = None, **_options: Any) -> None:
+        current().process.output.log_record(
+            f"{logging.getLevelName(level)} {logger.name}", message, args, exc_info
+        )
 
     yield _replace(logging.Logger, "isEnabledFor", lambda _logger, level: level >= logging.INFO)
     yield _replace(logging.Logger, "_log", log)

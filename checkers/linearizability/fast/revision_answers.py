@@ -88,7 +88,7 @@ class Answers:
         deletes = [each.asked for call in loose for each in _actions(described[call]) if each.f == "delete"]
         self._deletable = {asked["key"] for asked in deletes}
         """Keys that loose calls may delete one by one."""
-        self._deletes_ranges = any("range_end" in asked for asked in deletes)
+        self._deletes_ranges = False
         asked_for = (action.asked for call in loose for action in _actions(described[call]))
         self._has_leases = any("lease" in asked for asked in asked_for)
         """Observations leave out the lease, so then they never tell the whole cell."""
@@ -294,6 +294,22 @@ def _next(some: Sequence[_Observation], revision: int) -> _Observation | None:
 def written(each: Call) -> Iterable[tuple[str, Any]]:
     """Return the (key, value) pairs that a call put, or may have put."""
     return [(asked["key"], asked["value"]) for f, asked, _ in _actions(each) if f == "put"]
+
+
+def changes_named_keys_once(call: Call) -> bool:
+    """Return whether each branch changes only keys that it names, and each once. `Answers` relies on that."""
+    branches = (
+        [call.value.get(name, ()) for name in ("success", "failure")]
+        if call.f == "txn"
+        else [[{call.f: call.value}]]
+    )
+    for branch in branches:
+        changes = [asked for action in branch for f, asked in action.items() if f != "range"]
+        if any("range_end" in asked for asked in changes) or len({asked["key"] for asked in changes}) < len(
+            changes
+        ):
+            return False
+    return True
 
 
 def _actions(each: Call) -> Iterator[_Action]:

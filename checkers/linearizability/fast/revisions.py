@@ -35,7 +35,7 @@ from ...models.etcd import ASSUMED, Store, agrees, takes_revision
 from ...values import freeze
 from ..calls import FOREVER
 from ..outcome import Cut, Linearization, Refutation, Undecided
-from .revision_answers import Answers, Record, written
+from .revision_answers import Answers, Record, changes_named_keys_once, written
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
@@ -58,7 +58,13 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     why = timeline.gather(watch)
     if why is not None:
         return why
-    return timeline.contradiction(watch) or _Search(timeline, watch).run()
+    if (contradiction := timeline.contradiction(watch)) is not None:
+        return contradiction
+    if timeline.limits and not all(
+        changes_named_keys_once(timeline.described[call]) for call in timeline.loose
+    ):
+        return Undecided("a call of unknown outcome deletes a range, or changes a key twice")
+    return _Search(timeline, watch).run()
 
 
 class _Timeline:
@@ -230,7 +236,10 @@ class _Search:
         self._go_back(step.done)
         reason = frozenset(step.lacking & self._used)
         lacking |= reason
-        if not reason and self._answers.is_known(step.revision - 1):
+        # What a transaction saw before its change is part of what is known, but has not been compared yet.
+        taker = self._timeline.takers.get(step.revision)
+        is_compared = taker is None or self._timeline.described[taker].f != "txn"
+        if not reason and is_compared and self._answers.is_known(step.revision - 1):
             return True
         self._failed.setdefault((step.revision, self._visible()), []).append(reason)
         return False

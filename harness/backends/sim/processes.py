@@ -27,7 +27,7 @@ from splitbrain.systems.contract import (
     Started,
     TimerFired,
 )
-from splitbrain.systems.crash import describe_crash, returned_nothing
+from splitbrain.systems.crash import describe_crash, program_line, program_traceback, returned_nothing
 from splitbrain.systems.external import ExternalError
 from splitbrain.systems.outbox import is_named, label
 from splitbrain.systems.promise import NodeNote
@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from splitbrain.systems.contract import Effect, Event
+    from splitbrain.systems.service.output import ProgramLog
 
     from .event_queue import EventQueue
     from .host import Host
@@ -94,6 +95,8 @@ class Processes:
     ) -> None:
         self.hosts = hosts
         self.steps = 0
+        self.logs: dict[str, ProgramLog] = {}
+        """Of the nodes that are Python programs."""
         self.observer: Callable[[Host, Event, Iterable[Effect], int], None] | None = None
         """Is called after each step and before its effects, with the number of the message, if any."""
         self._queue, self._network, self._schedule = queue, network, schedule
@@ -130,6 +133,8 @@ class Processes:
         except (Exception, SystemExit) as error:  # noqa: BLE001  whatever a node raises is a crash of it
             self._raised(host, "its construction", error)
             return False
+        if hasattr(host.node, "program_log"):
+            host.node.program_log = self.logs.setdefault(host.name, host.node.program_log)
         fields = {"pid": host.pid, "records": len(records), "torn": torn is not None}
         self._queue.tell("start", host.name, fields={"life": host.incarnation, **fields})
         self._note(host, Note("started", fields), fields)
@@ -160,6 +165,8 @@ class Processes:
         if isinstance(error, ExternalError):
             log = "".join(traceback.format_exception_only(error))
             status += f'; its standard error says "{error.last_words}"' if error.last_words else ""
+        elif program_line(error):
+            log = program_traceback(error)
         else:
             log = "".join(traceback.format_exception(type(error), error, _beyond_us(error))[-6:])
         self._queue.events.append(NodeExited(host.name, status, f"During {during}:\n{log}"))

@@ -275,14 +275,14 @@ def test_temporary_names_follow_the_seed(start):
     assert start(renamed)[1] == start(renamed)[1] != start(renamed, seed=2)[1]
 
 
-def test_a_file_of_c_code_still_counts_as_synced_after_a_restart(start):
+def test_a_commit_of_sqlite_is_synced_after_a_restart_too(start):
     def insert(node):
         with closing(sqlite3.connect(f"file:{node.folder}/file", uri=True)) as database, database:
             database.execute("insert into t values (1)")
         node.transmit("n2", b"done")
 
     _, effects = start(insert, records=records_in(start(in_c)[1]))
-    assert effects[-1].after == 0
+    assert effects[-1].after == effects[-2].id
 
 
 def test_a_power_cut_tears_an_append_but_not_a_rename(start):
@@ -298,7 +298,9 @@ def test_a_power_cut_tears_an_append_but_not_a_rename(start):
     def after_a_cut(work):
         _, effects = start(lambda node: (append(node), node.transmit("n2", b""), work(node)))
         *whole, last = (each for each in effects if isinstance(each, Persist))
-        return start(contents, records=records_in(whole), torn=last.record[:-30])[0].result["log"]
+        return start(
+            contents, records=records_in(whole), torn=last.record[: last.record.index(',"at"') - 29]
+        )[0].result["log"]
 
     assert after_a_cut(append) == (b"0123456789" * 12)[:99]
     assert after_a_cut(replace) == b"0123456789" * 6

@@ -1,0 +1,72 @@
+"""Notices when nodes keep state in an installed library, which all simulated processes share.
+
+Such state would replicate itself and survive crashes. It is recognised as a container, in a module or in one
+of its classes or objects, whose size changes in the steps of two processes. Caches and a framework's own
+bookkeeping do that too, and are harmless: they are told by their names, or by holding code or objects.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections import deque
+from types import ModuleType
+from typing import TYPE_CHECKING, Any
+
+from ..library.patches import is_third_party
+from .errors import Unsupported
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+CONTAINERS = (dict, list, set, deque)
+DATA = (str, int, float, bytes, tuple, list, dict)
+HARMLESS_NAME = re.compile(r"cache|memo|regist|intern|^__.*__$", re.IGNORECASE)
+
+
+class SharedState:
+    """The containers of the installed modules that are loaded."""
+
+    def __init__(self) -> None:
+        self._modules: set[str] = set()
+        self._containers: dict[str, Any] = {}
+        self._sizes: list[int] = []
+        self._changed_by: dict[str, int] = {}
+
+    def discover(self, is_shared: Callable[[str], bool]) -> None:
+        """Watch the modules that were loaded since the last call. What changed meanwhile, imports changed."""
+        for name in sorted(sys.modules.keys() - self._modules):
+            self._modules.add(name)
+            if type(sys.modules[name]) is ModuleType and is_third_party(name) and is_shared(name):
+                self._containers.update(_containers(sys.modules[name], name))
+        self.before_step()
+
+    def before_step(self) -> None:
+        self._sizes = list(map(len, self._containers.values()))
+
+    def after_step(self, process: int) -> None:
+        """Raise `Unsupported` if the process changed what another one has changed before."""
+        if self._sizes == list(map(len, self._containers.values())):
+            return
+        for (name, container), size in zip(self._containers.items(), self._sizes, strict=True):
+            values = container.values() if isinstance(container, dict) else container
+            is_data = any(isinstance(item, DATA) for item in container) and not any(map(callable, values))
+            if len(container) != size and is_data and self._changed_by.setdefault(name, process) != process:
+                raise Unsupported(
+                    f"Nodes would share `{name}`, and keep it through crashes, because an installed library "
+                    f'is imported only once. Add "{name.partition(".")[0]}" to `packages`'
+                )
+
+
+def _containers(owner: Any, path: str) -> Iterator[tuple[str, Any]]:
+    for name, value in list(vars(owner).items()):
+        kind = value if issubclass(type(value), type) else type(value)
+        if not isinstance(name, str) or HARMLESS_NAME.search(name):
+            continue
+        if issubclass(type(value), CONTAINERS) and type(value).__module__ in ("builtins", "collections"):
+            yield f"{path}.{name}", value
+        elif type(owner) is ModuleType and vars(kind).get("__module__") == path and kind.__dictoffset__:
+            yield from _containers(value, f"{path}.{name}")
+
+
+WATCHED = SharedState()
