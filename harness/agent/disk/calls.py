@@ -36,7 +36,7 @@ def call_of(request: Request, inodes: Inodes) -> Call | None:
 def needs_room(request: Request, inodes: Inodes) -> bool:
     """Return whether a full disk refuses a call: it makes a file, or makes one longer."""
     match request.operation, request.arguments:
-        case "write", (offset, _):
+        case "write", (offset, *_):
             end = offset + len(request.data)
         case "fallocate", (offset, length, _):
             end = offset + length

@@ -170,7 +170,7 @@ class FaultyDisk:
             elif (call := call_of(request, self._files.inodes)) is None:
                 self._perform(request)()
             else:
-                self._enqueue(request, partial(self._begin, request, call))
+                self._enqueue(request, partial(self._begin, self._files.ranges.with_range(request), call))
             if _mask:  # orders and timers get their turn, however busy the disk is
                 return
 

@@ -20,6 +20,8 @@ from typing import TYPE_CHECKING, Any
 from ..libc import call
 from . import fuse, volatile_names
 from .inodes import Inodes
+from .sync_ranges import SyncRanges
+from .volatile_file import SECTOR_BYTES
 from .volatile_names import VolatileNames
 
 if TYPE_CHECKING:
@@ -29,6 +31,12 @@ if TYPE_CHECKING:
 FALLOC_FL_KEEP_SIZE = 1
 
 
+def _require_alignment(flags: int, offset: int, length: int) -> None:
+    """Refuse `O_DIRECT` that is not in whole sectors, as ext4 does. The buffer's address is unknown."""
+    if flags & os.O_DIRECT and (offset | length) % SECTOR_BYTES:
+        raise OSError(errno.EINVAL, "O_DIRECT needs whole sectors")
+
+
 class FileSystem:
     """The files of one disk, with what of them is not durable yet."""
 
@@ -36,15 +44,16 @@ class FileSystem:
         self.inodes = Inodes(os.open(".", os.O_PATH))
         self.dirty: set[Inode] = set()
         self.full = False
+        self.ranges = SyncRanges()
         self._names = VolatileNames()
         self._listings: dict[int, list[bytes]] = {}
         self._handles = itertools.count(1)
 
     # Durability
 
-    def fsync(self, request: Request) -> bytes:
+    def fsync(self, request: Request, *span: int) -> bytes:
         inode = self.inodes[request.node]
-        inode.contents.sync()
+        (inode.contents.sync_range if span else inode.contents.sync)(*span)
         self._names.sync(inode)
         if inode.contents.clean:
             self.dirty.discard(inode)
@@ -77,11 +86,15 @@ class FileSystem:
     def release(self, _request: Request) -> bytes:
         return b""
 
-    def read(self, request: Request, offset: int, size: int) -> bytes:
+    def read(self, request: Request, offset: int, size: int, flags: int) -> bytes:
+        _require_alignment(flags, offset, size)
         return os.pread(self.inodes[request.node].descriptor, size, offset)
 
-    def write(self, request: Request, offset: int, _flags: int) -> bytes:
-        return fuse.written(self._to_change(request).contents.write(request.data, offset))
+    def write(self, request: Request, offset: int, _how: int, flags: int) -> bytes:
+        _require_alignment(flags, offset, len(request.data))
+        count = self._to_change(request).contents.write(request.data, offset)
+        self.ranges.wrote(request)
+        return fuse.written(count)
 
     def fallocate(self, request: Request, offset: int, length: int, mode: int) -> bytes:
         if mode & ~FALLOC_FL_KEEP_SIZE:

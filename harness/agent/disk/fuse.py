@@ -39,7 +39,7 @@ SET_ATIME_NOW, SET_MTIME_NOW = 1 << 7, 1 << 8
 
 MS_NOSUID, MS_NODEV, MNT_DETACH = 2, 4, 2
 
-_REQUEST, _REPLY = Struct("=IIQQII8x"), Struct("=IiQ")
+_REQUEST, _REPLY = Struct("=IIQQIII4x"), Struct("=IiQ")
 _ATTRIBUTES = Struct("=3Q3q9I4x")
 _DIRECTORY_ENTRY = Struct("=QQII")
 
@@ -60,8 +60,8 @@ _OPERATIONS = {
         (12, "rename", "Q", 2),
         (13, "link", "Q", 1),
         (14, "open", "", 0),
-        (15, "read", "8xQI", 0),
-        (16, "write", "8xQ4xI16x", 0),
+        (15, "read", "8xQI12xI", 0),
+        (16, "write", "8xQ4xI8xI4x", 0),
         (17, "statfs", "", 0),
         (18, "release", "", 0),
         (20, "fsync", "", 0),
@@ -91,6 +91,7 @@ class Request(NamedTuple):
     group: int
     arguments: tuple[Any, ...]
     data: bytes
+    thread: int = 0
 
 
 class Channel:
@@ -154,7 +155,7 @@ def unmount(folder: Path) -> None:
 
 
 def _parse(message: memoryview) -> Request:
-    _, opcode, unique, node, user, group = _REQUEST.unpack_from(message)
+    _, opcode, unique, node, user, group, thread = _REQUEST.unpack_from(message)
     if opcode not in _OPERATIONS:
         return Request("unknown", unique, node, user, group, (), b"")
     operation, fields, names = _OPERATIONS[opcode]
@@ -162,7 +163,7 @@ def _parse(message: memoryview) -> Request:
     data = bytes(message[_REQUEST.size + fields.size :])
     if names:
         arguments += tuple(map(os.fsdecode, data.split(b"\0")[:names]))
-    return Request(operation, unique, node, user, group, arguments, data)
+    return Request(operation, unique, node, user, group, arguments, data, thread)
 
 
 def _negotiate(readahead: int, offered: int) -> bytes:

@@ -104,6 +104,27 @@ class VolatileFile:
         self._log.clear()
         self._log_bytes, self.truncated = 0, False
 
+    def sync_range(self, start: int, end: int) -> None:
+        """Make the pages of a range durable, and the size up to them. Earlier appends may become holes."""
+        start, end = start - start % PAGE_BYTES, min(end + -end % PAGE_BYTES, self.size)
+        writes = [change for change in self._log if isinstance(change, Write)]
+        left = [write for write in writes if write.offset < start or write.offset + write.length > end]
+        if not left or len(writes) < len(self._log):  # the journal keeps changes of size in order
+            self.sync()
+            return
+        self._log.clear()
+        for write in left:
+            # Undoing it now puts back what is durable: the present contents, within the range.
+            old_size = max(write.old_size, end)
+            replaced = bytearray(write.replaced.ljust(min(write.length, old_size - write.offset), b"\0"))
+            low, high = max(start, write.offset), min(end, write.offset + write.length)
+            if low < high:
+                replaced[low - write.offset : high - write.offset] = os.pread(
+                    self._descriptor, high - low, low
+                )
+            self._log.append(write._replace(old_size=old_size, replaced=bytes(replaced)))
+        self._log_bytes = sum(max(write.length, SECTOR_BYTES) for write in left)
+
     def fail_sync(self) -> None:
         """Mark the dirty pages as clean without writing them. The size becomes durable."""
         for change in reversed(self._log):

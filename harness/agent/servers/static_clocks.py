@@ -26,7 +26,8 @@ if TYPE_CHECKING:
 
 # From linux/ptrace.h, linux/prctl.h and asm/unistd_64.h.
 PEEK, POKE, CONTINUE, STEP, GET_REGISTERS, SET_REGISTERS, SEIZE, LISTEN = 2, 5, 7, 9, 12, 13, 0x4206, 0x4208
-TRACE_FORK_VFORK_EXEC = 0x02 | 0x04 | 0x10
+TRACE_FORK_VFORK_CLONE_EXEC = 0x02 | 0x04 | 0x08 | 0x10
+"""Threads are followed too, since a launcher may start the server from any of them."""
 EVENT_EXEC, EVENT_STOP = 4, 128
 ALL_CHILDREN = 0x40000000
 PR_SET_PTRACER = 0x59616D61
@@ -85,7 +86,7 @@ def _trace(requests: int, answers: int, files: Mapping[str, str]) -> NoReturn:
         for number in (signal.SIGTERM, signal.SIGCHLD):
             signal.signal(number, signal.SIG_DFL)
         (pid,) = WORD.unpack(os.read(requests, WORD.size))
-        _ptrace(SEIZE, pid, 0, TRACE_FORK_VFORK_EXEC)
+        _ptrace(SEIZE, pid, 0, TRACE_FORK_VFORK_CLONE_EXEC)
         os.close(answers)
         while True:
             # To exit between taking an event and handling it would lose a signal of the server.
