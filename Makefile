@@ -74,7 +74,7 @@ lint: $(VENV)/installed
 	$(BIN)/lint-imports
 
 bench: $(VENV)/installed
-	$(BIN)/python benchmarks/all.py
+	$(BIN)/python benchmarks/compare.py
 
 matrix: $(VENV)/installed
 	$(BIN)/python benchmarks/matrix.py

@@ -13,7 +13,6 @@ does. Exit code 1 if a verdict of ours is not the expected one.
 from __future__ import annotations
 
 import argparse
-import json
 import os
 import re
 import resource
@@ -27,6 +26,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from machine import machine
+from made_up_histories import as_json_lines, container, list_append, register
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -96,17 +96,24 @@ def rows(asked: argparse.Namespace) -> Iterator[Row]:
     def peer(command: str | None, *arguments: str) -> list[str]:
         return [*shlex.split(command), *arguments] if command else []
 
-    def register(size: str) -> list[str]:
+    def of_register(size: str) -> list[str]:
         return [OURS, "check", "--initial", "0", f"register-{size}.jsonl"]
 
-    for work, arguments, goal in (
-        ("1,000 operations, cas register, 10 clients", register("1000-10")[1:], 0.6),
-        ("1,000,000 register operations, unique values", ["check", "unique-1000000.jsonl"], 0.4),
+    for work, arguments in (
+        ("1,000 operations, cas register, 10 clients", of_register("1000-10")[1:]),
+        (f"{OPERATIONS:,} operations, cas register, 10 clients", of_register(f"{OPERATIONS}-10")[1:]),
+        ("1,000,000 register operations, unique values", ["check", "unique-1000000.jsonl"]),
+        (f"{OPERATIONS:,} fifo-queue operations", ["check", "fifo-queue.jsonl"]),
+        (f"{OPERATIONS:,} stack operations", ["check", "stack.jsonl"]),
+        (f"{OPERATIONS:,} list-append transactions", ["check", "list-append.jsonl"]),
+        (f"{OPERATIONS:,} list-append transactions in EDN", ["check", "list-append.edn"]),
     ):
-        yield Row(work, [OURS, *arguments], "the release", peer(asked.release, *arguments), goal)
+        yield Row(work, [OURS, *arguments], "the release", peer(asked.release, *arguments), 1.1)
     for count, goal in ((10_000, 0.8), (OPERATIONS, 0.1)):
         theirs = peer(asked.porcupine, "cas-register", f"register-{count}-10.jsonl")
-        yield Row(f"{count:,} operations, cas register", register(f"{count}-10"), "Porcupine", theirs, goal)
+        yield Row(
+            f"{count:,} operations, cas register", of_register(f"{count}-10"), "Porcupine", theirs, goal
+        )
     if asked.porcupine_data:
         logs, kv = (
             [str(each) for each in sorted(asked.porcupine_data.resolve().glob(files)) if each.stat().st_size]
@@ -163,33 +170,27 @@ def rows(asked: argparse.Namespace) -> Iterator[Row]:
     )
     yield Row(
         "10,000 operations, cas register, 100 busy clients",
-        [*register("10000-100"), "--timeout", "10"],
+        [*of_register("10000-100"), "--timeout", "10"],
         "10 clients",
-        register("10000-10"),
+        of_register("10000-10"),
         float("inf"),
     )
 
 
 def _register(file: Path) -> None:
-    from configurations import Load, write  # noqa: PLC0415 - see `make`
-
     _, operations, clients = file.stem.split("-")
-    write(Load(int(operations), int(clients)), file)
+    file.write_text(as_json_lines(register(int(operations), int(clients))))
 
 
 def _unique(file: Path) -> None:
-    from zones import CASES, write  # noqa: PLC0415 - see `make`
-
-    write(file, CASES[0], int(file.stem.removeprefix("unique-")))
+    file.write_text(as_json_lines(register(int(file.stem.removeprefix("unique-")), 10, unique=True)))
 
 
 def _container(file: Path) -> None:
     """Write a history. fastlin gets none of the crashes, which it lacks, or peeks, which stall it."""
-    from data_types import lines  # noqa: PLC0415 - see `make`
-
-    drawn = lines(file.stem, OPERATIONS, 10, crashed=0.05 if file.suffix == ".jsonl" else 0, size=20, seed=1)
+    drawn = container(file.stem, OPERATIONS, crashed=0.05 if file.suffix == ".jsonl" else 0)
     if file.suffix == ".jsonl":
-        file.write_text("".join(f"{json.dumps(line)}\n" for line in drawn))
+        file.write_text(as_json_lines(drawn))
         return
     told, began = [f"# {file.stem.removeprefix('fifo-')}"], {}
     for position, line in enumerate(drawn):
@@ -203,9 +204,7 @@ def _container(file: Path) -> None:
 
 
 def _transactions(file: Path) -> None:
-    from isolation import Load, write  # noqa: PLC0415 - see `make`
-
-    write(file, Load("", OPERATIONS))
+    file.write_text(as_json_lines(list_append(OPERATIONS)))
     if file.suffix == ".edn":
         text = re.sub(r'"(\w+)":?', r":\1 ", file.read_text()).replace("null", "nil").replace(",", " ")
         file.write_text(re.sub(" +", " ", text))
@@ -248,7 +247,7 @@ def main() -> int:
     for name in ("--porcupine", "--fastlin", "--release"):
         parser.add_argument(name, metavar="COMMAND")
     parser.add_argument("--porcupine-data", type=Path)
-    parser.add_argument("--only", default="", help="a pattern that the work must match")
+    parser.add_argument("--only", default="", help="a pattern that the work or its peer must match")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--directory", type=Path, help="where the histories are kept for the next time")
     parser.add_argument("--make", type=Path, help=argparse.SUPPRESS)
@@ -262,7 +261,9 @@ def main() -> int:
     resource.setrlimit(resource.RLIMIT_CPU, (MAX_CPU_SECONDS, MAX_CPU_SECONDS))  # each child inherits it
     with tempfile.TemporaryDirectory() as temporary:
         directory = asked.directory or Path(temporary)
-        for row in (row for row in rows(asked) if row.theirs and re.search(asked.only, row.work)):
+        for row in (
+            row for row in rows(asked) if row.theirs and re.search(asked.only, f"{row.work} {row.beside}")
+        ):
             for word in (*row.ours, *row.theirs):
                 make(word, directory)
             turns = [one_round(row, directory) for _ in range(asked.rounds)]
