@@ -36,7 +36,15 @@ def program(request, tmp_path_factory):
     return path
 
 
-@pytest.mark.parametrize("wrapper", [(), ("sh", "-c", 'exec "$0"'), ("sh", "-c", '"$0"; true')])
+FROM_A_THREAD = (
+    "import subprocess, sys, threading; threading.Thread(target=subprocess.run, args=[sys.argv[1:]]).start()"
+)
+
+
+@pytest.mark.parametrize(
+    "wrapper",
+    [(), ("sh", "-c", 'exec "$0"'), ("sh", "-c", '"$0"; true'), (sys.executable, "-c", FROM_A_THREAD)],
+)
 def test_a_go_program_sees_each_jump_once_and_that_is_evidence(tmp_path, program, wrapper):
     clocks = Clocks(tmp_path, sys.executable)
     clock = clocks.clock("n1")

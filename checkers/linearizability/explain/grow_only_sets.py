@@ -217,6 +217,7 @@ def _witness_of(calls: Calls, kinds: Kinds, refutation: Refutation, algorithm: s
         refutation = found
     members = sorted(refutation.core)
     reads = [call for call in members if kinds.calls[calls.kinds[call]].f == "read"]
+    # The window must hold every read whole. An add that returns later need not have happened yet.
     end = max(calls.invokes[members[-1]], *(calls.returns[call] for call in reads))
     crashed = {call for call in members if end < calls.returns[call] < FOREVER}
     numbers = {call: number for number, call in enumerate(members)}
@@ -226,13 +227,13 @@ def _witness_of(calls: Calls, kinds: Kinds, refutation: Refutation, algorithm: s
         members=members,
         window=Window(0, frozenset({0}), end=end),
         calls=Calls(
-            calls.key,
-            [*range(len(members))],
-            [calls.invokes[call] for call in members],
-            [FOREVER if call in crashed else calls.returns[call] for call in members],
-            [calls.indices[call] for call in members],
+            key=calls.key,
+            kinds=[*range(len(members))],
+            invokes=[calls.invokes[call] for call in members],
+            returns=[FOREVER if call in crashed else calls.returns[call] for call in members],
+            indices=[calls.indices[call] for call in members],
         ),
-        kinds=_few(calls, kinds, members, crashed, set(map(freeze, refutation.elements or ()))),
+        kinds=_restricted_kinds(calls, kinds, members, crashed, set(map(freeze, refutation.elements or ()))),
         refutation=Refutation(
             refutation.rule, [numbers[call] for call in refutation.core], elements=refutation.elements
         ),
@@ -242,7 +243,9 @@ def _witness_of(calls: Calls, kinds: Kinds, refutation: Refutation, algorithm: s
     )
 
 
-def _few(calls: Calls, kinds: Kinds, members: list[int], crashed: set[int], chosen: set[Hashable]) -> Kinds:
+def _restricted_kinds(
+    calls: Calls, kinds: Kinds, members: list[int], crashed: set[int], chosen: set[Hashable]
+) -> Kinds:
     """Return a kind for each member, with nothing but the chosen elements."""
     described = []
     for number in members:
@@ -253,6 +256,14 @@ def _few(calls: Calls, kinds: Kinds, members: list[int], crashed: set[int], chos
             call = call._replace(result=None, known=False)
         described.append(call)
     initial = tuple(value for value in kinds.values[kinds.initial] or () if freeze(value) in chosen)
-    nothing = [NONE] * len(members)
-    observer = [call.f == "read" for call in described]
-    return Kinds(described, observer, [False] * len(members), nothing, nothing, nothing, [initial], 0)
+    no_access = [NONE] * len(members)  # none of the calls is described as an access to a register
+    return Kinds(
+        calls=described,
+        observer=[call.f == "read" for call in described],
+        flat=[False] * len(members),
+        reads=no_access,
+        writes=no_access,
+        differs=no_access,
+        values=[initial],
+        initial=0,
+    )

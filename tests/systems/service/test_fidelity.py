@@ -24,9 +24,10 @@ def test_sqlite_and_files_have_the_nodes_clock_and_randomness(scripts):
     db = sqlite3.connect("db")
     db.execute("pragma journal_mode=wal")
     now, drawn = db.execute("select 0 + strftime('%s', 'now'), random()").fetchone()
-    written = os.path.getmtime("file") if os.path.exists("file") else open("file", "w").close() or time.time()
-    print(abs(now - time.time()) < 2, round(written - os.path.getmtime("file")), round(time.time() - written),
-    flush=True) print(drawn, uuid.uuid1(), os.getrandom(4), time.process_time(), flush=True)
+    if not os.path.exists("file"):
+        open("file", "w").close()
+    print(abs(now - time.time()) < 2, round(time.time() - os.path.getmtime("file")), flush=True)
+    print(drawn, uuid.uuid1(), os.getrandom(4), time.process_time(), flush=True)
     """
     runs = [scripts(script).at(1, Kill("n1")).at(3, Restart("n1")).run().printed["n1"] for _ in range(2)]
     assert runs[0] == runs[1]
