@@ -51,7 +51,7 @@ class Kv(Model):
     def access(self, call: Call) -> Access | None:
         """Describe everything but an append, whose result depends on what it finds."""
         f = call.f
-        if f in ("get", "read"):
+        if f in self.observers:
             if not call.known or call.result is ANYTHING:
                 return Access()
             return Access(reads=call.result)
@@ -79,6 +79,19 @@ class Kv(Model):
         return PrefixLens(
             value for access in accesses for value in (access.reads, access.differs) if isinstance(value, str)
         )
+
+
+class Objects(Kv):
+    """One key of an object store. `list` is what a listing shows for it, and is judged as a get."""
+
+    name: ClassVar[str] = "objects"
+    summary: ClassVar[str] = "an object store: get, list (one key's entry), put v, cas [old, new], delete"
+    functions: ClassVar[tuple[str, ...]] = ("get", "list", "put", "cas", "delete")
+    observers: frozenset[str] = frozenset({"get", "list"})
+    preference: ClassVar[int] = -1  # in a file, `list` more likely returns all keys
+
+    def lens(self, calls: Iterable[Call]) -> None:
+        """Merge no values: nothing is appended."""
 
 
 class PrefixLens:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 from .. import generators as gen
 from ..workloads.base import Workload, at_least
 from ..workloads.keyed import keyed_operations
-from ..workloads.register import VOCABULARY, RegisterWorkload
+from ..workloads.register import SIZES, VOCABULARY, RegisterWorkload
 from . import clients
 from .clients import FINAL_READ
 from .topologies import neighbours
@@ -203,7 +203,7 @@ class LinKv(MaelstromWorkload):
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Generator:
         """Return the endless stream of operations."""
         at_least(options, key_count=1)
-        sizes = {**RegisterWorkload.options, "keys": options["key_count"]}
+        sizes = {**SIZES, "keys": options["key_count"]}
         return keyed_operations(VOCABULARY._replace(key=int), **sizes, random=random)
 
 

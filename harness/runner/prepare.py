@@ -136,7 +136,7 @@ def prepare(options: RunOptions) -> Prepared:
         members=members,
         settings=settings,
         workload=workload,
-        workload_options=defaults.get("workload_options", {}),
+        workload_options=_options_for(workload, system, defaults.get("workload_options", {})),
         concurrency=_first(options.concurrency, defaults.get("concurrency"), 2 * len(members)),
         rate=_first(options.rate, defaults.get("rate"), DEFAULT_RATE),
         operation_timeout=_first(options.operation_timeout, defaults.get("operation_timeout"), 1.0),
@@ -432,3 +432,11 @@ def _plan_path(system: type[System], name: str) -> Path:
     # An inherited bug has its plan beside the base class.
     paths = [Path(source_of(each)).parent / "plans" / bug.plan for each in system.__mro__]
     return next((path for path in paths if path.is_file()), paths[0])
+
+
+def _options_for(workload: str, system: type[System], options: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return a workload's options, of those that a system gives for all its workloads or for each by name."""
+    by_name = options and all(
+        name in system.workloads and isinstance(own, dict) for name, own in options.items()
+    )
+    return options.get(workload, {}) if by_name else options

@@ -32,7 +32,7 @@ WRITES = frozenset({"write", "put", "append", "delete", "add", "enqueue", "relea
 
 IGNORE_WRITE_RESULTS = frozenset(
     {
-        *("register", "cas-register", "kv", "grow-set", "set-full", "g-set"),
+        *("register", "cas-register", "kv", "objects", "grow-set", "set-full", "g-set"),
         *("counter", "counter-bounds", "g-counter", "pn-counter"),
         *("queue", "fifo-queue", "priority-queue", "total-queue", "drained-queue"),
         *("mutex", "owned-mutex", "reentrant-lock", "fenced-lock", "lock"),

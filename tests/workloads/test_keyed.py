@@ -154,7 +154,7 @@ def test_the_workloads_are_registered_under_their_names():
 @pytest.mark.parametrize(
     ("options", "sentence"),
     [
-        ({"colour": 1}, "has no option 'colour'; it has: keys, operations_per_key, revisit"),
+        ({"colour": 1}, "has no option 'colour'; it has: cas_absent, keys, operations_per_key, revisit"),
         ({"keys": "many"}, "must be a value like 5, not 'many'"),
         ({"keys": True}, "must be a value like 5, not True"),
         ({"keys": 0}, "must be at least 1"),

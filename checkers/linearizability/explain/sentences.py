@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from .witness import Witness
 
 _EDGES_SHOWN = 12
-_LOOKING = {"read": ("to read", "read"), "get": ("to get it", "got")}
+_LOOKING = {"read": ("to read", "read"), "get": ("to get it", "got"), "list": ("to list it", "saw")}
 """Verb forms for the start and the result of a read. Other operations use "its cas" and "found"."""
 
 

@@ -60,6 +60,12 @@ def _kv(request: Request) -> tuple[Transition, ...]:
     return tuple(step._replace(register=request.key) for step in _of_one_key(request))
 
 
+def _objects(request: Request) -> tuple[Transition, ...]:
+    if request.f not in ("get", "list", "put", "cas", "delete"):
+        raise no_such(request, "objects")
+    return _kv(request._replace(f="get") if request.f == "list" else request)
+
+
 def _of_one_key(request: Request) -> tuple[Transition, ...]:
     if request.f in ("get", "read"):
         return read_steps(request)
@@ -106,4 +112,5 @@ MODELS: Mapping[str, DataType] = {
     "register": DataType(_register, _anything),
     "cas-register": DataType(_cas_register, _anything),
     "kv": DataType(_kv, _anything),
+    "objects": DataType(_objects, _anything),
 }

@@ -17,7 +17,7 @@ from ..text import as_json, plural, printable, shorten
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-OBSERVERS = ("read", "get", "cas", "txn")
+OBSERVERS = ("read", "get", "list", "cas", "txn")
 READS, ADDS = ("read", "final-read"), ("add", "broadcast")
 SET_OPERATIONS = ("add", "remove", "contains")
 """These answer [value, whether it changed or was there]."""

@@ -138,6 +138,22 @@ class Kv(Register):
         return (("get", None), ("get", None), *puts, *pieces, *pairs, ("delete", None))
 
 
+class Objects(Kv):
+    model = "objects"
+
+    def _operations(self):
+        return (
+            ("list", None),
+            *(operation for operation in super()._operations()[1:] if operation[0] != "append"),
+        )
+
+    def outcomes(self, state, f, value, process):
+        return super().outcomes(state, "get" if f == "list" else f, value, process)
+
+    def lies(self, f, value):
+        return super().lies("get" if f == "list" else f, value)
+
+
 class Set(DataType):
     model = "set"
     initial = frozenset()
@@ -605,6 +621,7 @@ TYPES = {
     "versioned-register": VersionedRegister(),
     "kv": Kv(1, "a"),
     "kv, strings": Kv("a", "b", "ab"),
+    "objects": Objects("a", "b"),
     "set": Set(),
     "set, unique values": UniqueSet(),
     "grow-set": GrowSet(),

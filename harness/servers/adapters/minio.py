@@ -1,0 +1,29 @@
+"""Adapter for MinIO: `splitbrain run minio`."""
+
+from typing import Any
+
+from splitbrain.servers import ServerNode
+from splitbrain.servers.s3 import S3Servers
+
+
+class Minio(S3Servers):
+    """Four MinIO servers with a drive each, which keep two data and two parity shards of an object."""
+
+    port = 9000
+    nodes = 4
+    packages = {"minio": "minio-server from conda-forge, and put it on the PATH"}
+    recovery = 15.0
+    startup = 60.0
+
+    def start(self, node: ServerNode) -> list[Any]:
+        drives = [f"http://{peer.address}:{peer.port}{peer.folder}" for peer in node.cluster]
+        return ["minio", "server", "--address", f"{node.address}:{node.port}", *drives]
+
+    def environment(self, node: ServerNode) -> dict[str, str]:
+        del node
+        return {
+            "MINIO_ROOT_USER": self.access_key,
+            "MINIO_ROOT_PASSWORD": self.secret_key,
+            "MINIO_CI_CD": "1",  # accepts a drive on the root file system
+            **dict.fromkeys(("MINIO_UPDATE", "MINIO_BROWSER", "MINIO_CALLHOME_ENABLE"), "off"),
+        }

@@ -1,0 +1,135 @@
+"""The base class for stores that speak S3. A subclass needs only `port` and `start`. It uses botocore."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from typing import TYPE_CHECKING, Any, ClassVar
+
+import botocore.session
+from botocore.config import Config
+from botocore.exceptions import ClientError
+
+from .adapter import Failed, Servers
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from .adapter import ServerNode
+
+BUCKET = "test"
+PART_BYTES = 5 << 20
+"""The smallest part that S3 allows. A larger object is uploaded in parts."""
+
+
+class S3Servers(Servers):
+    """Runs `objects` and `register` on one bucket. The store's ETags have to be MD5 sums, as in S3."""
+
+    access_key: ClassVar[str] = "splitbrain"
+    secret_key: ClassVar[str] = "splitbrain"  # noqa: S105  of the run's own servers
+    workloads: ClassVar[tuple[str, ...]] = ("objects", "plain-objects", "register")
+    defaults: ClassVar[Any] = {
+        "rate": 40,
+        "operation_timeout": 4,
+        "workload_options": {"register": {"cas_absent": True}},
+    }
+
+    def __init__(self) -> None:
+        self._etags: dict[Any, str] = {}
+        self._values: dict[str, Any] = {}
+        # With no files and keys of its own, the client looks for no profile, credentials or metadata service.
+        ignored = dict.fromkeys(("config_file", "credentials_file"), (None, None, os.devnull, None))
+        self._session = botocore.session.Session({**ignored, "profile": (None, None, None, None)})
+        self._session.set_credentials(self.access_key, self.secret_key)
+
+    def connect(self, node: ServerNode, timeout: float) -> Any:
+        config = Config(
+            connect_timeout=timeout,
+            read_timeout=timeout,
+            retries={"total_max_attempts": 1, "mode": "standard"},
+            proxies={},
+            defaults_mode="legacy",  # "auto" would ask the metadata service for the region
+            s3={"addressing_style": "path"},
+            request_checksum_calculation="when_required",
+            response_checksum_validation="when_required",
+        )
+        url = f"http://{node.address}:{node.port}"
+        return self._session.create_client("s3", "us-east-1", endpoint_url=url, config=config)
+
+    def form(self, dbs: Sequence[Any]) -> None:
+        if not dbs[0].list_buckets()["Buckets"]:
+            dbs[0].create_bucket(Bucket=BUCKET)
+
+    def ready(self, db: Any) -> None:
+        if db.put_object(Bucket=BUCKET, Key="ready", Body=self._body(0))["ETag"] != self._etags[0]:
+            raise TypeError("the store's ETags are not MD5 sums; switch its encryption off")
+
+    def get(self, db: Any, key: str) -> Any:
+        """Return an object's value, or what is wrong with its bytes."""
+        try:
+            body = db.get_object(Bucket=BUCKET, Key=key)["Body"].read()
+        except ClientError as error:
+            if _code(error) == "NoSuchKey":
+                return None
+            raise Failed(_code(error)) from error
+        return self._values.get(_etag(body), f"{len(body)} corrupt bytes")
+
+    def list(self, db: Any, key: str) -> Any:
+        """List the key's folder, and return the value that the key has there."""
+        pages = db.get_paginator("list_objects_v2").paginate(Bucket=BUCKET, Prefix=key.partition("/")[0])
+        try:
+            etags = {entry["Key"]: entry["ETag"] for page in pages for entry in page.get("Contents", ())}
+        except ClientError as error:
+            raise Failed(_code(error)) from error
+        return self._values.get(etags[key], f"unknown ETag {etags[key]}") if key in etags else None
+
+    def put(self, db: Any, key: str, value: Any, **condition: str) -> None:
+        body, where = self._body(value), {"Bucket": BUCKET, "Key": key}
+        if len(body) <= PART_BYTES:
+            db.put_object(**where, Body=body, **condition)
+            return
+        where["UploadId"] = db.create_multipart_upload(**where)["UploadId"]
+        parts = [
+            {"PartNumber": number, "ETag": db.upload_part(**where, PartNumber=number, Body=part)["ETag"]}
+            for number, part in enumerate(_parts(body), start=1)
+        ]
+        db.complete_multipart_upload(**where, MultipartUpload={"Parts": parts}, **condition)
+
+    def cas(self, db: Any, key: str, old: Any, new: Any) -> bool:
+        """Put if the key is absent (`old` is None), or if it has that value."""
+        if old is not None and old not in self._etags:
+            raise Failed("the value to compare with was never written")
+        try:
+            self.put(db, key, new, **({"IfNoneMatch": "*"} if old is None else {"IfMatch": self._etags[old]}))
+        except ClientError as error:
+            if _code(error) == "PreconditionFailed" or (old is not None and _code(error) == "NoSuchKey"):
+                return False
+            raise
+        return True
+
+    def delete(self, db: Any, key: str) -> None:
+        db.delete_object(Bucket=BUCKET, Key=key)
+
+    read, write = get, put
+
+    def _body(self, value: Any) -> bytes:
+        """Return a value's bytes, and remember their checksum, by which gets and listings know them again."""
+        name, _, size = str(value).partition(":")
+        body = name.encode() + hashlib.shake_128(name.encode()).digest(max(0, int(size or 0) - len(name)))
+        self._etags[value] = etag = _etag(body)
+        self._values[etag] = value
+        return body
+
+
+def _parts(body: bytes) -> Sequence[bytes]:
+    return [body[start : start + PART_BYTES] for start in range(0, len(body), PART_BYTES)]
+
+
+def _etag(body: bytes) -> str:
+    sums = [hashlib.md5(part, usedforsecurity=False).digest() for part in _parts(body) or [b""]]
+    whole = hashlib.md5(b"".join(sums), usedforsecurity=False).hexdigest()
+    return f'"{sums[0].hex()}"' if len(sums) == 1 else f'"{whole}-{len(sums)}"'
+
+
+def _code(error: ClientError) -> str:
+    return str(error.response.get("Error", {}).get("Code"))

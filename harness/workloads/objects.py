@@ -1,0 +1,82 @@
+"""An object store: puts, gets, listings, deletes and conditional puts, on hot and on rarely written keys.
+
+Hot keys bring races. On cold keys a lost or damaged object is not covered up by the next put. A value such as
+"h17:300000" names an object and its size in bytes, from which an adapter derives the body.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from .. import generators as gen
+from .base import Workload, at_least
+from .keyed import Kind, Vocabulary, keyed_operations
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from random import Random
+
+    from ..generators import Liftable
+
+MEDIUM_BYTES = 300_000
+"""More than stores keep inline with the metadata."""
+OPERATIONS_PER_KEY = 150
+
+# What is known of a key is its last value, also after a delete, so that a cas may name a deleted object.
+KINDS = (
+    Kind("get", 5, lambda _known, _fresh: None, lambda known, _argument, result: result or known),
+    Kind("list", 3, lambda _known, _fresh: None, lambda known, _argument, _result: known),
+    Kind("put", 4, lambda _known, fresh: fresh, lambda _known, argument, _result: argument),
+    Kind("delete", 1, lambda _known, _fresh: None, lambda known, _argument, _result: known),
+    Kind("cas", 2, lambda known, fresh: [known, fresh], lambda _known, argument, _result: argument[1]),
+    Kind("cas", 1, lambda _known, fresh: [None, fresh], lambda _known, argument, _result: argument[1]),
+)
+
+
+class ObjectsWorkload(Workload):
+    """`list` lists a key's folder, and returns that key's value. `cas` is a put if absent, or if it matches.
+
+    One value in 50 has `largest` bytes, which should take a multipart upload.
+    """
+
+    name: ClassVar[str] = "objects"
+    summary: ClassVar[str] = "put, get, list, delete and conditional put, of small and large objects"
+    model: ClassVar[str] = "objects"
+    functions: ClassVar[tuple[str, ...]] = ("get", "list", "put", "delete", "cas")
+    options: ClassVar[Mapping[str, Any]] = {"hot_keys": 3, "cold_keys": 100, "largest": 6_000_000}
+
+    def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
+        at_least(options, hot_keys=1, cold_keys=1, largest=0)
+        kinds = [kind for kind in KINDS if kind.f in self.functions]
+        streams = [
+            keyed_operations(
+                Vocabulary(
+                    kinds, partial(_value, name[0], options["largest"]), "get", key=f"{name}/{{}}".format
+                ),
+                keys=options[f"{name}_keys"],
+                operations_per_key=OPERATIONS_PER_KEY,
+                revisit=0.02,
+                random=random,
+            )
+            for name in ("hot", "cold")
+        ]
+        return gen.mix(streams, random, weights=[3, 1])
+
+    def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Return a get."""
+        del options
+        return {"f": "get", "key": key}
+
+
+class PlainObjectsWorkload(ObjectsWorkload):
+    """For stores without conditional puts, or with a known bug in them that would hide others."""
+
+    name: ClassVar[str] = "plain-objects"
+    summary: ClassVar[str] = "put, get, list and delete, of small and large objects"
+    functions: ClassVar[tuple[str, ...]] = ("get", "list", "put", "delete")
+
+
+def _value(prefix: str, largest: int, number: int) -> str:
+    size = largest if number % 50 == 49 else min(largest, MEDIUM_BYTES if number % 10 == 9 else number % 100)
+    return f"{prefix}{number}:{size}"
