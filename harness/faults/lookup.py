@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ..agent.link_policy import LINK_CAPABILITIES
 from ..backends.capabilities import BUILDS, can
 from ..errors import UsageError
 from ..plugins import registry
@@ -93,11 +94,16 @@ def _tolerating(system: type[System], fault: str, *, on_disk: bool = False) -> t
 
 def beyond_roles(system: type[System], records: Iterable[FaultRecord], members: Sequence[Member]) -> str:
     """Return a sentence if a fault hit a role that doesn't tolerate it, although another one does."""
+    if len(system.roles) == 1:
+        return ""
     role_of = {member.name: member.role for member in members}
-    claimed = set(system.tolerated()).difference(own_faults(system))
+    # A network fault is left out: its links have two ends, and the record may name either.
+    claimed = set(system.tolerated()).difference(own_faults(system)).intersection(registry.names("faults"))
+    claimed = {
+        name for name in claimed if {*LINK_CAPABILITIES}.isdisjoint(registry.find("faults", name).value.asks)
+    }
     for record in records:
         tolerant = _tolerating(system, record.fault) if record.fault in claimed else ()
-        # A network fault is recorded with the nodes at both ends of its links.
         if tolerant and record.nodes and not any(role_of.get(node) in tolerant for node in record.nodes):
             why = f"{role_of.get(record.nodes[0])} doesn't tolerate {record.fault}"
             return f"The test went beyond the fault model of {system.name}: {why}."

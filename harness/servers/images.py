@@ -16,6 +16,7 @@ import subprocess
 import sys
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -158,13 +159,13 @@ class Image:
             source = f"{re.sub(r':[^:/]+$', '', source)}@{self.digest}"
         elif (now := _digest(source)) != self.digest:
             raise UsageError(f"{source} has changed: its digest is {now}, and the run needs {self.digest}.")
-        # umoci can't read layers in zstd. Those in gzip, or not compressed, stay as they are.
-        layers = (
-            "--dest-compress-format=gzip",
-            "--dest-compress-level=1",
-            "--dest-oci-accept-uncompressed-layers",
-        )
-        _run("skopeo", "copy", "--quiet", *layers, source, "oci:layout:image", about=self, folder=work)
+        copy = partial(_run, "skopeo", "copy", "--quiet", about=self, folder=work)
+        copy("--dest-oci-accept-uncompressed-layers", source, "oci:layout:image")
+        if b"tar+zstd" in _run("skopeo", "inspect", "--raw", "oci:layout:image", about=self, folder=work):
+            # umoci can't read such layers, and skopeo decompresses only into a plain folder.
+            copy("--dest-decompress", "oci:layout:image", "dir:plain")
+            _remove(work / "layout")
+            copy("--dest-oci-accept-uncompressed-layers", "dir:plain", "oci:layout:image")
         rootless = () if self.keeps_owners else ("--rootless",)
         _run("umoci", "unpack", *rootless, "--image", "layout:image", "bundle", about=self, folder=work)
         done = work / "done"

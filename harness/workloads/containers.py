@@ -73,6 +73,7 @@ class TestCommands(Workload):
     functions = ("run",)
     other_functions = ("first", *AT_THE_END)
     promises = ("commands-succeed",)
+    longest_silence = 3600.0  # each command ends by its own timeout
     options: ClassVar[Mapping[str, Any]] = {"commands": []}
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
@@ -139,6 +140,7 @@ class Health(Workload):
     functions = ("health",)
     other_functions = ("final-health",)
     promises = ("healthy-again",)
+    longest_silence = 3600.0  # the final checks have a time limit of their own
     options: ClassVar[Mapping[str, Any]] = {"nodes": [], "patience": 30.0}
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:

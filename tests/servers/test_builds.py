@@ -301,3 +301,13 @@ def test_an_image_is_pulled_once_and_for_a_stored_run_only_when_allowed(
             prepare_again(stored)
     with guard(["replay", adapter]):  # from the cache: the registry is gone
         assert prepare_again(stored).spec == stored
+
+
+def test_an_image_with_layers_in_zstd_is_unpacked(here, tmp_path):
+    source, packed = build_image(tmp_path / "gzip", here / "v1/bin/reporter"), f"oci:{tmp_path}/zstd:tag"
+    subprocess.run(["skopeo", "copy", "-q", "--dest-decompress", source, f"dir:{tmp_path}/plain"], check=True)
+    command = ["skopeo", "copy", "-q", "--dest-compress-format=zstd", f"dir:{tmp_path}/plain", packed]
+    subprocess.run(command, check=True)
+    assert b"tar+zstd" in subprocess.check_output(["skopeo", "inspect", "--raw", packed])
+    (image := Image.parse(packed).pinned()).unpack()
+    assert (image.folder / "rootfs/usr/bin/reporter").is_file()

@@ -294,4 +294,6 @@ def test_a_fault_on_a_role_that_does_not_tolerate_it_is_said_to_be_beyond_the_mo
         records = [SimpleNamespace(fault="kill", nodes=(node,))]
         return beyond_roles(run.resolved.system, records, run.resolved.members(run.spec))
 
+    cut = [SimpleNamespace(fault="partition", nodes=("migration",))]
+    assert not beyond_roles(run.resolved.system, cut, run.resolved.members(run.spec))
     assert (said("worker1"), said("db").partition(": ")[2]) == ("", "db doesn't tolerate kill.")

@@ -125,6 +125,8 @@ def with_services(
         return type(system.__name__, (system,), attributes)
     services = {name: Service(project, name) for name in project["services"]}
     holders = [name for name, service in services.items() if any(find_commands(service))]
+    # What holds test commands or announces the set-up is part of the test, and not of the system.
+    spared = {*holders, *(name for name, service in services.items() if holders and announces_setup(service))}
     ports = {} if is_alone else _ports(system, services)
     startup = float(settings.get("startup", 0) if is_alone else system.startup)
 
@@ -146,11 +148,10 @@ def with_services(
     }
     attributes |= {} if is_alone else {"port": ports, "clients_use": tuple(ports)}
     attributes["nodes"] = {
-        # A service that holds test commands is spared, unless there is no other.
         name: service.role(
             port=ports.get(name),
             startup=startup,
-            tolerates=() if name in holders and len(holders) < len(services) else None,
+            tolerates=() if name in spared and len(spared) < len(services) else None,
         )
         for name, service in services.items()
     }
