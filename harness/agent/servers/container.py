@@ -176,10 +176,7 @@ class Container:
         yield _kernel_mount("/dev", "tmpfs", "nosuid", "mode=755", "size=65536k")
         yield _kernel_mount("/dev/pts", "devpts", "nosuid", "noexec", "newinstance", "ptmxmode=0666")
         yield _kernel_mount("/dev/shm", "tmpfs", "nosuid", "nodev", "mode=1777", f"size={spec['shm_size']}")  # noqa: S108  its own
-        if has_one_user():  # a nested user namespace may not mount it anew
-            yield _bind(Path("/sys"), "/sys", read_only=True)
-        else:
-            yield _kernel_mount("/sys", "sysfs", "nosuid", "noexec", "nodev", "ro")
+        yield _kernel_mount("/sys", "sysfs", "nosuid", "noexec", "nodev", "ro")
         hosts = "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost\n" + spec["hosts"]
         # No name server listens there, so any other name fails at once.
         texts = {
@@ -201,12 +198,9 @@ class Container:
     def _runtime_spec(self, command: Sequence[str], environment: Mapping[str, str]) -> dict[str, Any]:
         spec = self._spec
         uid, gid = self._image.ids(None)
-        linux: dict[str, Any] = {"maskedPaths": MASKED, "readonlyPaths": READ_ONLY}
-        kinds, groups = ["pid", "ipc", "uts", "mount"], self._image.groups(uid)
-        if has_one_user():  # the image's user stands for ours
-            kinds, groups = [*kinds, "user"], []
-            for name, number in (("uidMappings", uid), ("gidMappings", gid)):
-                linux[name] = [{"containerID": number, "hostID": 0, "size": 1}]
+        if has_one_user() and (uid or gid):
+            raise OSError(0, "without root, a container can't have any user but root; run splitbrain as root")
+        groups = [] if has_one_user() else self._image.groups(uid)
         allowed = [f"CAP_{name}" for name in spec["capabilities"] if _is_ours_to_give(name)]
         process = {
             "args": command,
@@ -228,7 +222,11 @@ class Container:
             "root": {"path": str(self._root), "readonly": spec["read_only"]},
             "hostname": spec["hostname"],
             "mounts": mounts,
-            "linux": linux | {"namespaces": [{"type": kind} for kind in kinds]},
+            "linux": {
+                "maskedPaths": MASKED,
+                "readonlyPaths": READ_ONLY,
+                "namespaces": [{"type": kind} for kind in ("pid", "ipc", "uts", "mount")],
+            },
         }
 
 
