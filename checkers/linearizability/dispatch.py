@@ -80,6 +80,7 @@ def decide(
         accesses = registers.accesses_of(calls, kinds)
         refute = partial(registers.refute, accesses=accesses)
         zones = partial(registers.decide, accesses=accesses)
+        # These conditions hold with repeated values too, and most real bugs break one of them.
         refutation = _watched(refute, "necessary-conditions", calls, kinds, watch) if accesses else None
         if refutation is not None:
             return Decided(refutation, "necessary-conditions")

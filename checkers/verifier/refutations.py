@@ -68,11 +68,13 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
     numbers = registers_of(tasks)
     held = dict(zip(numbers, claim.start(numbers), strict=True)) if window.held is None else window.held
     named = {each.operation.invoke for each in remaining}
+    # Leaving an operation out is a claim too, so it is derived here and not taken from the certificate.
     dropped = [
         operation
         for operation in operations
         if not (operation.invoke in named or claim.void(operation) or window.forgets(task(claim, operation)))
     ]
+    # Whole holds of a lock may go only if nothing else was relaxed: the proof needs the others as they were.
     untouched = window.past is None and not any(
         each.crashed and not window.makes_optional(whole) and whole.complete is not None
         for each, whole in ((each, task(claim, each.operation)) for each in remaining)
@@ -130,6 +132,7 @@ def _refuted_by_prices(
     cost, worth = cheapest_order(tasks, held, prices, budget), sum(prices.values())
     if cost is None:
         return subject.refuted(tasks, ", however often the indeterminate ones took effect")
+    # A real order uses each optional operation at most once, so it can't cost more than all prices together.
     if cost <= worth:
         raise RejectedError(
             f"Nothing is refuted: an order of the {plural(len(tasks), 'operation')} kept{subject.where}"

@@ -168,6 +168,7 @@ def _require_json(certificate: Mapping[str, Any], budget: Budget) -> None:
     One that was not read from a file may hold anything: objects of Python, itself, or one list many times,
     which makes it exponentially large as a tree.
     """
+    # Level by level, since recursion would overflow the stack before the depth is known.
     level: list[Any] = [certificate]
     for _ in range(MAX_CERTIFICATE_DEPTH):
         below: list[Any] = []

@@ -71,6 +71,7 @@ def _known_elements(
 ) -> tuple[dict[Hashable, _Known], list[Anomaly]]:
     """Return the elements in the order in which they became known, and the reads that no add explains."""
     attempts: dict[Hashable, Operation] = {}
+    # Failed adds last, so that an element is blamed on one only if no other add explains it.
     for add in sorted(adds, key=lambda add: add.status == "fail"):
         attempts.setdefault(freeze(add.value), add)
     known: dict[Hashable, _Known] = {}

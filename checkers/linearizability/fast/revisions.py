@@ -122,6 +122,7 @@ class _Timeline:
         if self.last - self.first - len(self.takers) > len(begun):
             gaps = (each for each in range(self.first + 1, self.last) if each not in self.takers)
             return self._missing(next(islice(gaps, len(begun), None), self.last))
+        # From the end, since a gap must be filled before any call with a later revision returns.
         limit, limits = FOREVER, {}
         for revision in range(self.last, self.first, -1):
             limit = min([limit, *(returns[call] for call in self._at(revision))])

@@ -1,4 +1,15 @@
-"""Kernels of the stack algorithm that find stretches and their bottoms. See `stacks.py` for the theory."""
+"""Kernels of the stack algorithm that find stretches and their bottoms. See `stacks.py` for the theory.
+
+A *stretch* is a span of time during which the stack is certainly never empty. Its *bottom* is a value that
+can lie under all others throughout. `take_out_all` repeats three steps until no stretch is left:
+
+1. `_bottom` finds a value whose push was invoked before the stretch, and whose pop returned after it.
+2. `_place` puts that push directly before the stretch, and the pop directly after it.
+3. `_split` takes the value out. Where it alone kept the stack from being empty, the stretch falls apart.
+
+A stretch without a bottom refutes the history. A kernel knows only integer columns, so each set of
+candidates is a tree of maxima over the places (`trees.py`), and the stretches to do are a column of triples.
+"""
 
 from __future__ import annotations
 
@@ -56,9 +67,9 @@ class _Row(NamedTuple):
     values: Column
     first: Column
     last: Column
-    following: Column
+    next_remaining: Column
     """A forest that leads to the next place whose value wasn't taken out."""
-    reaches: Column
+    present_until: Column
     """A tree of `last`."""
     by_push: _Ranking
     by_pop: _Ranking
@@ -77,22 +88,22 @@ class _Row(NamedTuple):
 
 
 @part
-def take_out_all(contents: Contents, room: Placements) -> Stuck:
+def take_out_all(contents: Contents, placements: Placements) -> Stuck:
     """Take out all values from the bottom and place their calls, up to a stretch that has no bottom."""
     row = _lay_out(contents)
     _divide_all(row)
     depth = 0
     while row.pending[0] > 0:
-        row.pending[0] -= 3
+        row.pending[0] -= 3  # pop a triple
         top = row.pending[0]
         start, end, last = row.pending[top + 1], row.pending[top + 2], row.pending[top + 3]
         place = _bottom(contents, row, start, end, last)
         if place == NONE:
             return _stuck(contents, row, start, end, last)
-        depth += 1
-        _place(contents, row, row.values[place], row.first[start] - 1, last, depth, room)
-        change(row.reaches, place, NOTHING)
-        row.following[place] = place + 1
+        depth += 1  # a bottom that is found later lies above the earlier ones
+        _place(contents, row, row.values[place], row.first[start] - 1, last, depth, placements)
+        change(row.present_until, place, NOTHING)
+        row.next_remaining[place] = place + 1
         _split(row, start, end, last, place)
     return Stuck(zeros(0), zeros(0), 0, 0)
 
@@ -101,11 +112,12 @@ def take_out_all(contents: Contents, room: Placements) -> Stuck:
 def _lay_out(contents: Contents) -> _Row:
     values = certain(contents)
     count, last = len(values), at_places(contents.last, values)
-    added, untaken = at_places(contents.added, values), zeros(count)
+    added, pop_from_end = at_places(contents.added, values), zeros(count)
     for place in range(count):
         last[place] = min(last[place], FOREVER)
-        untaken[place] = NEVER - contents.taken[values[place]]
-    by_push, by_pop = _least_is_best(added), _least_is_best(untaken)
+        # Counted back from the end of time, so that the pop that returned last ranks best.
+        pop_from_end[place] = NEVER - contents.taken[values[place]]
+    by_push, by_pop = _least_is_best(added), _least_is_best(pop_from_end)
     return _Row(
         values,
         at_places(contents.first, values),
@@ -164,12 +176,14 @@ def _best(tree: Column, ranking: _Ranking, start: int, end: int) -> int:
 @part
 def _bottom(contents: Contents, row: _Row, start: int, end: int, last: int) -> int:
     """Return the place of a value that may lie at the bottom of a stretch, and find gaps for its peeks."""
+    # A stretch only ever begins later, so a push that is early enough moves to `bottoms` for good.
     place = _best(row.waiting, row.by_push, start, end)
     while place != NONE and contents.added[row.values[place]] < row.first[start]:
         change(row.waiting, place, NOTHING)
         change(row.bottoms, place, row.by_pop.ranks[place])
         place = _best(row.waiting, row.by_push, start, end)
     found, prevented = NONE, 0
+    # The best candidate is the one whose pop returned last. If that is too early, so are all others.
     while found == NONE:
         place = _best(row.bottoms, row.by_pop, start, end)
         if place == NONE or contents.taken[row.values[place]] <= last:
@@ -180,27 +194,29 @@ def _bottom(contents: Contents, row: _Row, start: int, end: int, last: int) -> i
         else:
             row.prevented[prevented] = place
             prevented += 1
+    # Once this bottom is gone there are more free gaps, so the peeks of these may fit after all.
     for at in range(prevented):
         change(row.bottoms, row.prevented[at], row.by_pop.ranks[row.prevented[at]])
     return found
 
 
 @part
-def _peeks_fit(contents: Contents, row: _Row, place: int, come: int, go: int) -> bool:
-    """Find for each peek a gap from `come` to `go` in which no other value is certainly present."""
+def _peeks_fit(contents: Contents, row: _Row, place: int, gap_before: int, gap_after: int) -> bool:
+    """Find for each peek a gap around or within the stretch in which no other value is certainly present."""
     begin, end = contents.begin[row.values[place]], contents.begin[row.values[place] + 1]
-    if begin < end:
-        change(row.reaches, place, NOTHING)
+    if begin < end:  # the value doesn't stand in the way of its own peeks
+        change(row.present_until, place, NOTHING)
     for at in range(begin, end):
         peek = row.peeks[at]
-        gap, latest = max(contents.invokes[peek], come), min(contents.returns[peek] - 1, go)
+        gap, latest = max(contents.invokes[peek], gap_before), min(contents.returns[peek] - 1, gap_after)
         while gap <= latest:
-            reach = greatest(row.reaches, 0, _begun(row, gap))
+            reach = greatest(row.present_until, 0, _begun(row, gap))
             if reach <= gap:
                 break
-            gap = reach
+            gap = reach  # some value is present until there, so no gap before it is free
         if gap > latest:
-            change(row.reaches, place, row.last[place])
+            change(row.present_until, place, row.last[place])
+            # The next attempt begins with this peek, and so fails at once if nothing has changed for it.
             row.peeks[at], row.peeks[begin] = row.peeks[begin], peek
             return False
         row.gaps[peek] = gap
@@ -215,39 +231,46 @@ def _begun(row: _Row, gap: int) -> int:
 
 @part
 def _place(  # noqa: PLR0917 - a kernel takes positional arguments
-    contents: Contents, row: _Row, value: int, come: int, go: int, depth: int, room: Placements
+    contents: Contents,
+    row: _Row,
+    value: int,
+    gap_before: int,
+    gap_after: int,
+    depth: int,
+    placements: Placements,
 ) -> None:
     """Place the calls of a value around a stretch."""
-    put(room, come, COMES, depth, ADDS, value, contents.insertions[value])
+    put(placements, gap_before, COMES, depth, ADDS, value, contents.insertions[value])
     for at in range(contents.begin[value], contents.begin[value + 1]):
         peek = contents.peeks[at]
-        if row.gaps[peek] == come:
-            put(room, come, COMES, depth, SEES, value, peek)
-        elif row.gaps[peek] == go:
-            put(room, go, LEAVES, -depth, SEES, value, peek)
+        if row.gaps[peek] == gap_before:
+            put(placements, gap_before, COMES, depth, SEES, value, peek)
+        elif row.gaps[peek] == gap_after:
+            put(placements, gap_after, LEAVES, -depth, SEES, value, peek)
         else:  # behind the calls that found nothing, and before the values that are in for an instant
-            put(room, row.gaps[peek], LOOKS, value + 1 - room.reach, SEES, value, peek)
+            put(placements, row.gaps[peek], LOOKS, value + 1 - placements.reach, SEES, value, peek)
     if contents.asked[value] != NEVER:
-        put(room, go, LEAVES, -depth, REMOVES, value, contents.removals[value])
+        put(placements, gap_after, LEAVES, -depth, REMOVES, value, contents.removals[value])
 
 
 @part
 def _split(row: _Row, start: int, end: int, last: int, taken: int) -> None:
     """Find the new stretches where a value was taken out."""
     if taken == start:
-        start = root(row.following, taken)
+        start = root(row.next_remaining, taken)
         if start >= end:
             return
         reach = row.last[start]
     else:
-        reach = greatest(row.reaches, start, taken)
+        reach = greatest(row.present_until, start, taken)
+    # New free gaps can only be where the value was present. Hop along the others to find them.
     while reach < row.last[taken]:
         begun = _begun(row, reach)
-        further = greatest(row.reaches, start, begun)
+        further = greatest(row.present_until, start, begun)
         if further > reach:
             reach = further
             continue
-        place = root(row.following, begun)
+        place = root(row.next_remaining, begun)
         if place >= end:
             last = reach
             break
@@ -261,7 +284,7 @@ def _stuck(contents: Contents, row: _Row, start: int, end: int, last: int) -> St
     values, peeks, count = zeros(end - start), filled(len(contents.first), NONE), 0
     for place in range(start, end):
         value = row.values[place]
-        if row.following[place] == place:
+        if row.next_remaining[place] == place:
             values[count] = value
             count += 1
             if contents.added[value] < row.first[start] and contents.taken[value] > last:

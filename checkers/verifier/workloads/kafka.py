@@ -140,6 +140,7 @@ def _steps(facts: Facts, polled: Sequence[Record], placed: Sequence[Record]) -> 
         runs[each.by.process, each.log].append(each)
     for operation in facts.operations:
         others[operation.process].append(operation)
+    # A group may move a subscriber between any two polls, so then only steps within one poll count.
     subscribed = bool(facts.of("subscribe"))
     for (process, log), run in runs.items():
         facts.budget.charge(len(others[process]))
@@ -232,6 +233,7 @@ def _cycles(facts: Facts, polled: Sequence[Record], only: Mapping[Any, Operation
     operations = {each.index: each for each in facts.operations}
     earliest = {index: each.invoke for index, each in operations.items()}
     ready = [index for index in operations if not sources[index]]
+    # A topological sort: `ready` grows during the loop. What it never reaches lies on or behind a cycle.
     for index in ready:
         if earliest[index] > end(operations[index]):
             yield "G1c", operations[index]

@@ -136,6 +136,7 @@ def eventual_counter(facts: Facts) -> Iterator[Found]:
         if read.index not in facts.final and any(read.invoke < end(add) < math.inf for add in adds):
             break
         over = [shaped(add, add.value, int) for add in adds if end(add) < read.invoke]
+        # An add that overlaps the read, or timed out, may be counted or not, but never in part.
         sums = {sum(over)}
         for add in adds:
             if read.invoke < end(add) and add.invoke < end(read):
