@@ -281,7 +281,7 @@ class Processes:
 
     def _note(self, host: Host, note: Note, fields: Any) -> None:
         kind = note.kind
-        about = (host.name, len(host.notes), self._queue.time, kind, fields, note.again)
+        about = (host.name, len(host.notes), self._queue.time, kind, fields, note.again, 0)
         host.notes.append(_new(NodeNote, about))
         if self._queue.trace is not None:
             again = {"again": True} if note.again else {}
