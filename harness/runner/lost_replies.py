@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from math import inf
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec.structs import replace
@@ -67,8 +68,8 @@ def suspect_strikes(
     """Return the strikes near the first of some violations, given their evidence; the likeliest first.
 
     A lost reply does its harm through the operation that waited for it, so a strike is suspect if an
-    operation of the witness was open. If there are several violations, the kind of strike that most of their
-    witnesses have in common goes first. Then comes the nearest to the end of the witness.
+    operation of the witness was open. Replies go before requests, and a kind of strike that several witnesses
+    have in common before others. Then comes the nearest to the end of the witness.
     """
     strikes = strikes_of(records)
     if not strikes or not witnesses:
@@ -83,7 +84,9 @@ def suspect_strikes(
     # What a property cites may be the start of the story, such as the submission of a job that gets lost.
     is_end = moment is not None and "cited_operations" not in witnesses[0]
     near = suspects[0] or [strike for strike in strikes if not is_end or strike.time <= (moment or 0)]
-    return sorted(near, key=lambda strike: (-shared[strike.kind], abs(strike.time - (moment or 0))))
+    return sorted(
+        near, key=lambda strike: (not strike.is_reply, -shared[strike.kind], abs(strike.time - (moment or 0)))
+    )
 
 
 def _moment(witness: Mapping[str, Any], history: History) -> int | None:
@@ -126,12 +129,16 @@ def aimed_strikes(plan: Plan, suspects: Sequence[Strike]) -> list[PlannedFault]:
     for strike in suspects:
         if strike.fault in entries:
             kinds.setdefault(strike.kind, strike)
+    # The ranking is a guess, so after its first come the shortest requests: a commit carries no data.
+    first, others = list(kinds.values())[:1], list(kinds.values())[1:]
+    aims = [*first, *sorted(others, key=lambda strike: strike.request_bytes or inf)][:MOST_AIMS]
     aimed = []
     for count in AIMED_STRIKES:
-        for strike in list(kinds.values())[:MOST_AIMS]:
+        for strike in aims:
             entry = entries[strike.fault]
             parameters = {**entry.parameters, "links": [list(strike.link)], "strikes": count}
-            if strike.request_bytes and entry.fault == "lost-reply":
+            if strike.request_bytes:  # a reset that hit a reply is a lost reply, and only that can be aimed
+                entry = replace(entry, fault="lost-reply")
                 parameters["request_bytes"] = strike.request_bytes
             aimed.append(replace(entry, target=None, lasts=AIMED_SECONDS, parameters=parameters))
     return aimed

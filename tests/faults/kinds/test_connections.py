@@ -62,7 +62,8 @@ def test_the_kind_of_strike_that_the_witnesses_share_is_suspected_and_tried_alon
     witnesses = [{"operations": [{"position": position}]} for position in (10, 30)]
     suspects = suspect_strikes(records, witnesses, history)
     assert [strike.time for strike in suspects] == [15, 18]
-    plan = Plan(1, 9.0, faults=(PlannedFault("f", "lost-reply", 5.0, at=1.0, target="all"),))
+    plan = Plan(1, 9.0, faults=(PlannedFault("f", "connection-reset", 5.0, at=1.0, target="all"),))
+    assert aimed_strikes(plan, suspects)[0].fault == "lost-reply"
     assert aimed_strikes(plan, suspects)[0].parameters == {
         "links": [[*LINK]],
         "strikes": 1,
