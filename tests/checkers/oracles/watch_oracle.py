@@ -71,7 +71,9 @@ def draw(_model, random):
         )
 
     lines = play(random, request, serve, operations=random.randrange(5, 12), lie=lie)
-    for f, asked, told in [("watch", revision, revision), ("poll", None, log[-1:])] * (random.random() < 0.7):
+    # Without any watch, the reader takes the revisions of puts for mere acknowledgements.
+    ends_with_watch = random.random() < 0.7 or all(line["f"] != "watch" for line in lines)
+    for f, asked, told in [("watch", revision, revision), ("poll", None, log[-1:])] * ends_with_watch:
         lines += [
             {"process": 99, "f": f, "type": "invoke", "value": asked},
             {"process": 99, "f": f, "type": "ok", "value": told},
