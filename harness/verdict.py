@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.checkers.result import worst
+from splitbrain.checkers.result import CheckResult, Violation, worst
 
 from .compat.verdicts import VERSION, old_coverage
 from .errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
@@ -18,7 +18,7 @@ from .errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from splitbrain.checkers.result import Certificate, CheckResult, Valid, Violation
+    from splitbrain.checkers.result import Certificate, Valid
     from splitbrain.histories import History
 
 
@@ -48,6 +48,7 @@ KINDS = {
     "PHANTOM": "a job ran that was never submitted, or was refused",
     "SESSION": "a session saw an older state than before, or missed its own write",
     "SMS": "state-machine safety",
+    "UNREADABLE": "a key that was written can't be read any more",
     "VALIDITY": "a value was chosen that was never proposed",
 }
 """Descriptions of the kinds of violations. User-defined promises may add other kinds."""
@@ -71,7 +72,8 @@ GATES = {
     "served-after-faults": "the system served again in time after each fault",
     "served-while-healthy": "most operations were served while there was no fault",
     "requests-answered": "every type of request succeeded once, and no reply was malformed",
-    "final-reads-answered": "every node answered a final read",
+    "final-reads-answered": "every key was read at the end, and every node answered a final read",
+    "final-phase-completed": "the workload's final operations ran to their end",
     "harness-sound": "the harness itself had no error",
     "trace-repeats": "the simulation produced the same trace in another process",
     "ran-to-its-end": "the run was not cut short",
@@ -148,6 +150,35 @@ class Verdict:
         if self.valid is not True:
             return INVALID if self.valid is False else UNKNOWN
         return VALID if all(each.held for each in self.requirements) else MISSED
+
+    @classmethod
+    def from_json(cls, document: Mapping[str, Any]) -> Verdict:
+        """Return a stored verdict, without the contents of its certificates."""
+        violations = [Violation(**violation) for violation in document["violations"]]
+        checks = []
+        for check in document["checks"]:
+            # The file doesn't say which check found what, so the first that failed gets all.
+            own, violations = (violations, []) if check["valid"] is False else ([], violations)
+            checks.append(
+                CheckResult(check["checker"], check["valid"], check["method"], check["reason"], own)
+            )
+        plain = (
+            "valid",
+            "reason",
+            "model",
+            "operations",
+            "measurements",
+            "sensitivity",
+            "coverage",
+            "remarks",
+        )
+        return cls(
+            **{name: document[name] for name in (*plain, "replay", "context") if name in document},
+            checks=checks,
+            certificates={c["checker"]: c["certificate"] for c in document["checks"] if c.get("certificate")},
+            gates=[Gate(**gate) for gate in document["gates"]],
+            requirements=[Requirement(**requirement) for requirement in document["requirements"]],
+        )
 
     def to_json(self) -> dict[str, Any]:
         """Return the verdict as `--json` prints it. Times are seconds."""

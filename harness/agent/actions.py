@@ -80,6 +80,7 @@ class Actions:
         error = None
         try:
             outcome |= node.devices.settle(incarnation.cut)
+            outcome |= node.save_folder(incarnation) if incarnation.ending in ("kill", "power-cut") else {}
         except (OSError, ValueError) as problem:
             error = f"The disk of {node.name} could not be updated after the node died: {problem}."
         for ticket in self._deaths.pop(node.name, ()):

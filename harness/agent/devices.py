@@ -78,15 +78,17 @@ class NodeDevices:
         self.environment = environment
         self.clock = clock
         self.disk = disk
+        self.disk_model: Mapping[str, Any] = {}
+        """What makes its power cuts milder (`servers/disk_model.py`)."""
         self.excuse = ""
         """Why the current incarnation may stop by itself: its disk was "full", "failing" or "damaged"."""
-        self._full = False
+        self._full = self._failing = False
         self._folder = folder
-        self._real_folder = folder if disk is None else disk.real_folder
+        self.real_folder = folder if disk is None else disk.real_folder
 
     def begin_incarnation(self) -> None:
         """Record that the node is about to start."""
-        self.excuse = "full" if self._full else ""
+        self.excuse = "full" if self._full else "failing" if self._failing else ""
 
     def tell_disk(self, order: str, **arguments: Any) -> None:
         """Give the faulty disk, if there is one, an order without a result."""
@@ -120,9 +122,8 @@ class NodeDevices:
         return outcome
 
     def _cut_power(self, power_cut: Mapping[str, Any]) -> dict[str, Any]:
-        return self._faulty_disk().order(
-            "cut_power", **{key: power_cut[key] for key in ("seed", "tear", "names")}
-        )
+        drawn = {key: power_cut[key] for key in ("seed", "tear", "names")}
+        return self._faulty_disk().order("cut_power", **drawn, **self.disk_model)
 
     def set_disk(self, **settings: Any) -> dict[str, Any]:
         """Let the disk ignore syncs, be slow or be full from now on, and return its settings."""
@@ -137,13 +138,14 @@ class NodeDevices:
 
     def fail_call(self, error: str) -> dict[str, Any]:
         """Let the next write, sync or rename fail, or with "" none. Return which call has failed."""
+        self._failing = bool(error)
         self.excuse = self.excuse or ("failing" if error else "")
         return self._faulty_disk().order("fail_call", error=error)
 
     def spoil(self, how: str, seed: int, pattern: str | None = None) -> dict[str, Any]:
         """Flip a bit in a file of a dead node, truncate one, or delete them all; count by lines."""
         self.tell_disk("sync")  # or a later power cut would undo writes on top of the damage
-        folder = self._real_folder
+        folder = self.real_folder
         paths = [path for path in sorted(folder.rglob("*")) if path.is_file() and path.name != PENDING]
         paths = [path for path in paths if fnmatchcase(str(path.relative_to(folder)), pattern or "*")]
         lines = sum(path.read_bytes().count(b"\n") for path in paths)

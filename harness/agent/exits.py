@@ -8,13 +8,24 @@ from __future__ import annotations
 
 import re
 
-EXCERPT_LINES = 20
+EXCERPT_LINES, STACK_LINES = 20, 40
+SAME_REPORT_LINES = 30
+"""Causes that are at most this far apart belong to one report, such as an assertion and its backtrace."""
+PYTHON_TRACEBACK = "Traceback (most recent call last):"
+LINES_AFTER_TRACEBACK = 5
+"""A traceback that more lines follow was only logged, and the program went on."""
+BACKTRACE = "Backtrace from the core dump"
+"""Begins what `servers/backtrace.py` adds to a log."""
 
-# What Go, Rust, Java, glibc, PostgreSQL, MariaDB, Redis and etcd print before a long dump of stacks.
+# What Go, Rust, Java, Erlang, Python, glibc, libstdc++, the sanitizers, PostgreSQL, MariaDB, Redis and etcd
+# print before a long dump of stacks.
 _CAUSE = re.compile(
-    r"^panic: |^fatal error: |^SIG[A-Z]+: |^thread .* panicked at |^Exception in thread \"main\" "
-    r"|Assertion .* failed|\bPANIC: |terminated by signal \d|got signal \d+ ;|=== \w+ BUG REPORT START"
-    r"|\"level\":\"fatal\"|^[\d:. -]+ C \| "
+    r"^panic: |^fatal error: |^SIG[A-Z]+: |^thread .* panicked at |^Exception in thread \"[^\"]*\" "
+    r"|^#  (SIG[A-Z]+ |Internal Error)|^Kernel pid terminated|init terminating in do_boot|^Fatal Python error"
+    r"|exception (error|exit|throw): |^\*\* \((\w+Error|EXIT)|^BOOT FAILED"
+    r"|Assertion .* failed|^terminate called |^free\(\): |^double free|^malloc\(\): |==ERROR: \w+Sanitizer"
+    r"|\bPANIC: |terminated by signal \d|got signal \d+ ;|=== \w+ BUG REPORT START"
+    rf"|\"level\":\"fatal\"|^[\d:. -]+ C \| |^{BACKTRACE}"
 )
 _CRASH = re.compile(
     r"^panic: runtime error|^\[?(signal )?SIG(SEGV|BUS|ILL|FPE)\b|Segmentation fault"
@@ -27,17 +38,40 @@ _CRASH_STATUS = re.compile(
 )  # as a shell has them
 
 
+def is_cause(line: str) -> bool:
+    """Return whether a line of a log says why a program is about to end."""
+    return bool(_CAUSE.search(line))
+
+
 def excerpt(log: str) -> list[str]:
     """Return the lines of a log from the one that says why the node exited, or else its last lines."""
     lines = log.splitlines()
-    cause = next((at for at in reversed(range(len(lines))) if _CAUSE.search(lines[at])), None)
-    return lines[-EXCERPT_LINES:] if cause is None else lines[cause : cause + EXCERPT_LINES]
+    causes = [at for at, line in enumerate(lines) if is_cause(line)]
+    traceback = _last_traceback(lines)
+    if traceback is not None and (not causes or traceback > causes[-1]):
+        report = lines[traceback:]
+        half = STACK_LINES // 2  # Python names the cause last
+        return report if len(report) <= STACK_LINES else [report[0], "  ...", *report[-half:]]
+    if not causes:
+        return lines[-EXCERPT_LINES:]
+    first = last = causes.pop()
+    while causes and first - causes[-1] <= SAME_REPORT_LINES:
+        first = causes.pop()
+    return lines[first : last + STACK_LINES]
+
+
+def _last_traceback(lines: list[str]) -> int | None:
+    start = next((at for at in reversed(range(len(lines))) if lines[at].endswith(PYTHON_TRACEBACK)), None)
+    if start is None:
+        return None
+    following = sum(not line.startswith(" ") for line in lines[start + 1 :])
+    return start if following <= LINES_AFTER_TRACEBACK else None
 
 
 def reason(log: str) -> str:
     """Return the one line of an excerpt that says why the node exited; "" if it is empty."""
     lines = [line.strip() for line in log.splitlines() if line.strip()] or [""]
-    return lines[0] if _CAUSE.search(lines[0]) else lines[-1]
+    return lines[0] if is_cause(lines[0]) else lines[-1]
 
 
 def is_crash(status: str, log: str) -> bool:

@@ -219,6 +219,10 @@ class NodeProcess:
         self.incarnation = None
         return incarnation
 
+    def save_folder(self, incarnation: Incarnation) -> dict[str, Any]:  # noqa: ARG002  for servers
+        """Save what a strike left of the node's data, if anybody could use that, and return the evidence."""
+        return {}
+
     def log_end(self, incarnation: Incarnation) -> str:
         """Return the lines of its log that say why this incarnation ended, or else its last ones."""
         try:

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
     from distributed import Client, Future
 
-    from .journal import Run
+    from ..store.run_journals import Run
     from .plan import Test
     from .runs import Runs
 

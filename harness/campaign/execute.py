@@ -31,7 +31,7 @@ from .this_machine import ThisMachine
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .journal import Run
+    from ..store.run_journals import Run
 
 RECORD = "campaign.json"
 MAX_RUNS_KEPT_PER_FINDING = 100

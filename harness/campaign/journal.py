@@ -9,13 +9,13 @@ STORE/campaigns/NAME/
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import msgspec
 
 from ..compat.versions import version_of
 from ..errors import UsageError
+from ..store.run_journals import Run
 from .journal_file import JournalFile, read_lines
 
 if TYPE_CHECKING:
@@ -25,45 +25,6 @@ if TYPE_CHECKING:
 VERSION = 1
 RUNS = "runs.jsonl"
 CAMPAIGNS = "campaigns"
-FAILED = "failed"
-"""The verdict of a run that the harness could not carry out."""
-
-
-class Run(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """A finished run. Its number determines its test in the plan (`schedule.py`)."""
-
-    number: int
-    system: str
-    backend: str
-    workload: str = ""
-    faults: tuple[str, ...] = ()
-    seed: int
-    bugs: tuple[str, ...] = ()
-    verdict: str = FAILED
-    """valid, invalid, unknown, or failed: then the harness could not carry it out."""
-    kinds: tuple[str, ...] = ()
-    findings: tuple[str, ...] = ()
-    where: str | None = None
-    """Its run directory, within the store, if it was kept."""
-    seconds: float = 0.0
-    revision: str = ""
-    """The revision of the system under test."""
-    started: str
-    reason: str = ""
-    """The reason for the verdict, in a sentence."""
-    repeated: bool = True
-    """False if its violation did not appear in a second run of the case."""
-    divergence: str = ""
-    """How it differed in another process. Only the first simulated run of a test is compared."""
-    reached: tuple[str, ...] = ()
-    """The milestones of the system that a simulated run saw."""
-    nodes: int = 0
-    states: tuple[int, ...] = ()
-    """Digests of the states that a simulated run reached. A line omits those of runs with lower numbers."""
-    measured: Mapping[str, float | None] = {}
-    """The measurements of a real run."""
-    observation: Any = None
-    """What a guided run adds to its corpus. It is not journaled."""
 
 
 class Journal(JournalFile):
@@ -89,6 +50,9 @@ def read_runs(folder: Path) -> Iterator[Run]:
     for place, document in read_lines(folder / RUNS):
         version_of(document, VERSION, place)
         try:
-            yield msgspec.convert(document, Run)
+            run = msgspec.convert(document, Run)
         except msgspec.ValidationError as error:
             raise UsageError(f"{place} is damaged: {error}.") from error
+        if run.number < 0:
+            raise UsageError(f"{place} is damaged: it has no `number`.")
+        yield run

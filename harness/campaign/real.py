@@ -17,19 +17,17 @@ from ..runner.prepare import prepare
 from ..search.real.generate import case_of
 from ..search.real.runs import run_words, write_plan
 from ..search.real.space import open_space
+from ..store.run_journals import FAILED
 from ..support.subcommand import Subcommand
 from .bounds import read_bound
-from .journal import FAILED
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
     from ..runner.prepare import RunOptions
-    from .journal import Run
+    from ..store.run_journals import Run
     from .plan import Test
-
-WORDS = {True: "valid", False: "invalid"}
 
 
 def deploy_one(test: Test, run: Run, store: Path) -> Run:
@@ -38,18 +36,17 @@ def deploy_one(test: Test, run: Run, store: Path) -> Run:
     spec = prepare(options).spec
     run = replace(run, workload=spec.workload, faults=tuple(sorted(spec.faults)))
     verdict = Subcommand(run_words(options), store, spec.plan.duration + spec.plan.recovery).wait()
-    if verdict.get("error"):
-        return replace(run, verdict=FAILED, reason=verdict["reason"])
-    word = WORDS.get(verdict["valid"], "unknown")
-    violations, measured = verdict["violations"], verdict["measurements"]
+    violations = () if test.canary else verdict.get("violations")
+    run = run.with_verdict(verdict, fingerprint(run.system, violations).id if violations else "")
+    if run.verdict == FAILED:
+        return run
+    measured = verdict["measurements"]
     return replace(
         run,
-        verdict=word,
-        kinds=tuple(dict.fromkeys(each["kind"] for each in violations)),
-        findings=(fingerprint(run.system, violations).id,) if violations and not test.canary else (),
-        reason="" if word == "valid" else verdict["reason"],
         where=None if test.canary else verdict["run"],
-        measured={each.measurement: measured.get(each.measurement) for each in map(read_bound, test.bounds)},
+        measured={
+            bound.measurement: measured.get(bound.measurement) for bound in map(read_bound, test.bounds)
+        },
     )
 
 

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from ..backends.capabilities import SIM
 from ..plugins import registry
-from .journal import Run
+from ..store.run_journals import Run
 from .real import deploy_one
 from .simulated import simulate_one
 

@@ -17,7 +17,7 @@ from ..backends.capabilities import SIM
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from .journal import Run
+    from ..store.run_journals import Run
     from .plan import Plan, Test
 
 ASSUMED_SIMULATED_SECONDS = 0.2

@@ -19,7 +19,7 @@ from .corpora import trial_of
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from .journal import Run
+    from ..store.run_journals import Run
     from .plan import Test
 
 NOT_DETERMINISTIC = "The same case ran differently a second time."

@@ -22,16 +22,17 @@ from ..search.extent import too_few
 from ..search.tally import Tally
 from ..search.task import RunSummary, Task
 from ..search.verdict import doubts as doubts_about
+from ..store.run_journals import FAILED
 from .baseline import judge_bounds
-from .journal import FAILED, read_runs
+from .journal import read_runs
 from .triage import subject_of, what_was_found
 
 if TYPE_CHECKING:
     import datetime as dt
     from collections.abc import Iterator, Mapping, Sequence
 
+    from ..store.run_journals import Run
     from .execute import Campaign
-    from .journal import Run
     from .plan import Test
     from .triage import CampaignFinding, Subject
 

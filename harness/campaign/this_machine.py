@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from typing import Self
 
-    from .journal import Run
+    from ..store.run_journals import Run
     from .runs import Runs
 
 

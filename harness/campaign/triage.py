@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..compat.findings import current_id
 from ..findings.catalog import WANTING, findings, moves
+from ..findings.fingerprint import broader_ids
 from ..findings.marks import Remark, read_remarks
 from ..report.findings import as_document, state_of
 from ..store.index import Index
@@ -23,8 +24,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ..findings.catalog import Finding
+    from ..store.run_journals import Run
     from .execute import Campaign
-    from .journal import Run
     from .plan import Known
 
 Subject = tuple[str, tuple[str, ...]]
@@ -82,7 +83,7 @@ def what_was_found(
     index = Index(campaign.store)
     try:
         index.refresh(time.time_ns())
-        known, moved = findings(index, today), moves(remarks)
+        known, moved = findings(index, today), moves(remarks, index)
     finally:
         index.close()
     groups: dict[str, list[Run]] = defaultdict(list)
@@ -132,7 +133,7 @@ def _expected(finding: Finding, runs: Sequence[Run], known: Sequence[Known], tod
 
 def _said(finding: Finding, runs: Sequence[Run], known: Sequence[Known]) -> list[Known]:
     """Return the plan's entries for a finding, or none if it shows an unexpected kind of violation."""
-    names = {finding.id, *finding.also}
+    names = {finding.id, *finding.also, *broader_ids(finding.id)}
     own = {current_id(each) for run in runs for each in run.findings}
     if named := [
         each for each in known if (name := current_id(each.finding or "")) in names or {name} == own

@@ -13,8 +13,8 @@ import click
 from .options import BUDGET, JOBS, emit, is_verbose, json_option, store_option, verbose_option
 
 if TYPE_CHECKING:
-    from ..campaign.journal import Run
     from ..campaign.schedule import Schedule
+    from ..store.run_journals import Run
 
 
 @click.command()

@@ -9,13 +9,14 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..analysis.options import CheckOptions
+from ..errors import VALID, UsageError
 from ..replay.detect import is_replay_file
 from ..report.output_files import Files, with_context
-from ..store.directory import without_latest
+from ..store.directory import RunDirectory, is_run, without_latest
 from .check import answer
 from .check_options import check_options, file_options
 from .help import OptionsByTopic
-from .options import json_option
+from .options import emit, json_option
 
 if TYPE_CHECKING:
     from ..verdict import Verdict
@@ -33,6 +34,8 @@ if TYPE_CHECKING:
 @click.option(
     "--lines", is_flag=True, help="Show a simulated failure's story, and the suspicious lines of code."
 )
+@click.option("--key", metavar="K", help="List the operations on this key instead, with node and error.")
+@click.option("--around", type=float, metavar="S", help="With --key: only those nearest to this second.")
 @json_option
 def explain(
     file: Path,
@@ -42,6 +45,8 @@ def explain(
     dot: Path | None,
     cause: bool,
     lines: bool,
+    key: str | None,
+    around: float | None,
     json_output: bool,
     **options: Any,
 ) -> int:
@@ -54,6 +59,10 @@ def explain(
     For a replay file, --lines is the default. --cause reruns a simulated failure from many points with other
     random choices, to find the events that decided it; --witness draws them on a page.
     """
+    if key is not None:
+        return _list_key(without_latest(file), key, around, CheckOptions(**options), json_output=json_output)
+    if around is not None:
+        raise UsageError("--around needs --key.")
     if cause or lines or is_replay_file(file):
         from .cause import explain_simulated  # noqa: PLC0415  keeps --help fast
 
@@ -72,3 +81,15 @@ def explain(
     return answer(
         file, CheckOptions(**options), Files(certificate, witness, dot), show, json_output=json_output
     )
+
+
+def _list_key(path: Path, key: str, around: float | None, options: CheckOptions, *, json_output: bool) -> int:
+    from ..analysis.loading import load, with_remembered  # noqa: PLC0415  keeps --help fast
+    from ..report.key_history import key_history, render_key_history  # noqa: PLC0415  as above
+
+    faults = ()
+    if is_run(path) and (path / "verdict.json").exists():
+        faults = RunDirectory(path).read("verdict.json").get("context", {}).get("faults", ())
+    document = key_history(load(path, with_remembered(path, options)), key, around, faults)
+    emit(json.dumps(document, default=str) if json_output else render_key_history(document))
+    return VALID

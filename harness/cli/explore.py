@@ -199,7 +199,7 @@ def _keep(case: RunSpec, broken: Mapping[str, str], store: Path) -> str:
 def _write_down(campaign: SearchResult, kept: Collection[int], store: Path) -> None:
     """Count the runs that are not kept, which are needed to know how rare a finding is."""
     from ..plugins.revisions import revision_of  # noqa: PLC0415  as above
-    from ..store.run_journals import Runs, record_runs  # noqa: PLC0415  as above
+    from ..store.run_journals import Run, record_runs  # noqa: PLC0415  as above
 
     system = registry.find("systems", campaign.task.system).value
     others = Counter(("invalid", each.id) for each in campaign.findings if each.seed not in kept)
@@ -210,7 +210,7 @@ def _write_down(campaign: SearchResult, kept: Collection[int], store: Path) -> N
     record_runs(
         store,
         [
-            Runs(
+            Run(
                 system=system.name,
                 started=now,
                 bugs=campaign.task.bugs,

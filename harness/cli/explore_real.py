@@ -20,7 +20,7 @@ from ..report.real_search import progress_line, render_search
 from ..runner.prepare import RunOptions
 from ..search.real.search import Budget, Search
 from ..search.real.space import open_space
-from ..search.real.verdict import count_runs, verdict_of
+from ..search.real.verdict import verdict_of
 from ..shrink.real import DEFAULT_TIME
 from ..simulation.programs import has_python_programs
 from ..store.directory import RunDirectory
@@ -71,7 +71,6 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
             progress = search.run(is_enough)
         finally:
             signal.signal(signal.SIGTERM, before)
-    count_runs(space, progress, store)
     verdict = verdict_of(space, progress, options["first"])
     shrink_seconds = DEFAULT_TIME if options["shrink"] is None else options["shrink"]
     for found in verdict["violations"] if shrink_seconds and not progress.interrupted else ():
@@ -79,6 +78,7 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
             f"Found {found['finding']} in {found['run']}. Shrinking for up to {shrink_seconds:g} s.", err=True
         )
         found["shrunk"] = shrink_run(RunDirectory(Path(found["run"])), found["kind"], seconds=shrink_seconds)
+        found["finding"] = found["shrunk"]["finding"] or found["finding"]
         if found["shrunk"]["interrupted"]:
             break
     runs = [RunDirectory(Path(each["run"])) for each in verdict["violations"][:1]]

@@ -14,8 +14,14 @@ from .options import emit
 
 @click.command()
 @click.argument("runs", nargs=-1, required=True, metavar="RUN...", type=click.Path(path_type=Path))
+@click.option(
+    "--issue",
+    type=click.Path(path_type=Path),
+    metavar="DIR",
+    help="Write a bug report for the system's maintainers into DIR instead: Markdown, and what repeats it.",
+)
 @click.option("--json", "json_output", is_flag=True, help="Print one line of JSON for each run.")
-def report(runs: tuple[Path, ...], *, json_output: bool) -> int:
+def report(runs: tuple[Path, ...], *, issue: Path | None, json_output: bool) -> int:
     """Write report.html into the directory of each RUN: one file that opens in a browser, with no network.
 
     It holds the verdict and its proof, sanity checks, measurements, and a timeline of operations, faults,
@@ -23,6 +29,18 @@ def report(runs: tuple[Path, ...], *, json_output: bool) -> int:
     """
     from ..report.run_page import write_report  # noqa: PLC0415  keeps --help fast
 
+    if issue is not None:
+        from ..report.issue.folder import write_issue  # noqa: PLC0415  as above
+
+        if len(runs) > 1:
+            raise UsageError("--issue takes one run: a report is about one bug.")
+        path = write_issue(RunDirectory(runs[0]), issue)
+        emit(
+            json.dumps({"run": str(runs[0]), "report": str(path), "valid": False})
+            if json_output
+            else str(path)
+        )
+        return VALID
     code = VALID
     for run in runs:
         try:

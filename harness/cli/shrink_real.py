@@ -6,6 +6,7 @@ import json
 import shlex
 import shutil
 import tempfile
+from contextlib import closing, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -15,21 +16,27 @@ from msgspec.structs import replace
 
 from splitbrain.histories import HistoryError, read_history
 
-from ..backends.capabilities import NETNS
+from ..backends.capabilities import BUILDS, NETNS, can
 from ..backends.netns.network import become_root
 from ..errors import INVALID, UNKNOWN, UndecidedError, UsageError
 from ..faults.crash_points import at_one_point
+from ..faults.kinds.process import PowerCut
+from ..findings.fingerprint import SIGNATURE, fingerprint
 from ..report.real_search import render_shrunk, size_in_words
 from ..runner.judge import judge_and_keep
 from ..runner.lost_replies import Strike, aimed_strikes, suspect_strikes
 from ..runner.prepare import prepare_again
 from ..runner.record import read_record
+from ..runner.resolve import resolve
 from ..runner.run import execute
+from ..runner.signatures import SHRUNK, read_shrunk
 from ..runner.strikes import point_of, suspects
 from ..search.real.runs import write_plan
 from ..search.reproduce_run import violated
+from ..servers.disk_model import DISK
 from ..shrink.real import DEFAULT_TIME, PlanShrinker
 from ..store.directory import RunDirectory
+from ..store.index import INDEX, Index
 from ..support.typed_json import to_json
 from .options import emit
 
@@ -39,22 +46,29 @@ if TYPE_CHECKING:
     from ..faults.occurrence import FaultRecord
     from ..faults.plan import Plan, PlannedFault
     from ..runner.spec import RunSpec
+    from ..shrink.real import ShrunkPlan
 
 MAX_POINTS_TRIED = 6
+EXT4_RUNS = 3
 
 
 class _Trials:
     """Runs plans in a scratch store, and remembers a failing run of each."""
 
     def __init__(self, spec: RunSpec, kind: str, anomalies: Collection[str], store: Path) -> None:
-        self._spec, self._kind, self._anomalies, self._store = spec, kind, anomalies, store
+        self.spec, self._kind, self._anomalies, self._store = spec, kind, anomalies, store
         self.failures: dict[str, Path] = {}
         self.interrupted = False
         self._runs = 0
 
+    def on_disk(self, disk: str) -> _Trials:
+        """Return trials of the same failure on another disk."""
+        spec = replace(self.spec, settings={**self.spec.settings, DISK: disk})
+        return _Trials(spec, self._kind, self._anomalies, self._store)
+
     def __call__(self, plan: Plan) -> bool:
         self._runs += 1
-        prepared = prepare_again(replace(self._spec, plan=plan))
+        prepared = prepare_again(replace(self.spec, plan=plan))
         try:
             verdict, run = execute(prepared, self._store, datetime.now(UTC), lambda *_: None, fail_fast=True)
         except (UndecidedError, UsageError) as error:
@@ -70,13 +84,14 @@ class _Trials:
         self.interrupted = outcome.interrupted and not (outcome.stopped or outcome.lost)
         # Another anomaly of the same kind may be easier to show, and would lead away from this one.
         found = [each for each in verdict.to_json()["violations"] if each["kind"] == self._kind]
-        failed = any(_anomaly(each) in self._anomalies for each in found)
+        failed = any("" in self._anomalies or _anomaly(violation) in self._anomalies for violation in found)
         if failed:
             self.failures[repr(plan)] = run.path
         else:
             shutil.rmtree(run.path)
         size = size_in_words(size_of(plan), to_json(plan)["faults"])
-        click.echo(f"run {self._runs}: {size}: {'' if failed else 'no '}{self._kind}", err=True)
+        disk = f" on {self.spec.settings[DISK]}" if DISK in self.spec.settings else ""
+        click.echo(f"run {self._runs}: {size}{disk}: {'' if failed else 'no '}{self._kind}", err=True)
         return failed
 
 
@@ -100,7 +115,7 @@ def shrink_run(
 ) -> dict[str, Any]:
     """Shrink the plan of a run with a violation of a kind. Write the plan, and keep a failing run of it."""
     spec, folder = read_record(directory).spec, directory.path.resolve()
-    recovery = prepare_again(spec).resolved.system.recovery
+    system = prepare_again(spec).resolved.system
     output = output or folder / f"shrunk-{kind}.plan.json"
     write_plan(output, spec.plan)  # fail now if the folder can't be written
     if spec.on == NETNS:
@@ -113,30 +128,62 @@ def shrink_run(
             trials,
             suspects=list(dict.fromkeys(each.series or each.id for each in records)),
             points=[*_points(spec.plan, records), *aimed_strikes(spec.plan, strikes)],
-            recovery=recovery,
+            recovery=system.recovery,
             seconds=seconds,
             runs=runs,
             interrupted=lambda: trials.interrupted,
         ).shrink(spec.plan)
+        on_ext4 = _on_ext4(trials, shrunk) if can(system, BUILDS) else None
         example = None
         if repr(shrunk.plan) in trials.failures:
             example = folder / f"shrunk-{kind}"
             shutil.rmtree(example, ignore_errors=True)
             shutil.move(trials.failures[repr(shrunk.plan)], example)
-            (example / "verdict.json").unlink()  # it names the scratch store
-            judge_and_keep(RunDirectory(example))
     write_plan(output, shrunk.plan)
-    return {
+    result = {
         "kind": kind,
         "before": size_of(spec.plan),
         "after": size_of(shrunk.plan),
-        **{name: getattr(shrunk, name) for name in ("failed", "of", "runs", "complete")},
+        **{name: getattr(shrunk, name) for name in ("failed", "of", "runs", "complete", "original")},
+        "reduced": shrunk.plan != spec.plan,
+        "on_ext4": on_ext4,
         "repeated": example is not None,
         "interrupted": trials.interrupted,
         "faults": to_json(shrunk.plan)["faults"],
         "files": [str(each) for each in (output, example) if each is not None],
         "replay": f"splitbrain replay {shlex.quote(str(example or folder))}",
     }
+    if shrunk.is_minimal:
+        result["needs"] = sorted({fault.fault.rpartition(":")[2] for fault in shrunk.plan.faults})
+    result["finding"] = _remember(RunDirectory(folder), result, example)
+    return result
+
+
+def _on_ext4(trials: _Trials, shrunk: ShrunkPlan) -> tuple[int, int] | None:
+    """Return in how many of how many runs a plan with power cuts fails on the milder disk."""
+    faults = resolve(replace(trials.spec, plan=shrunk.plan)).faults.values()
+    has_cuts = any(isinstance(fault, PowerCut) for fault in faults)
+    if not (has_cuts and shrunk.failed) or trials.spec.settings.get(DISK) == "ext4" or trials.interrupted:
+        return None
+    milder, failed, runs = trials.on_disk("ext4"), 0, 0
+    while runs < EXT4_RUNS and not failed and not milder.interrupted:
+        failed, runs = milder(shrunk.plan), runs + 1
+    return None if milder.interrupted else (int(failed), runs)
+
+
+def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path | None) -> str:
+    """Keep what was found with the run, and return its finding, which the faults that it needs may change."""
+    kept = {name: value for name, value in result.items() if name not in ("files", "replay")}
+    verdict = directory.read("verdict.json")
+    with suppress(OSError):  # with --output, the run itself need not be writable
+        for run in (*([RunDirectory(example)] if example else []), directory):
+            run.write(SHRUNK, {"version": 1, "kinds": {**read_shrunk(run), result["kind"]: kept}})
+            verdict = judge_and_keep(run).to_json()
+    store, name = directory.path.parents[1], directory.path.parent.name
+    if (store / INDEX).exists():
+        with closing(Index(store)) as index:
+            index.read_again(f"{name}/{directory.path.name}")
+    return fingerprint(name, verdict["violations"]).id if verdict["violations"] else ""
 
 
 def _suspects(
@@ -165,7 +212,10 @@ def _points(plan: Plan, records: Sequence[FaultRecord]) -> list[PlannedFault]:
 
 
 def _anomaly(violation: Mapping[str, Any]) -> str:
-    return str(violation.get("evidence", {}).get("anomaly", ""))
+    """Return what tells a violation from others of its kind. A stall's errors depend on the faults."""
+    evidence = violation.get("evidence", {})
+    is_signed = violation["kind"] != "LIVE" and SIGNATURE in evidence
+    return str(evidence.get("anomaly") or (evidence[SIGNATURE]["shape"] if is_signed else ""))
 
 
 def size_of(plan: Plan) -> dict[str, float]:

@@ -9,6 +9,8 @@ some are *blind*: they wait for no crash point. The disk picks the points (`agen
 from __future__ import annotations
 
 from collections import Counter
+from enum import Enum, auto
+from itertools import cycle
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -18,18 +20,19 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import SECOND
 
 from ..agent.disk.crash_points import ANY_POINT, IDLE_SECONDS
+from .kinds.administration import Maintenance
 from .kinds.disk import DiskError
 from .kinds.process import Blackout, Kill, PowerCut
 from .occurrence import Phase
-from .plan import Trigger
+from .plan import PlannedFault, Trigger
 from .targets import TRIGGERED, read_aim, watched
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Collection, Mapping, Sequence
 
     from .base import Fault
     from .occurrence import Occurrence
-    from .plan import Plan, PlannedFault
+    from .plan import Plan
     from .targets import Cluster
 
 POLL_INTERVAL = SECOND // 50
@@ -43,51 +46,83 @@ MIN_STRIKE_FRACTION = 0.04
 DOWN_SECONDS, FAILING_SECONDS = 0.1, 0.5
 """The `for` of a generated series: how long a node stays down, or runs on after a disk error."""
 SERIES_GAP_SECONDS = 0.2
+TASK_SECONDS = 0.25
+"""How often maintenance is repeated during a series."""
 
 
-def aim_at_crash_points(plan: Plan, faults: Mapping[str, Fault], cluster: Cluster) -> Plan:
+def aim_at_crash_points(
+    plan: Plan, faults: Mapping[str, Fault], cluster: Cluster, *, may_mount: bool = False
+) -> Plan:
     """Turn the kills, power cuts and disk errors of a drawn plan into series of strikes at crash points.
 
-    A plan that needs no faulty disk stays as it is. Where the other nodes can serve meanwhile, every other
-    kill and power cut stays one long outage, which tests availability and catching up.
+    That needs the faulty disk, which is not a server's usual file system. So a plan stays as it is, unless it
+    needs that disk anyway, or has maintenance and the disk can be had (`may_mount`). Where the other nodes
+    can serve meanwhile, every other kill and power cut stays one long outage, which tests availability and
+    catching up.
     """
     used = [faults[entry.fault] for entry in plan.faults]
-    if not any(isinstance(each, PowerCut) or {"disks", "full-disk"} & {*each.asks} for each in used):
+    tasks = list(
+        dict.fromkeys(entry.fault for entry in plan.faults if isinstance(faults[entry.fault], Maintenance))
+    )
+    needs_disk = any(isinstance(fault, PowerCut) or {"disks", "full-disk"} & {*fault.asks} for fault in used)
+    if not needs_disk and not (tasks and may_mount):
         return plan
     turns: Counter[str] = Counter()
-    aimed = []
+    entries: list[PlannedFault] = []
+    aimed = set()
     for entry, fault in zip(plan.faults, used, strict=True):
         turns[entry.fault] += 1
         always = len(cluster.members) == 1 or isinstance(fault, Blackout | DiskError)
         wanted = isinstance(fault, Kill | PowerCut | DiskError) and (always or turns[entry.fault] % 2 == 0)
-        aimed.append(wanted and entry.at is not None and not _overlaps(entry, plan))
-    entries = list(plan.faults)
-    for number, entry in enumerate(plan.faults):
-        if aimed[number]:
-            until = entry.instant + entry.lasts
-            if number + 1 == len(entries):
-                until = plan.duration
-            elif aimed[number + 1]:
-                until = max(until, entries[number + 1].instant - SERIES_GAP_SECONDS)
-            entries[number] = as_series(entry, used[number], cluster, round(until, 3))
-    return replace(plan, faults=tuple(entries))
+        if wanted and entry.at is not None and not _overlaps(entry, plan):
+            aimed.add(entry.id)
+        # Maintenance goes on during each series. After its first turn it leaves its time to that.
+        if not (entry.fault in tasks and turns[entry.fault] > 1 and entries[-1].id in aimed):
+            entries.append(entry)
+    next_task, with_series = cycle(tasks), []
+    for entry, following in zip(entries, [*entries[1:], None], strict=True):
+        if entry.id not in aimed:
+            with_series.append(entry)
+            continue
+        until = plan.duration if following is None else entry.planned_end
+        if following is not None and (plan.paced or following.id in aimed):
+            until = max(until, following.instant - SERIES_GAP_SECONDS)
+        with_series.append(as_series(entry, faults[entry.fault], cluster, round(until, 3)))
+        if tasks:  # a server's rarest calls are those of its maintenance
+            task = next(next_task)
+            beside = PlannedFault(
+                f"{task}-during-{entry.id}", task, round(until - entry.instant, 3), entry.at
+            )
+            with_series.append(throughout(beside, faults[task]))
+    return replace(plan, faults=tuple(with_series))
 
 
-def _overlaps(entry: PlannedFault, plan: Plan) -> bool:
-    return any(
-        other.instant < entry.instant + entry.lasts and entry.instant < other.instant + other.lasts
-        for other in plan.faults
-        if other is not entry
+def throughout(entry: PlannedFault, task: Fault) -> PlannedFault:
+    """Return a maintenance task that is repeated on all nodes, so that any strike may meet it."""
+    assert isinstance(task, Maintenance)
+    everywhere = f"all of {task.role}" if task.role else "all"
+    return replace(
+        entry, target=None if task.task.on_leader else everywhere, parameters={"every": TASK_SECONDS}
     )
 
 
-def as_series(entry: PlannedFault, fault: Fault, cluster: Cluster, until: float) -> PlannedFault:
+def _overlaps(entry: PlannedFault, plan: Plan) -> bool:
+    others = (other for other in plan.faults if other is not entry)
+    return any(other.instant < entry.planned_end and entry.instant < other.planned_end for other in others)
+
+
+def as_series(
+    entry: PlannedFault, fault: Fault, cluster: Cluster, until: float, prefer: Sequence[list[str]] = ()
+) -> PlannedFault:
     """Return an entry that strikes at crash points from its own time `until` another, in seconds."""
     drawn = entry.target if isinstance(entry.target, str) else ""
     quantity, _, role = drawn.partition(" of ")
     failing = isinstance(fault, DiskError)
     node = drawn if quantity in cluster.leaders else role or "any"
-    when = Trigger(ANY_POINT, {"failing": True} if failing else {}, node, after=entry.instant, until=until)
+    where: dict[str, Any] = ({"failing": True} if failing else {}) | (
+        {"prefer": list(prefer)} if prefer else {}
+    )
+    when = Trigger(ANY_POINT, where, node, after=entry.instant, until=until)
     target = drawn if quantity == "all" and not failing else TRIGGERED
     lasts = FAILING_SECONDS if failing else DOWN_SECONDS
     return replace(entry, at=None, when=when, target=target, lasts=lasts)
@@ -96,8 +131,23 @@ def as_series(entry: PlannedFault, fault: Fault, cluster: Cluster, until: float)
 def at_one_point(entry: PlannedFault, triggered_by: Mapping[str, Any]) -> PlannedFault:
     """Return a series that strikes only at the point where one of its strikes did."""
     assert entry.when is not None
-    where = {**entry.when.where, **triggered_by["where"]}
+    where = {name: value for name, value in entry.when.where.items() if name != "prefer"} | triggered_by[
+        "where"
+    ]
     return replace(entry, when=replace(entry.when, effect=triggered_by["effect"], where=where))
+
+
+class _State(Enum):
+    """What a series is doing. It follows from the phase of its latest strike."""
+
+    NOT_BEGUN = auto()
+    STRIKING = auto()
+    """A strike waits for its point, is on, or is ending."""
+    RECOVERY_AHEAD = auto()
+    """A node is down, and the next strike is to hit its recovery. It must be armed before the restart."""
+    RECOVERY_MISSED = auto()
+    """That strike is still armed, but the node is up: it recovered without the call."""
+    BETWEEN_STRIKES = auto()
 
 
 class Series:
@@ -123,7 +173,7 @@ class Series:
 
     def next_wake(self) -> int | None:
         """Return when `next_strike` has to be asked again; None once the series is over."""
-        return 0 if self._wake is not None and self._recovery_is_due() else self._wake
+        return 0 if self._wake is not None and self._state(()) is _State.RECOVERY_AHEAD else self._wake
 
     def close(self) -> None:
         self._wake = None
@@ -131,27 +181,43 @@ class Series:
     @property
     def withdrawn(self) -> bool:
         """Whether `last` is armed but no longer wanted. A first strike that never fires stays on record."""
-        return self._wake is None and self._strikes > 1 and self.last is not None and self._is_armed()
+        return self._wake is None and self._strikes > 1 and self._is_armed()
+
+    def _state(self, down: Collection[str]) -> _State:
+        last = self.last
+        if last is None:
+            return _State.NOT_BEGUN
+        if last.phase is Phase.OVER:
+            return _State.BETWEEN_STRIKES
+        if last.phase is Phase.ON and last.nodes and self._hit_recovery:
+            return _State.RECOVERY_AHEAD
+        when = last.entry.when
+        if (
+            last.phase is Phase.ARMED
+            and when is not None
+            and "recovery" in when.where
+            and when.node not in down
+        ):
+            return _State.RECOVERY_MISSED
+        return _State.STRIKING
 
     def next_strike(self, now: int, served: int, down: Collection[str]) -> PlannedFault | None:
         """Return the strike that is due, if any. `served` counts the operations that have succeeded.
 
         If `last` is still armed, the new strike takes its place.
         """
-        last = self.last
         self._wake = now + POLL_INTERVAL
-        if last is None:
-            # The previous fault may still have the server recovering. But a series must strike at least once.
-            if self._when.effect != ANY_POINT or now >= self._halfway or self._is_served(served):
+        match self._state(down):
+            case _State.NOT_BEGUN:
+                # The previous fault may still have the server recovering. But a series must strike once.
+                if self._when.effect != ANY_POINT or now >= self._halfway or self._is_served(served):
+                    return self._strike(now, down)
+            case _ if now >= self._until:
+                self.close()
+            case _State.RECOVERY_AHEAD if self.last is not None:
+                return self._strike(now, down, recovering=self.last.triggered or self.last.nodes[0])
+            case _State.BETWEEN_STRIKES | _State.RECOVERY_MISSED if self._is_served(served):
                 return self._strike(now, down)
-        elif now >= self._until:
-            self.close()
-        elif self._recovery_is_due():
-            return self._strike(now, down, recovering=last.triggered or last.nodes[0])
-        elif (last.phase is Phase.OVER or self._is_armed_for_finished_recovery(down)) and self._is_served(
-            served
-        ):
-            return self._strike(now, down)
         return None
 
     def _is_served(self, served: int) -> bool:
@@ -162,14 +228,6 @@ class Series:
 
     def _is_armed(self) -> bool:
         return self.last is not None and self.last.phase is Phase.ARMED
-
-    def _recovery_is_due(self) -> bool:
-        last = self.last
-        return self._hit_recovery and last is not None and last.phase is Phase.ON and bool(last.nodes)
-
-    def _is_armed_for_finished_recovery(self, down: Collection[str]) -> bool:
-        when = self.last.entry.when if self.last is not None else None
-        return self._is_armed() and when is not None and "recovery" in when.where and when.node not in down
 
     def _strike(self, now: int, down: Collection[str], recovering: str | None = None) -> PlannedFault:
         self._strikes += not self._is_armed()

@@ -110,25 +110,29 @@ class Nemesis:
         self._occurrences: dict[str, Occurrence] = {}
         self._series: list[Series] = []
         for entry in plan.faults:
-            if entry.when is None or entry.when.until is UNSET:
-                self._add(entry)
-            else:
-                self._series.append(Series(entry, cluster, plan.seed))
+            self._plan_entry(entry)
         self.settled = True
         """Whether nothing is under way: no fault on, none about to end, no action open."""
         self._wake = NEVER
         self._refresh()
+
+    def _plan_entry(self, entry: PlannedFault) -> None:
+        if entry.when is None or entry.when.until is UNSET:
+            self._add(entry)
+        else:
+            self._series.append(Series(entry, self._cluster, self._plan.seed))
 
     def _add(self, entry: PlannedFault, series: str = "") -> Occurrence:
         fault = self._faults[entry.fault].with_parameters(entry)
         self._occurrences[entry.id] = Occurrence(entry, fault, round(entry.instant * SECOND), series=series)
         return self._occurrences[entry.id]
 
-    # Changes of the plan while it runs, by a search that reacts to the nodes.
+    # Changes of the plan while it runs, by a search that reacts to the nodes, or for a paced plan.
 
     def add(self, entry: PlannedFault) -> None:
         """Plan another fault, which begins in the future."""
-        self._wake = min(self._wake, self._add(entry).wake)
+        self._plan_entry(entry)
+        self._wake = min(self._wake, round(entry.instant * SECOND))
         self._occurrences = dict(sorted(self._occurrences.items(), key=lambda each: each[1].entry.instant))
 
     def end_early(self, names: Collection[str], time: int) -> None:
@@ -150,6 +154,23 @@ class Nemesis:
     def active(self) -> list[str]:
         """The names of the faults that are on."""
         return [each.entry.fault for each in self._occurrences.values() if each.phase in ACTIVE]
+
+    @property
+    def is_done(self) -> bool:
+        """Whether every fault that is planned so far is over."""
+        return self.settled and self._wake == NEVER and not self.only_waits_for_triggers
+
+    @property
+    def only_waits_for_triggers(self) -> bool:
+        """Whether a trigger is armed, and nothing else is planned or under way."""
+        idle = self.settled and self._wake == NEVER
+        return idle and any(occurrence.phase is Phase.ARMED for occurrence in self._occurrences.values())
+
+    @property
+    def all_nodes_run(self) -> bool:
+        """Whether no node crashed or gave up. One whose restart merely took too long counts as running."""
+        hanging = {node for fault in self._occurrences.values() if fault.error for node in fault.nodes}
+        return self._nodes.down <= hanging
 
     @property
     def records(self) -> list[FaultRecord]:

@@ -70,6 +70,7 @@ class _DiskConditions(Struct, forbid_unknown_fields=True):
     follows: str = "*"
     recovery: bool = False
     failing: bool = False
+    prefer: tuple[tuple[str, str], ...] = ()
     stall: Annotated[float, Meta(ge=0, le=10)] = 0.0
 
 
@@ -95,11 +96,19 @@ class PlannedFault(Struct, frozen=True, forbid_unknown_fields=True, rename={"las
             return self.at
         return self.when.after if self.when else 0.0
 
+    @property
+    def planned_end(self) -> float:
+        """Seconds into the run at which it ends, or its series does. A single trigger may fire later."""
+        until = UNSET if self.when is None else self.when.until
+        return self.instant + self.lasts if until is UNSET else until
+
 
 class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     """All faults of a run, in the order of their instants; `duration` and `recovery` are in seconds.
 
-    The main phase lasts `duration`; then every fault ends, and operations go on for `recovery`.
+    The main phase lasts `duration`; then every fault ends, and operations go on for `recovery`. If the
+    plan is `paced`, a real run goes on when clients are served again (`runner/pacing.py`). That delays its
+    faults, and those that would then end after `limit` are left out.
     """
 
     seed: Count
@@ -107,6 +116,8 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     recovery: Seconds = 3.0
     faults: tuple[PlannedFault, ...] = ()
     version: Literal[2] = 2
+    paced: bool | UnsetType = UNSET
+    limit: Seconds | UnsetType = UNSET
 
     def __post_init__(self) -> None:
         if len(self.faults) > FAULTS.most:

@@ -12,6 +12,9 @@ made long first, then the gaps, then the other windows, and the remaining time i
 availability is expected, the faults of a slot together take no more nodes than the system can spare; a later
 occurrence may be *wild* and take a majority. Occurrences rotate through the system's roles, so that each is
 hit.
+
+A *paced* plan needs no long gaps, since the run waits by itself until clients are served. Up to half of its
+time goes to one long window of each fault, and the rest to many short ones.
 """
 
 from __future__ import annotations
@@ -22,6 +25,8 @@ from dataclasses import dataclass
 from itertools import combinations, islice
 from random import Random
 from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
 
 from splitbrain.systems.system import System
 from splitbrain.systems.topology import Up
@@ -42,6 +47,9 @@ QUIET_START_SECONDS = 1.0
 
 SHORT_WINDOW, SHORT_GAP = 1.0, 0.6
 """The shortest window and gap that are drawn, in seconds."""
+
+PACED_WINDOW, PACED_GAP = 1.8, 0.3
+"""The mean short window of a paced plan, and the seconds of undisturbed work before each slot."""
 
 SLACK_WINDOW, SLACK_GAP = 0.5, 1.0
 """Seconds by which a long window and gap exceed the recovery claim; a node takes a while to start."""
@@ -89,6 +97,7 @@ def draw_plan(
     seed: int,
     serves: Callable[[Up], bool] = System.serves,
     clock_bound: float = 0.0,
+    paced: bool = False,
 ) -> Plan:
     """Draw a fault plan of `duration` seconds for a system that claims to recover in `recovery`.
 
@@ -112,9 +121,10 @@ def draw_plan(
     if not named:
         return Plan(seed, duration, rest)
     rooms = rooms_of(cluster, serves, clock_bound)
-    slots = _arrange(named, random, duration, recovery, may_pair=all(room.spare >= 2 for room in rooms))
+    arrange = _arrange_paced if paced else _arrange
+    slots = arrange(named, random, duration, recovery, may_pair=all(room.spare >= 2 for room in rooms))
     entries: list[PlannedFault] = []
-    start = QUIET_START_SECONDS + _spread(slots, duration - _total(slots) - 0.001, random)
+    start = QUIET_START_SECONDS + _spread(slots, duration - _total(slots) - 0.001, random, gaps=not paced)
     kinds = list(named)
     for slot in slots:
         # Each kind takes turns over the roles; where there is a leader, every other turn is for that.
@@ -128,7 +138,8 @@ def draw_plan(
         kind = named[entry.fault].name
         numbers[kind] += 1
         named_entries.append(_renamed(entry, f"{kind}-{numbers[kind]}"))
-    return Plan(seed, duration, rest, tuple(named_entries))
+    plan = Plan(seed, duration, rest, tuple(named_entries))
+    return replace(plan, paced=True, limit=duration) if paced else plan
 
 
 def rooms_of(cluster: Cluster, serves: Callable[[Up], bool], clock_bound: float) -> list[Room]:
@@ -172,6 +183,25 @@ def _arrange(
         slots = [_Slot(members) for members in _pair(order, pairs)]
         if _lengthen(slots, duration, window, gap):
             break
+    return slots
+
+
+def _arrange_paced(
+    named: Mapping[str, Fault], random: Random, duration: float, recovery: float, *, may_pair: bool
+) -> list[_Slot]:
+    """Choose the slots of a paced plan."""
+    window = max(SHORT_WINDOW, recovery + SLACK_WINDOW)
+    long_ones = min(len(named), int(duration / 2 / window) or int(window <= 0.6 * duration))
+    short_ones = (duration - QUIET_START_SECONDS - long_ones * window) / (PACED_WINDOW + PACED_GAP)
+    rounds = min(int(long_ones + short_ones), MAX_OCCURRENCES) // len(named)
+    if rounds < 2:
+        return _arrange(named, random, duration, recovery, may_pair=may_pair)
+    order = _rounds(named, random, rounds)
+    slots = [_Slot(members, gap=PACED_GAP) for members in _pair(order, len(order) // 4 if may_pair else 0)]
+    for slot in slots[:long_ones]:
+        slot.window = window
+        if _total(slots) > duration:
+            slot.window = SHORT_WINDOW
     return slots
 
 
@@ -227,9 +257,11 @@ def _lengthen(slots: list[_Slot], duration: float, window: float, gap: float) ->
     return everything
 
 
-def _spread(slots: Sequence[_Slot], seconds: float, random: Random) -> float:
+def _spread(slots: Sequence[_Slot], seconds: float, random: Random, *, gaps: bool = True) -> float:
     """Distribute the remaining time randomly over windows and gaps; return the extra time at the start."""
     shares = [random.random() for _ in range(2 * len(slots) + 1)]
+    if not gaps:
+        shares[1::2] = [0.0] * len(slots)
     unit = max(0.0, seconds) / sum(shares)
     for number, slot in enumerate(slots):
         slot.window += shares[2 * number] * unit

@@ -16,6 +16,7 @@ from ..compat.findings import current_id
 from ..errors import UsageError
 from ..plugins.revisions import is_part_of
 from ..store.index import Index
+from .fingerprint import UNDER, broader_ids
 from .marks import Remark, change_remark, read_remarks
 
 if TYPE_CHECKING:
@@ -46,6 +47,7 @@ MOVED = (
     "CREATE INDEX temp.found_by_path ON found (path)",
 )
 """`found` has the failures, each with the finding to which it belongs after merges and splits."""
+NAMES = "SELECT DISTINCT finding FROM runs WHERE finding <> ''"
 COUNT = """
 SELECT finding, bugs, revision, count(*) AS runs, min(started) AS first, max(started) AS last
 FROM found GROUP BY finding, bugs, revision
@@ -138,10 +140,11 @@ def findings(index: Index, today: dt.date) -> list[Finding]:
     for name, counted in groups.items():
         if name not in newest:
             continue  # only journal lines remain
-        remark, last = remarks.get(name, Remark()), newest[name]
+        marked = (remarks[marked] for marked in (name, *broader_ids(name)) if marked in remarks)
+        remark, last = next(marked, Remark()), newest[name]
         # Prefer runs without a seeded bug, since only they show the real system.
         own = [row for row in counted if not row["bugs"]] or counted
-        also = tuple(sorted(each for each, said in remarks.items() if said.same_as == name))
+        also = tuple(sorted(merged for merged, said in remarks.items() if said.same_as == name))
         one, other = min(own, key=lambda row: row["first"]), max(own, key=lambda row: row["last"])
         found.append(
             Finding(
@@ -172,6 +175,8 @@ def find(found: Sequence[Finding], name: str) -> Finding:
     """
     name = current_id(name)
     exact = [each for each in found if name in (each.id, *each.also)]
+    # The ID of a symptom, as an earlier release printed it, may stand for several findings today.
+    exact = exact or [finding for finding in found if name in broader_ids(finding.id)][:1]
     if alike := exact or [each for each in found if any(name in one for one in (each.id, *each.also))]:
         first = min(alike, key=lambda each: len(each.id))
         if all(each.id.startswith(first.id) for each in alike):  # others were split off it
@@ -241,15 +246,27 @@ def split_off(index: Index, found: Sequence[Finding], name: str, what: Sequence[
     return [*merged, new]
 
 
-def moves(remarks: Mapping[str, Remark]) -> dict[str, str]:
-    """Return the finding to which each merged finding (by ID) and each split run (by path) was moved."""
-    moved = {path: remark.same_as or name for name, remark in remarks.items() for path in remark.runs}
-    return moved | {name: remark.same_as for name, remark in remarks.items() if remark.same_as}
+def moves(remarks: Mapping[str, Remark], index: Index | None = None) -> dict[str, str]:
+    """Return the finding to which each merged finding (by ID) and each split run (by path) was moved.
+
+    With the index, runs that were not shrunk join those that were, if all of these need the same faults.
+    """
+    names = [row["finding"] for row in index.ask(NAMES)] if index else []
+    shrunk: dict[str, list[str]] = {}
+    for name in names:
+        if UNDER in name and broader_ids(name):
+            shrunk.setdefault(broader_ids(name)[0], []).append(name)
+    moved = {name: needs[0] for name, needs in shrunk.items() if len(needs) == 1}
+    for name in dict.fromkeys((*names, *remarks)):
+        marked = (remarks[marked] for marked in (name, *broader_ids(name)) if marked in remarks)
+        if (same_as := next(marked, Remark()).same_as) and same_as not in broader_ids(name):
+            moved[name] = moved.get(same_as, same_as)
+    return moved | {path: remark.same_as or name for name, remark in remarks.items() for path in remark.runs}
 
 
 def _regroup(index: Index, remarks: Mapping[str, Remark]) -> None:
     """Apply the merges and splits of `findings.toml` to the index's temporary table `found`."""
-    moved = json.dumps(moves(remarks))
+    moved = json.dumps(moves(remarks, index))
     for statement in MOVED:
         index.ask(statement, {"moved": moved} if ":moved" in statement else ())
 

@@ -6,6 +6,16 @@ Failures with the same fingerprint are one finding. What a fingerprint keeps dep
     in notes        the kinds of the notes, in the order in which the violation cites them
     a crash         the exception, and the innermost functions of the system's own code
 
+That is the *symptom*, and its ID is all that a simulated failure has. Real servers have many more ways to
+fail, so their violations carry a *signature* (`runner/signatures.py`), which extends the ID:
+
+    minio-lin-3f9a2c                    the symptom
+    minio-lin-3f9a2c-81be               the operations of the witness, or the cause of a crash
+    minio-lin-3f9a2c-81be-under-kill    once shrunk, the faults that it needs
+    minio-lin-3f9a2c-07d4-no-faults     it showed before any fault
+
+A mark on a shorter ID holds for the longer ones, unless they have their own.
+
 One bug may break several promises in a run: a lost vote elects two leaders, which lose a write, which a
 client misses. The run belongs to the finding of the violation that is nearest to the cause.
 """
@@ -24,6 +34,8 @@ if TYPE_CHECKING:
 FRAME = re.compile(r'File "(?P<file>[^"]+)", line \d+, in (?P<function>\S+)')
 NOT_OWN = re.compile(r"/lib/python3[^/]*/|/splitbrain/(?!systems/\w+/)|/systems/runtime/|^<frozen ")
 """Files in a traceback that are not the system's own."""
+SIGNATURE, UNDER = "signature", "-under-"
+_EXTENDED = re.compile(rf"(.+-[0-9a-f]{{6}})(-[0-9a-f]{{4}})(?:-no-faults|{UNDER}.+)?")
 REPEATED = "repeated"
 FIRST = ("BALLOT", "ES", "LM", "LC")
 """Kinds of violation that cause others, the earliest first."""
@@ -54,7 +66,23 @@ def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerp
     kind, shape = violation["kind"], shape_of(violation)
     digest = sha256(f"{system}\n{kind}\n{shape}".encode()).hexdigest()[:6]
     name = re.sub(r"[^a-z0-9]+", "-", f"{system}-{kind}".lower()).strip("-")
-    return Fingerprint(f"{name}-{digest}", kind, shape, str(violation.get("summary", "")))
+    name, sentence = f"{name}-{digest}", str(violation.get("summary", ""))
+    if not (signature := violation.get("evidence", {}).get(SIGNATURE)):
+        return Fingerprint(name, kind, shape, sentence)
+    needs = signature.get("needs")
+    name += "-" + sha256(f"{signature['shape']}\n{needs == []}".encode()).hexdigest()[:4]
+    if needs is not None:
+        faults = re.sub(r"[^a-z0-9+]+", "-", "+".join(needs).lower())
+        name += f"{UNDER}{faults}" if needs else "-no-faults"
+    return Fingerprint(name, kind, signature["shape"], sentence)
+
+
+def broader_ids(finding: str) -> list[str]:
+    """Return the shorter IDs that a finding's extends, the nearest first."""
+    found = _EXTENDED.fullmatch(finding)
+    if found is None:
+        return []
+    return [found[1] + found[2], found[1]] if UNDER in finding[found.end(2) :] else [found[1]]
 
 
 def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
@@ -68,7 +96,7 @@ def _distance(violation: Mapping[str, Any]) -> tuple[int, int]:
     first = FIRST.index(kind) if kind in FIRST else len(FIRST)
     if kind == "CRASH":
         return 0, first
-    if kind == "LIVE":
+    if kind in ("LIVE", "UNREADABLE"):
         return 3, first
     return 1 if violation.get("evidence", {}).get("notes") else 2, first
 

@@ -1,17 +1,13 @@
-"""Excerpts of the nodes' logs for a report: the end of each, and the lines around the violation.
-
-Servers write times in many formats, but nearly all have HH:MM:SS near the start of a line. The time zone is
-taken from a log's first such line, which was written within minutes of the run's start.
-"""
+"""Excerpts of the nodes' logs for a report: the end of each, and the lines around the violation."""
 
 from __future__ import annotations
 
-import re
 from collections import deque
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.systems.contract import SECOND
 
+from ..support.log_lines import timed
 from .text import clock, printable, shorten
 
 if TYPE_CHECKING:
@@ -23,8 +19,6 @@ if TYPE_CHECKING:
 TAIL_BYTES = 40_000
 LINES_BEFORE, LINES_AFTER = 25, 8
 MAX_LINE_CHARS = 600
-DAY_SECONDS, ZONE_STEP_SECONDS = 86_400, 900
-_TIME_OF_DAY = re.compile(r"^.{0,60}?(?<![\d:])(\d\d?):(\d\d):(\d\d(?:[.,]\d+)?)")
 
 
 class LogExcerpt(NamedTuple):
@@ -67,14 +61,7 @@ def lines_around(lines: Iterable[str], began: float, moment: float) -> list[str]
     before: deque[str] = deque(maxlen=LINES_BEFORE)
     after: list[str] = []
     time: float | None = None
-    for line in lines:
-        if found := _TIME_OF_DAY.match(line):
-            since = int(found[1]) * 3600 + int(found[2]) * 60 + float(found[3].replace(",", ".")) - began
-            if time is None:
-                zone = round(since / ZONE_STEP_SECONDS) * ZONE_STEP_SECONDS
-                time = since - zone
-            # The date is not read, so a line is taken to be within twelve hours of the one before.
-            time += (since - zone - time + DAY_SECONDS / 2) % DAY_SECONDS - DAY_SECONDS / 2
+    for time, line in timed(lines, began):
         text = shorten(printable(line.rstrip().expandtabs()), MAX_LINE_CHARS)
         (after if after or (time is not None and time > moment) else before).append(text)
         if len(after) == LINES_AFTER:

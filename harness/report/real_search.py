@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..runner.events import not_covered
 from ..runner.members import as_typed
 from ..runner.strikes import describe_point
+from ..store.recognise import is_run
 from .explore import with_found
 from .text import GAP, plural, printable, shorten, terminal_width, wrap
 from .verdict import command_line, headline, joined
@@ -14,7 +16,7 @@ from .verdict import command_line, headline, joined
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-MAX_FAULTS_LISTED = 5
+MAX_FAULTS_LISTED = MAX_SEEDS_LISTED = MAX_PAIRS_LISTED = 5
 MAX_SUMMARY_CHARS = 300
 
 
@@ -30,16 +32,33 @@ def render_search(verdict: Mapping[str, Any], first: Mapping[str, Any] | None = 
     """Return the verdict of a search, with the witness in `first`, the verdict of its first finding's run."""
     width = terminal_width()
     head = headline(verdict, width)
+    undecided, reports = _undecided(verdict["undecided"]["reasons"], width)
     if not verdict["violations"]:
         limits = [line for sentence in _covered(verdict) for line in wrap(sentence, width, GAP)]
-        commands = []
-        for each in verdict["undecided"]["seeds"][:1]:
-            limits += wrap(f"The first undecided run: {_brief(each['reason'])}", width, GAP)
-            commands += [command_line("report", "report", each["run"])] if each["run"] else []
-        return joined([[*head, *limits], commands])
+        return joined([[*head, *limits, *undecided], reports])
     found, *others = verdict["violations"]
-    also = [command_line("also", "report", each["run"]) + f"  # {each['finding']}" for each in others]
-    return with_found(head, found, first, [_finding(found, width), also], width)
+    also = [
+        line
+        for other in others
+        for line in (
+            *wrap(f"Also found {other['finding']}: {_brief(other['summary'])}", width, rest=GAP),
+            command_line("report", "report", other["run"]),
+        )
+    ]
+    return with_found(head, found, first, [_finding(found, width), also, [*undecided, *reports]], width)
+
+
+def _undecided(reasons: Sequence[Mapping[str, Any]], width: int) -> tuple[list[str], list[str]]:
+    """Return a paragraph for each reason why runs decided nothing, and where a run of each is."""
+    lines, places = [], []
+    for group in reasons:
+        seeds = f"seed{'s' * (group['runs'] > 1)} {', '.join(map(str, group['seeds'][:MAX_SEEDS_LISTED]))}"
+        lines += wrap(
+            f"Undecided, {plural(group['runs'], 'run')} ({seeds}): {_brief(group['reason'])}", width, GAP
+        )
+        if run := group["run"]:
+            places.append(command_line("report", "report", run) if is_run(Path(run)) else f"logs:   {run}")
+    return lines, places
 
 
 def _finding(found: Mapping[str, Any], width: int) -> list[str]:
@@ -52,7 +71,11 @@ def _finding(found: Mapping[str, Any], width: int) -> list[str]:
     else:
         run = found["run"]
         lines.append(command_line("shrink", "shrink", run))
-    return [*lines, command_line("repeat", "replay", run), command_line("report", "report", run)]
+    return [
+        *lines,
+        command_line("repeat", "replay", run),
+        command_line("report", "report", run, "--issue", "issue"),
+    ]
 
 
 def _brief(text: str) -> str:
@@ -77,11 +100,25 @@ def _covered(verdict: Mapping[str, Any]) -> list[str]:
         plural(coverage["leader_changes"], "leader change"),
     ]
     if coverage["crash_points"]:
-        seen.append(f"{plural(coverage['crash_points'], 'crash point')} ({coverage['crash_points_hit']} hit)")
+        sentences.append(
+            f"Hit {coverage['crash_points_hit']} of {plural(coverage['crash_points'], 'crash point')} seen."
+        )
+    sentences += _not_reached(coverage)
     sentences += filter(None, [not_covered(coverage.get("assertions", {}))])
     last = coverage["last_new_run"]
     more = ", so a longer search may find more" if 2 * last > verdict["runs"] else ""
     return [*sentences, f"Seen: {', '.join(seen)}. Run {last} was the last to show something new{more}."]
+
+
+def _not_reached(coverage: Mapping[str, Any]) -> list[str]:
+    missed = [
+        *(f"the workload {name}" for name in coverage["workloads_not_reached"]),
+        *(name for name, count in coverage["faults"].items() if not count),
+    ]
+    if pairs := [" with ".join(pair) for pair in coverage["pairs_not_reached"]]:
+        examples = ", ".join(pairs[:MAX_PAIRS_LISTED]) + (", ..." if len(pairs) > MAX_PAIRS_LISTED else "")
+        missed.append(f"{len(pairs)} of {plural(coverage['pairs'], 'pair')} of faults ({examples})")
+    return [f"Not reached: {'; '.join(missed)}."] if missed else []
 
 
 def _counts(counts: Mapping[str, int]) -> str:
@@ -107,15 +144,34 @@ def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time") -> str:
         if shrunk["complete"]
         else f"a longer {option} may find a smaller plan"
     )
+    before, after = size_in_words(shrunk["before"]), size_in_words(shrunk["after"], faults)
+    failed, of = shrunk["original"]
     lines = [
-        f"{size_in_words(shrunk['before'])} -> {size_in_words(shrunk['after'], faults)} ({runs}; {how})",
+        f"{before} -> {after} ({runs}; {how})"
+        if shrunk["reduced"]
+        else f"Not reduced: {before} ({runs}; {how})",
+        *(
+            [f"The original plan reproduced {kind} in {failed} of {plural(of, 'run')}."]
+            if of and shrunk["reduced"]
+            else []
+        ),
         f"This plan reproduces {kind} in {shrunk['failed']} of {shrunk['of']} runs."
         if shrunk["of"]
         else f"This plan reproduced {kind} during the search; there was no time left to measure how often.",
+        *filter(None, [on_ext4(shrunk)]),
         *map(_fault, faults[:MAX_FAULTS_LISTED]),
     ]
     more = len(faults) - MAX_FAULTS_LISTED
     return "\n".join([*lines, f"  and {more} more"] if more > 0 else lines)
+
+
+def on_ext4(shrunk: Mapping[str, Any]) -> str:
+    """Say whether a shrunk failure also shows on the milder disk, if that was tried."""
+    if not shrunk.get("on_ext4"):
+        return ""
+    failed, of = shrunk["on_ext4"]
+    showed = f"It shows too, in {failed} of" if failed else "It did not show in"
+    return f"{showed} {plural(of, 'run')} on a disk like ext4 with its default options (--disk ext4)."
 
 
 def _fault(fault: Mapping[str, Any]) -> str:

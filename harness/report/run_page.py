@@ -22,8 +22,9 @@ from ..runner.context import context_of, injection_times
 from ..runner.judge import judge, judge_and_keep
 from ..runner.members import as_typed
 from ..runner.record import damage, read_record
-from ..runner.resolve import resolve
+from ..runner.resolve import needs_a_library, resolve
 from ..runner.run_code import find_code
+from ..servers.adapter import LEADERS
 from ..verdict import GATES
 from .history_data import MICROSECOND
 from .logs import log_excerpts
@@ -103,7 +104,12 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
     """
     record = read_record(directory)
     spec = find_code(record.spec, record.code, directory.path, as_it_was=True)
-    resolved = resolve(spec)
+    try:
+        resolved: Resolved | None = resolve(spec)
+    except UsageError as error:
+        if not needs_a_library(error):
+            raise
+        resolved = None  # an adapter's client library is not needed to draw what it recorded
     try:
         history = read_history(directory.history, format="jsonl", tolerate_torn=True)
         zero, origins = (record.outcome.clock, record.outcome.origins) if record.outcome else (0, {})
@@ -120,7 +126,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         "lanes": lanes(
             verdict,
             {name: notes.get(name, []) for name in spec.names},
-            resolved.system.leaders,
+            resolved.system.leaders if resolved else LEADERS,
             ended,
         ),
         "moment": moment and moment // MICROSECOND,
@@ -131,14 +137,16 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         for each in verdict["gates"]
     ]
     failed = sum(not each["held"] for each in gates)
-    diagram, no_diagram = _diagram(spec, resolved, outcome, verdict)
+    diagram, no_diagram = _diagram(spec, resolved, outcome, verdict) if resolved else ("", "")
     parts = common_parts(verdict, history, _proof(directory, verdict), {"run": run})
     return render(
         "run.html",
         **parts,
         run=run,
         facts=list(_facts(record)),
-        commands=list(_commands(directory, spec, verdict, real_only=can(resolved.system, FOREIGN))),
+        commands=list(
+            _commands(directory, spec, verdict, real_only=not resolved or can(resolved.system, FOREIGN))
+        ),
         gates=sorted(gates, key=lambda each: each["held"]),
         gates_failed=failed,
         gates_told=f"{failed} of {plural(len(gates), 'sanity check')} failed"
@@ -222,6 +230,7 @@ def _commands(
             yield "Find the smallest run that still fails", f"splitbrain shrink {path}"
         elif real_only:
             yield "Find the smallest fault plan that still fails", f"splitbrain shrink {path}"
+            yield "Write a report for the maintainers", f"splitbrain report {path} --issue issue"
         else:
             yield (
                 "Find a small simulated run with the same violation",

@@ -34,7 +34,7 @@ class Session:
 
 
 class ClientThreads:
-    """All threads. Thread i starts as process i, and always prefers node i mod n.
+    """All threads. Thread i starts as process i, and prefers node i mod n.
 
     Raises:
         UsageError: there are no threads.
@@ -72,6 +72,15 @@ class ClientThreads:
         self._by_name[successor.name] = successor
         self._threads[thread] = successor
         self.processes = (*self.processes[:thread], successor.process, *self.processes[thread + 1 :])
+
+    def move(self) -> list[str]:
+        """Let the threads go on as new processes on the next nodes, and name the old sessions."""
+        shift = self.concurrency % len(self._nodes)
+        self._nodes = self._nodes[shift:] + self._nodes[:shift]
+        ended = list(self._threads)
+        for session in ended:
+            self.replace(session)
+        return [session.name for session in ended]
 
     def due(self, now: int) -> list[tuple[int, Session, str]]:
         """Return the timers that have run out, as (time, session, timer), in order of time, then thread."""

@@ -7,6 +7,7 @@ of a verdict's JSON. Times are seconds since the run began.
                   nodes that it stopped), `effect` (in words), `began`, `ended` (null: never)
     operations    those in the evidence: `position`, `node`, `time`, `end_time`; for a file with a layout of
                   its own also `client` and `line`
+    strike        the kill or power cut that is the likeliest cause, if one is (`strikes.likeliest_strike`)
     notes         those in the evidence: `node`, `line`, `time`
 """
 
@@ -94,7 +95,7 @@ def _operations(
         if index < len(history) and history.invoke[index] == position
     ]
     completions = {each.complete for each in operations if each.complete is not None}
-    entries = _read_entries(history, completions) if lines is None else {n: lines[n] for n in completions}
+    entries = entries_at(history, completions) if lines is None else {n: lines[n] for n in completions}
     for each in operations:
         node = None if each.complete is None else entries.get(each.complete, {}).get("node")
         yield {
@@ -107,7 +108,7 @@ def _operations(
         }
 
 
-def _read_entries(history: History, positions: Collection[int]) -> dict[int, Mapping[str, Any]]:
+def entries_at(history: History, positions: Collection[int]) -> dict[int, Mapping[str, Any]]:
     """Read some entries again from a file of JSON lines: a `History` doesn't keep their nodes."""
     entries: dict[int, Mapping[str, Any]] = {}
     if not positions or history.lines is None or history.format != "jsonl":

@@ -7,6 +7,7 @@ adapter. `source_of_launches` is the one place that tells them apart.
 from __future__ import annotations
 
 import hashlib
+import os
 import secrets
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
@@ -17,7 +18,7 @@ from splitbrain.systems.program import Program
 from splitbrain.systems.service import Service
 
 from ..agent.real_links import OWN_SOCKETS
-from ..backends.capabilities import LOCAL, NETNS, OWN_FILES, SIM, SSH, can
+from ..backends.capabilities import LOCAL, NETNS, OWN_CLIENT, OWN_FILES, SIM, SSH, can
 from ..errors import UsageError
 from ..faults.base import capabilities_for
 from ..faults.kinds.process import PowerCut
@@ -30,7 +31,8 @@ from ..plugins.siblings import siblings_of
 from ..servers import Servers
 from ..servers.builds import COMPOSE, UPGRADE_TO, fetch_builds
 from ..servers.checks import check_backend, check_methods
-from ..servers.launch import Deployment, describe
+from ..servers.disk_model import disk_model
+from ..servers.launch import TIMEOUT_SHARE, Deployment, describe
 from ..servers.local_files import adapter_files, files_beside, texts_of
 from ..servers.roles import compose_files, roles_of
 from .members import read_settings
@@ -47,8 +49,6 @@ if TYPE_CHECKING:
     from .resolve import Resolved
     from .spec import Place, RunSpec
 
-TIMEOUT_SHARE = 0.9
-"""A client library gets this share of the operation timeout, so that its own error is what is recorded."""
 OF_THE_SUPERVISOR = ("args", "latency", "latency_dist", "init_timeout")
 """Settings that take effect only where the supervisor runs programs directly."""
 NEED_THE_RUNTIME = ("clock-skew", "clock-jump", "hostile-clients")
@@ -164,6 +164,7 @@ class Roles(SteppedNodes):
         ):
             raise UsageError("The fault upgrade needs --upgrade-to, with a program, its folder or an image.")
         spec = self.spec = structs.replace(spec, settings={**spec.settings, **builds})
+        disk_model(spec.settings)
         check_backend(system, spec.on, len(spec.members), len(spec.hosts))
         if not hasattr(system, "splitbrain_clients"):
             check_methods(system, workload.name, (*workload.functions, *workload.other_functions))
@@ -196,7 +197,7 @@ class Roles(SteppedNodes):
         clients = (
             own(self.spec.workload_options, deployment) if own else AdapterClients(self.system, deployment)
         )
-        config = {"watch": self.resolved.workload.awaited_notes}
+        config = {"watch": self.resolved.workload.awaited_notes, "disk_model": disk_model(self.spec.settings)}
         return Setup(describe(self.system, deployment), clients, registry.Shipment("", None), config)
 
     def _deployment(self, places: dict[str, tuple[str, str]]) -> Deployment:
@@ -274,9 +275,22 @@ def cluster_for(
         needs.add(OWN_SOCKETS)
     source = source_of_launches(resolved, spec)
     placement = _placement(spec, directory.parent.name, source.addresses())
-    return ProcessCluster(
-        placement, source.setup(placement), directory=directory, seed=spec.seed, needs=needs
-    )
+    setup = source.setup(placement)
+    if not spec.hosts:  # agents on this machine save large files where they belong, instead of sending them
+        setup = setup._replace(config={**setup.config, "nodes_folder": str(directory.absolute())})
+    return ProcessCluster(placement, setup, directory=directory, seed=spec.seed, needs=needs)
+
+
+def may_mount(system: type[System], spec: RunSpec) -> bool:
+    """Return whether servers can have the faulty disk, although no fault asks for it.
+
+    Of other hosts that is not known before the run. Without root, only `--on netns` is sure to have the
+    namespace that it needs.
+    """
+    from ..agent.disks import device_problem  # noqa: PLC0415  only servers need it
+
+    is_root = spec.on == NETNS or (spec.on == LOCAL and os.geteuid() == 0)
+    return can(system, OWN_CLIENT) and not compose_files(system) and is_root and device_problem() is None
 
 
 def _placement(spec: RunSpec, run: str, addresses: Mapping[str, str] | None) -> Placement:

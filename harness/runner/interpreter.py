@@ -100,6 +100,8 @@ class Interpreter:
     ) -> None:
         self.concurrency = concurrency
         self.timeout = timeout
+        self.longer_timeouts: Mapping[str, int] = {}
+        """The timeouts of operations whose work grows with the run, by function."""
         self.remarks: list[str] = []
         """Messages about errors in the harness or in a client's code."""
         self.discarded = 0
@@ -212,6 +214,10 @@ class Interpreter:
         self._exhausted = False
         self._ask_at = 0
 
+    def move_clients(self) -> list[Action]:
+        """Give the threads the next nodes, where there are more nodes than threads. None may be busy."""
+        return [Retire(name) for name in self._sessions.move()]
+
     def abandon(self, now: int) -> list[Action]:
         """Begin no new operations and end the open ones as info.
 
@@ -276,7 +282,7 @@ class Interpreter:
             ) from error
         self._tell(invocation, now)
         session.invocation = invocation
-        session.deadline = deadline = now + self.timeout
+        session.deadline = deadline = now + self.longer_timeouts.get(invocation.f, self.timeout)
         self._timer_at = min(self._timer_at, deadline)
         self._step(session, Invoke(invocation.f, invocation.key, invocation.value, deadline), now, actions)
 

@@ -7,8 +7,9 @@ one from another machine.
 from __future__ import annotations
 
 import shlex
-from collections import Counter, defaultdict
+from collections import Counter
 from dataclasses import replace
+from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -22,7 +23,7 @@ from splitbrain.histories.errors import MemoryLimitError
 from splitbrain.systems.contract import SECOND
 
 from ..backends.base import RESTARTED
-from ..backends.capabilities import OWN_CLIENT, can
+from ..backends.capabilities import FOREIGN, OWN_CLIENT, can
 from ..compat.certificates import versioned
 from ..compat.runs import current_notes
 from ..errors import UsageError
@@ -31,25 +32,29 @@ from ..faults.lookup import beyond_roles
 from ..maelstrom.results import final_reads, measure_programs, replies
 from ..plugins import registry
 from ..servers.adapter import GAVE_UP, LEFT
+from ..support.log_lines import telling_lines
 from ..support.typed_json import to_json
 from ..verdict import Gate, Requirement, Verdict, conclude
 from .checks import RecordedRun, as_run, check_run
+from .client_errors import many_errors, nothing_succeeded, seldom_succeeded, stopped_serving
 from .context import context_of
 from .events import remarks_on_events
 from .lost_replies import remarks_on_lost_replies
 from .measurements import measure, parse_requirements
 from .record import Outcome, altered, damage, read_record
-from .resolve import LINEARIZABLE, resolve
+from .recovery import check_ending
+from .resolve import LINEARIZABLE, needs_a_library, resolve
 from .run_code import find_code
-from .sanity_checks import evaluate_gates
+from .sanity_checks import evaluate_gates, remarks_on_faults
+from .signatures import read_shrunk, signed
 from .spec import is_quick, settled_at
-from .strikes import remarks_on_exits, remarks_on_strikes
+from .strikes import likeliest_strike, remarks_on_exits, remarks_on_strikes
 from .timeline import disturbances
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from splitbrain.checkers.result import CheckResult
+    from splitbrain.checkers.result import CheckResult, Violation
     from splitbrain.histories import History
     from splitbrain.systems.promise import NodeNote
 
@@ -62,6 +67,7 @@ DEFAULT_TIMEOUT = 120.0
 
 UNFINISHED = "The controller exited before the run was finished; the history up to that point was checked."
 MAX_HINTS = 8
+LOG_LINES, LOG_LEAD_SECONDS = 6, 2.0
 IN_PROGRESS = "This run is still in progress; check it again when it has finished."
 
 
@@ -76,7 +82,10 @@ def judge(
     """
     record = read_record(directory)
     spec = find_code(record.spec, record.code, directory.path, as_it_was=True)
-    resolved = resolve(spec)
+    try:
+        resolved = resolve(spec)
+    except UsageError as error:
+        return _stored_verdict(directory, record, error)
     members = resolved.members(spec)
     history = _history(directory, max_memory_mb)
     going_on = record.outcome is None and directory.is_going_on()
@@ -109,6 +118,12 @@ def judge(
         timeout=DEFAULT_TIMEOUT if timeout is None else timeout,
         max_memory_mb=max_memory_mb,
     )
+    served_by = resolved.system.served_by(members)
+    logs = partial(_logs_since, directory, outcome)
+    at_the_end, final_gates = check_ending(history, outcome, resolved.system, served_by, logs)
+    results += at_the_end
+    if outcome.ending is not None and can(resolved.system, FOREIGN):  # older runs keep their findings' IDs
+        results = [signed(result, history, outcome.faults, read_shrunk(directory)) for result in results]
     if edited:
         results = [_void(each, edited) for each in results]
     remarks = [*outcome.remarks, *history.notes]
@@ -126,9 +141,11 @@ def judge(
             resolved.workload,
             members=members,
             remarks=remarks,
+            until=outcome.ending.final if outcome.ending else None,
         ),
         *replies(history, resolved.workload),
-        *final_reads(history, resolved.workload, resolved.system.served_by(members), spec.concurrency),
+        *final_reads(history, resolved.workload, served_by, spec.concurrency),
+        *final_gates,
         *_repetition(outcome),
         *_seeded(spec.bugs, results),
         Gate("ran-to-its-end", held=not outcome.interrupted, observed=ended or "to its end"),
@@ -136,6 +153,8 @@ def judge(
     ]
     points = to_json(outcome.crash_points)
     violations = [each for result in results for each in result.violations]
+    strike = likeliest_strike(outcome.faults, violations, history) if outcome.ending else None
+    context = context_of(violations, history, notes=notes, faults=outcome.faults, crashes=outcome.crashes)
     return conclude(
         results,
         gates=[each for each in gates if each.gate not in resolved.system.skipped_gates],
@@ -159,20 +178,15 @@ def judge(
         remarks=[
             *remarks,
             *remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
+            *(strike["lost"] if strike else ()),
             *remarks_on_lost_replies(outcome.faults, violations, history),
             *remarks_on_events(notes),
             *remarks_on_exits(outcome.excused),
             *_hints(history, notes),
-            *_stopped_serving(history, gates),
-            *_never_ok(history, resolved),
+            *remarks_on_faults(gates),
+            *_on_errors(history, resolved, gates, violations),
         ],
-        context=context_of(
-            violations,
-            history,
-            notes=notes,
-            faults=outcome.faults,
-            crashes=outcome.crashes,
-        ),
+        context=context | ({"strike": strike} if strike else {}),
         trace=outcome.trace,
         replay=f"splitbrain replay {shlex.quote(str(directory.path))}",
     )
@@ -279,10 +293,7 @@ def _hints(history: History, notes: Mapping[str, Sequence[NodeNote]]) -> list[st
         if each.kind == LEFT
     ]
     hints += _restarts(notes)
-    errors = Counter(map(str, history.errors.values()))
-    if errors and not any(each.status == "ok" for each in history):
-        error, count = errors.most_common(1)[0]
-        hints.append(f"No operation succeeded. The most frequent error, {count:,} times: {error}.")
+    hints += nothing_succeeded(history)
     return list(dict.fromkeys(hints))[:MAX_HINTS]
 
 
@@ -298,40 +309,40 @@ def _restarts(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
     ]
 
 
-def _stopped_serving(history: History, gates: Sequence[Gate]) -> list[str]:
-    """Report when the last operation succeeded, if a check failed because service never resumed."""
-    if all(each.held for each in gates if each.gate.startswith("served-")):
+def _on_errors(
+    history: History, resolved: Resolved, gates: Sequence[Gate], violations: Sequence[Violation]
+) -> list[str]:
+    """Return remarks on the clients' errors, unless a violation shows them."""
+    if any("errors" in violation.evidence for violation in violations[:1]):
         return []
-    last = max((each.end_time or 0 for each in history if each.status == "ok"), default=None)
-    later = [each for each in history if last is not None and (each.time or 0) > last]
-    if last is None or not later or (later[-1].time or 0) - last < SECOND:
-        return []
-    error, _ = Counter(str(each.error).removesuffix(".") for each in later).most_common(1)[0]
-    after = f"None of the {len(later):,} later operations succeeded; the most frequent error: {error}."
-    return [f"The system stopped serving at {last / SECOND:.1f} s. {after}"]
-
-
-def _never_ok(history: History, resolved: Resolved) -> list[str]:
-    """Explain why one method of a server's adapter never or seldom succeeded, although others did."""
-    if not can(resolved.system, OWN_CLIENT):
-        return []
-    errors: dict[str, Counter[str]] = defaultdict(Counter)
-    ended = Counter((each.f, each.status) for each in history)
-    for each in history:
-        if each.status != "ok" and each.error is not None:
-            errors[each.f][str(each.error).removesuffix(".")] += 1
-    if not any(status == "ok" for _, status in ended):
-        return []
-    problems = {
-        f: f"More {f} calls had an unknown outcome than succeeded" if ended[f, "ok"] else f"No {f} succeeded"
-        for f in sorted(errors)
-        if not ended[f, "ok"] or ended[f, "info"] > ended[f, "ok"]
-    }
-    return [
-        f"{problem}. The most frequent error, {count:,} times: {error}."
-        for f, problem in problems.items()
-        for error, count in errors[f].most_common(1)
+    unserved = any(not gate.held for gate in gates if gate.gate.startswith("served-"))
+    specific = [
+        *(stopped_serving(history) if unserved else ()),
+        *(seldom_succeeded(history) if can(resolved.system, OWN_CLIENT) else ()),
     ]
+    return specific or many_errors(history)
+
+
+def _logs_since(directory: RunDirectory, outcome: Outcome, time: int) -> dict[str, str]:
+    """Return the lines of each node's log that say most about the time since."""
+    since = time / SECOND - LOG_LEAD_SECONDS
+    return {
+        log.parent.name: "\n".join(telling_lines(log, outcome.wall_clock or 0.0, since, LOG_LINES))
+        for log in sorted(directory.nodes.glob("*/node.log"))
+    }
+
+
+def _stored_verdict(directory: RunDirectory, record: RunRecord, error: UsageError) -> Verdict:
+    """Return the verdict that a run has, where it can't be judged again because a library is missing."""
+    if (
+        not needs_a_library(error)
+        or damage(directory, record)
+        or not (directory.path / "verdict.json").exists()
+    ):
+        raise error
+    verdict = Verdict.from_json(directory.read("verdict.json"))
+    remark = f"This is the run's stored verdict. It can't be checked again here: {error}"
+    return replace(verdict, run=str(directory.path), remarks=[*verdict.remarks, remark])
 
 
 def _repetition(outcome: Outcome) -> list[Gate]:

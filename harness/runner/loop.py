@@ -42,7 +42,7 @@ HEAL_TIMEOUT_NS = 20 * SECOND
 """How long the faults may take to end, all at once; one that takes longer is reported."""
 
 FINAL_PHASE_TIMEOUT_NS = 30 * SECOND
-"""How long a workload's final operations may go on."""
+"""How long the final operations of a simulated run may go on. A real run's go on while they make progress."""
 
 MAX_SLEEP_NS = SECOND // 20
 """The longest wait in one poll, which bounds the delay in noticing an interrupt.
@@ -91,18 +91,14 @@ def drive(
     served: Callable[[int], bool] | None = None,
     fail_fast: bool = False,
 ) -> Course:
-    """Run all phases (durations in nanoseconds) and return the result. The backend stays open.
+    """Run all phases by the clock (durations in nanoseconds) and return the result. The backend stays open.
 
     With `served`, the recovery phase continues until that callback reports that the system serves again, for
     at most `patience`. With `fail_fast`, a node that exits by itself ends the run as an interrupt does.
     """
-    run = _Run(backend, interpreter, nemesis, interrupted, watch, fail_fast=fail_fast)
+    run = Phases(backend, interpreter, nemesis, interrupted, watch, fail_fast=fail_fast)
     run.phase("main", lambda now: now >= duration, by=(duration,))
-    heal_by = backend.now() + HEAL_TIMEOUT_NS
-    nemesis.end_all(backend.now())
-    run.phase("heal", lambda now: nemesis.settled or now >= heal_by, by=(heal_by,), stop_early=False)
-    if not nemesis.settled:
-        run.remarks.append(f"Not every fault had ended after {HEAL_TIMEOUT_NS // SECOND} s.")
+    run.heal(HEAL_TIMEOUT_NS)
     whole = backend.now()
     give_up = whole + max(recovery, patience)
     run.phase(
@@ -110,17 +106,15 @@ def drive(
         lambda now: now >= whole + recovery and (served is None or served(now) or now >= give_up),
         by=(whole + recovery, give_up),
     )
-    interpreter.stop()
-    run.quiet("drain")
-    if final is not None and not run.cut_short:
-        interpreter.go_on(final)
-        run.quiet("final", longest=FINAL_PHASE_TIMEOUT_NS)
-    run.act(interpreter.abandon(backend.now()))
-    return Course(tuple(run.exits), run.cut_short, tuple(run.remarks), backend.now(), run.lost)
+    run.drain()
+    stop_at = backend.now() + FINAL_PHASE_TIMEOUT_NS
+    if final is not None and not run.final(final, lambda: stop_at):
+        run.remarks.append(f"The final operations were cut short after {FINAL_PHASE_TIMEOUT_NS // SECOND} s.")
+    return run.course()
 
 
-class _Run:
-    """The loop's own state: what it polls, and what it saw on the way."""
+class Phases:
+    """The loop's state: what it polls, and what it saw. `real_phases.py` drives it by events."""
 
     def __init__(
         self,
@@ -142,6 +136,8 @@ class _Run:
         self.remarks: list[str] = []
         self.lost = ""
         self.next_progress = 0
+        self.longest_stall = self._last_turn = 0
+        """The longest time between two turns of the loop."""
         longest: int | None = getattr(backend, "longest_sleep", MAX_SLEEP_NS)
         self.longest_sleep = NEVER if longest is None else longest
 
@@ -162,6 +158,7 @@ class _Run:
             now = backend.now()
             if ended(now):
                 return
+            self.longest_stall, self._last_turn = max(self.longest_stall, now - self._last_turn), now
             if now >= self.next_progress:
                 self.watch(name, now, interpreter, nemesis)
                 self.next_progress = now + PROGRESS_INTERVAL
@@ -172,13 +169,45 @@ class _Run:
             for event in backend.poll(self._wake(now, by)):
                 self._deliver(event)
 
-    def quiet(self, name: str, longest: int = 0) -> None:
-        """Go on until no operation is open: for `longest`, and then for as long as one may take."""
-        stop_at = self.backend.now() + longest
-        drain_by = stop_at + self.interpreter.timeout + SECOND
-        self.phase(name, lambda now: self.interpreter.done or now >= stop_at, by=(stop_at,))
-        self.interpreter.stop()
-        self.phase("drain", lambda now: self.interpreter.done or now >= drain_by, by=(drain_by,))
+    def heal(self, timeout: int) -> None:
+        """End every fault, also after an interrupt."""
+        nemesis, heal_by = self.nemesis, self.backend.now() + timeout
+        nemesis.end_all(self.backend.now())
+        self.phase("heal", lambda now: nemesis.settled or now >= heal_by, by=(heal_by,), stop_early=False)
+        if not nemesis.settled:
+            self.remarks.append(f"Not every fault had ended after {timeout // SECOND} s.")
+
+    def drain(self) -> None:
+        """Begin no more operations, and go on until none is open."""
+        interpreter = self.interpreter
+        interpreter.stop()
+        drain_by = (
+            self.backend.now() + max([interpreter.timeout, *interpreter.longer_timeouts.values()]) + SECOND
+        )
+        self.phase("drain", lambda now: interpreter.done or now >= drain_by, by=(drain_by,))
+
+    def final(
+        self, generator: Liftable, deadline: Callable[[], int], during: Callable[[int], object] = id
+    ) -> bool:
+        """Run final operations. Return False if the deadline, which may move, cut them short."""
+        if self.cut_short:
+            return True
+        interpreter = self.interpreter
+        interpreter.go_on(generator)
+
+        def ended(now: int) -> bool:
+            during(now)
+            return interpreter.done or now >= deadline()
+
+        self.phase("final", ended, by=(deadline(),))
+        completed = interpreter.done or self.cut_short
+        self.drain()
+        return completed
+
+    def course(self) -> Course:
+        """End the operations that are still open, and return how the run went."""
+        self.act(self.interpreter.abandon(self.backend.now()))
+        return Course(tuple(self.exits), self.cut_short, tuple(self.remarks), self.backend.now(), self.lost)
 
     def act(self, actions: Iterable[Action]) -> None:
         """Carry out what the interpreter asks for."""

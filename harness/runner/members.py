@@ -12,6 +12,7 @@ from ..backends.capabilities import BUILDS, STEPS, can
 from ..errors import UsageError, check_limit, meant
 from ..limits import NODES
 from ..servers.builds import is_build_setting
+from ..servers.disk_model import DISK_SETTINGS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -83,9 +84,10 @@ def read_settings(system: type[System], words: Iterable[str], sizes: str) -> dic
         name, equals, text = word.partition("=")
         if not equals:
             raise UsageError(f"--setting takes NAME=VALUE, not {word!r}.")
-        if is_build_setting(name):
+        if is_build_setting(name) or name in DISK_SETTINGS:
             if not can(system, BUILDS):
-                raise UsageError(f"{system.name} is not a real server, so it has no image or other build.")
+                lacks = "choice of disk" if name in DISK_SETTINGS else "image or other build"
+                raise UsageError(f"{system.name} is not a real server, so it has no {lacks}.")
             settings[name] = text
             continue
         if name not in defaults:

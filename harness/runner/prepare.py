@@ -33,11 +33,12 @@ from ..plugins.source_files import is_ours, source_of
 from ..servers.builds import UPGRADE_TO
 from ..servers.checks import check_attributes
 from ..store.directory import RunDirectory, is_run
-from .deployment import load_defaults, source_of_launches, with_project, with_roles
+from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
 from .measurements import parse_requirements
 from .members import read_members, read_settings
 from .record import read_record
 from .resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
+from .service import claims_to_serve
 from .spec import RunSpec, check_limits, places
 
 if TYPE_CHECKING:
@@ -370,9 +371,14 @@ def _plan(
             seed=spec.seed,
             serves=system.serves,
             clock_bound=system.clock_bound,
+            paced=can(system, OWN_CLIENT)
+            and claims_to_serve(system)
+            and not system.defaults.get("end_under_faults"),
         )
     by_plain_name = {split_aim(name)[0]: fault for name, fault in faults.items()}
-    aimed = aim_at_crash_points(plan, by_plain_name, cluster) if can(system, OWN_FILES) else plan
+    aimed = plan
+    if can(system, OWN_FILES):
+        aimed = aim_at_crash_points(plan, by_plain_name, cluster, may_mount=may_mount(system, spec))
     if system.defaults.get("end_under_faults"):
         # Operations after the last fault could repair what only a retry should.
         others, last = aimed.faults[:-1], plan.faults[-1]

@@ -49,6 +49,26 @@ class FileRecord(Struct, frozen=True, forbid_unknown_fields=True):
     sha256: str
 
 
+class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """What a real run did after its faults. Times are nanoseconds since it began."""
+
+    healed: int | None = None
+    """When all faults had ended; None if one did not."""
+    stuck: bool = False
+    """Whether the run gave up waiting for the system to serve again."""
+    starved: str = ""
+    """How this machine was too busy while the run waited, if it was."""
+    final: int | None = None
+    """When the final operations began."""
+    cut: str = ""
+    """Why they were cut short or left out, if they were."""
+    read_back: int | None = None
+    """When the reads of every key began."""
+    keys: Count = 0
+    usual_nodes: tuple[str, ...] = ()
+    """The nodes that served clients before the first fault."""
+
+
 class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """How a run went, apart from its history and its notes. Times are nanoseconds since it began."""
 
@@ -62,6 +82,7 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     exits: tuple[NodeExited, ...] = ()
     excused: tuple[NodeGaveUp, ...] = ()
     """The exits that are no crashes, because the node stopped deliberately on a bad disk."""
+    ending: Ending | None = None
     crash_points: tuple[DiskPoint, ...] = ()
     """The crash points that the faulty disks of real nodes saw."""
     crashes: tuple[tuple[CrashPoint, int], ...] = ()

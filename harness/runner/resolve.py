@@ -98,6 +98,11 @@ def resolve(spec: RunSpec) -> Resolved:
     return at_time_scale(resolved, spec)
 
 
+def needs_a_library(error: UsageError) -> bool:
+    """Return whether a run can't be resolved because a module, such as a client library, is missing."""
+    return isinstance(error.__cause__, ImportError)
+
+
 def scaled_recovery(system: type[System], scale: float) -> float:
     """Return the seconds that a program with slow timers has to recover from a fault."""
     return max(system.recovery, RECOVERY_SECONDS_PER_SCALE * scale) if scale > 1 else system.recovery

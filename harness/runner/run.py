@@ -20,9 +20,13 @@ from .deployment import cluster_for
 from .interpreter import Interpreter
 from .judge import judge_and_keep
 from .live_check import LiveCheckProcess
-from .loop import drive
+from .loop import Phases
+from .pacing import first_slot
+from .real_phases import RealRun
 from .record import Outcome, RunRecord, finish, write_record
 from .run_code import copy_code
+from .saved_folders import keep_what_matters, write_starts
+from .service import Service
 from .strikes import with_hits
 
 if TYPE_CHECKING:
@@ -30,11 +34,12 @@ if TYPE_CHECKING:
     from datetime import datetime
     from pathlib import Path
 
-    from ..generators import Liftable
     from ..verdict import Verdict
     from ..workloads.base import Workload
     from .loop import Course, Watcher
     from .prepare import Prepared
+
+FAILED_START = "failed-start"
 
 
 def execute(
@@ -61,14 +66,16 @@ def execute(
             error.args = (f"{error}\nThe nodes' logs and files are in {kept}.",) if kept else error.args
         raise
     finish(directory, record, outcome)
-    return judge_and_keep(directory), directory
+    verdict = judge_and_keep(directory)
+    keep_what_matters(directory, verdict)
+    return verdict, directory
 
 
 def _keep_failed_start(directory: RunDirectory) -> Path | None:
     """Move the nodes' folder out of a run that never began, if any was started. It replaces the last such."""
     if not any(directory.nodes.glob("*/node.log")) and not any(directory.nodes.glob("*/*/*")):
         return None
-    kept = directory.path.with_name("failed-start")
+    kept = directory.path.with_name(FAILED_START)
     shutil.rmtree(kept, ignore_errors=True)
     with contextlib.suppress(OSError):  # another run of a search has just put its own there
         directory.nodes.rename(kept)
@@ -113,13 +120,15 @@ def _perform(
     found: Callable[[], str | None] = _nothing
     try:
         backend.open()
+        write_starts(directory, backend.launches)
         if fail_fast:
             found = stack.enter_context(LiveCheckProcess(directory, backend.origin, backend.clocks)).violation
         workload = resolved.workload()  # one for both phases: its last operations may depend on the others
         backend.on_note = workload.take_note
-        interpreter = _interpreter(prepared, workload, history)
+        service = Service(history, workload.functions)
+        interpreter = _interpreter(prepared, workload, service)
         nemesis = Nemesis(
-            spec.plan,
+            first_slot(spec.plan),
             resolved.faults,
             backend,
             cluster=resolved.cluster(spec),
@@ -129,17 +138,16 @@ def _perform(
             clock_bound=resolved.system.clock_bound,
             served=lambda: interpreter.ok,
         )
-        course = drive(
+        phases = Phases(
             backend,
             interpreter,
             nemesis,
-            duration=round(spec.plan.duration * SECOND),
-            recovery=round(spec.plan.recovery * SECOND),
-            final=_final(prepared, workload),
-            interrupted=lambda: interrupted() or found() is not None,
-            watch=watch,
+            lambda: interrupted() or found() is not None,
+            watch,
             fail_fast=fail_fast,
         )
+        ending = RealRun(phases, service, spec, resolved.system, workload).drive()
+        course = phases.course()
     except OSError as error:
         if error.errno in NO_ROOM:
             raise UndecidedError(
@@ -159,6 +167,7 @@ def _perform(
         stopped=found() or _first_crash(course, fail_fast=fail_fast),
         faults=tuple(nemesis.records),
         exits=tuple(course.exits),
+        ending=ending,
         excused=tuple(backend.gave_up),
         crash_points=with_hits(backend.crash_points, nemesis.records),
         remarks=(*course.remarks, *interpreter.remarks),
@@ -176,7 +185,7 @@ def _first_crash(course: Course, *, fail_fast: bool) -> str | None:
     return f"{course.exits[0].node} exited unexpectedly" if fail_fast and course.exits else None
 
 
-def _interpreter(prepared: Prepared, workload: Workload, journal: Journal) -> Interpreter:
+def _interpreter(prepared: Prepared, workload: Workload, journal: Service) -> Interpreter:
     spec, system = prepared.spec, prepared.resolved.system
     members = prepared.resolved.members(spec)
     served, settings = system.served_by(members), {**system.settings, **spec.settings}
@@ -190,13 +199,6 @@ def _interpreter(prepared: Prepared, workload: Workload, journal: Journal) -> In
         journal=journal,
         timeout=round(spec.operation_timeout * SECOND),
         seed=spec.seed,
-    )
-
-
-def _final(prepared: Prepared, workload: Workload) -> Liftable:
-    spec = prepared.spec
-    return workload.final_generator(
-        workload.settle(spec.workload_options), random.Random(f"{spec.seed}/final")
     )
 
 

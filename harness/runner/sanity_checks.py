@@ -7,7 +7,7 @@ invalid.
     operations-completed      at least one operation was ok, and one of each kind that was attempted
     operations-overlapped     at least two were under way at once
     protocol-moved            each note that the system names as its progress appeared
-    faults-took-effect        each fault began, and was seen to take effect
+    faults-took-effect        each kind of fault began, and was seen to take effect
     faults-ended              each that began was seen to end
     triggers-fired            the trigger of each triggered fault fired on some node
     attempted-during-faults   each kind of operation was under way during each fault
@@ -51,6 +51,7 @@ if TYPE_CHECKING:
 
 LONG_WINDOW = SECOND
 """A fault that lasts this long has to see every kind of operation, in nanoseconds."""
+MAX_REMARKS = 3
 
 
 class Functions(Protocol):
@@ -71,14 +72,17 @@ def evaluate_gates(
     *,
     members: Sequence[Member],
     remarks: Sequence[str] = (),
+    until: int | None = None,
 ) -> list[Gate]:
     """Return every sanity check, in the order of the table above.
 
-    `notes` has each node's notes, and `remarks` the harness's own errors in this run.
+    `notes` has each node's notes, and `remarks` the harness's own errors in this run. The final operations
+    began at `until`, if that is known.
     """
     kinds = attempts(history, workload.functions)
     # Final reads come after a quiet period, in which the system is asked nothing.
     end = max((each.time for each in history if each.time is not None and each.f in kinds), default=0)
+    end = end if until is None else min(end, until)
     claimed = _Claims(stretches(records, end, members, system), system, kinds)
     return [
         _completed(history, kinds),
@@ -135,9 +139,25 @@ def _took_effect(records: Sequence[FaultRecord], negligible: Mapping[str, str]) 
     # In a series it is enough that some strikes find the server at work.
     effective = {record.series for record in records if record.series and record.took_effect}
     expected = [each for each in expected if each.took_effect or each.error or each.series not in effective]
-    missing = {record.id: _why_not(record) for record in expected if record.took_effect is not True}
-    missing = {**negligible, **missing}
-    return Gate("faults-took-effect", not missing, _counted("took effect", len(expected), missing))
+    failed = [record for record in expected if record.took_effect is not True]
+    # What an occurrence without effect would have tested, another of its kind has.
+    tested = {record.fault for record in expected if record.took_effect and record.id not in negligible}
+    missing = {**negligible, **{each.id: _why_not(each) for each in failed if each.fault not in tested}}
+    observed = _counted("took effect", len(expected), missing)
+    if excused := {record.id: _why_not(record) for record in failed if record.fault in tested}:
+        observed |= {"took effect": observed["took effect"] - len(excused), "without effect": excused}
+    return Gate("faults-took-effect", not missing, observed)
+
+
+def remarks_on_faults(gates: Sequence[Gate]) -> list[str]:
+    """Name the occurrences that had no effect, while others of their kind had one."""
+    observed: dict[str, Any] = next(
+        (gate.observed for gate in gates if gate.gate == "faults-took-effect"), {}
+    )
+    return [
+        f"{name} tested nothing, unlike others of its kind: {why.removesuffix('.')}."
+        for name, why in list(observed.get("without effect", {}).items())[:MAX_REMARKS]
+    ]
 
 
 def _why_not(record: FaultRecord) -> str:

@@ -10,6 +10,7 @@ from splitbrain.systems.contract import SECOND
 
 from ..backends.base import DiskPoint
 from .context import injection_times
+from .lost_files import complained_of, lost_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from ..faults.occurrence import FaultRecord
 
 REASON_CHARACTERS = 200
+MAX_LOSSES = 2
 
 
 def with_hits(seen: Iterable[DiskPoint], records: Iterable[FaultRecord]) -> tuple[DiskPoint, ...]:
@@ -51,15 +53,30 @@ def suspects(
 
     A crash lost what the witness's operations had just written, so the fault that follows one of them most
     closely comes first. Without operations it is the one after which a node did not start, or the latest.
+    Before all these comes the power cut that damaged a file of which the server complains.
     """
-    positions = {each.get("position") for each in evidence.get("operations") or ()}
+    positions = {
+        op.get("position") for name in ("operations", "cited_operations") for op in evidence.get(name) or ()
+    }
+    complained = complained_of(records, evidence)
+    if isinstance(evidence.get("lost"), list) and "stuck" in evidence:
+        # Of many lost elements the witness shows the first. The fault that lost them came after the last.
+        lost = set(map(repr, evidence["lost"]))
+        adds = [op.invoke for op in history if op.f == "add" and repr(op.value) in lost]
+        positions = {*adds[-1:], evidence["stuck"]} if adds else positions
     times = [each.time for each in history if each.invoke in positions and each.time is not None]
 
     seen = max(times, default=evidence.get("time") or inf)
     last = max((each.began or 0 for each in records), default=0)
 
-    def distance(record: FaultRecord) -> tuple[float, bool, bool, float]:
+    def distance(record: FaultRecord) -> tuple[float, ...]:
         began = record.began or 0
+        if complained is not None and record is complained.fault:
+            return (-1,)
+        if (
+            "refused" in evidence
+        ):  # the last answer comes just before a kill, or some time after another fault
+            return not (record.silent or record.impaired), abs(seen - began)
         gaps = [began - time for time in times if time <= began <= seen]
         return min(gaps, default=inf), record.error is None, began > seen, abs(min(seen, last) - began)
 
@@ -87,6 +104,33 @@ def remarks_on_strikes(
         described = (_describe_strike(each, times_by_id[each.id]) for each in causes)
         remarks.append(f"The likeliest cause is {', or '.join(described)}.")
     return remarks
+
+
+def likeliest_strike(
+    records: Sequence[FaultRecord], violations: Sequence[Violation], history: History
+) -> dict[str, Any] | None:
+    """Describe the kill or power cut that most likely caused the first violation, if the suspect is one.
+
+    `lost` has sentences on the files that it damaged, and `folders` the saved data folder of each node.
+    """
+    evidence = violations[0].evidence if violations else {}
+    suspect = next(iter(suspects(records, evidence, history)), None) if violations else None
+    strikes = [
+        seen for seen in (suspect.evidence if suspect else ()) if seen["action"] in ("Kill", "PowerCut")
+    ]
+    if suspect is None or not strikes:
+        return None
+    complained = complained_of(records, evidence)
+    losses = [complained] if complained else sorted(lost_files([suspect]), key=lambda loss: not loss.is_whole)
+    return {
+        "id": suspect.id,
+        "lost": [f"On {loss.node}, {loss.in_words()}. {loss.on_ext4()}." for loss in losses[:MAX_LOSSES]],
+        "folders": {
+            seen["node"]: f"nodes/{seen['node']}/{seen['outcome']['saved']}"
+            for seen in strikes
+            if "saved" in seen["outcome"] and (complained is None or complained.node == seen["node"])
+        },
+    }
 
 
 def _hit_recovery(record: FaultRecord) -> bool:

@@ -1,19 +1,19 @@
 """The conclusion of a search, which `explore`, campaigns and `testing.simulate` share, and its JSON form.
 
-A search without a violation is valid only if it could have found one: its runs are deterministic, it ran to
-its end, decided at least half of its runs, found any seeded bug, was long enough, and reached each milestone.
+A search without a violation is valid only if it could have found one: it passes the rule of
+`passing.py`, its runs are deterministic, it was long enough, and it reached each milestone.
 Milestones are not required of a search that the user restricted to a size, a workload or some faults.
 """
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from ..faults.base import not_promised
 from ..plugins import registry
 from ..support.typed_json import to_json
 from .extent import too_few
+from .passing import by_reason, doubts_about_runs
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -62,6 +62,10 @@ def verdict_of(campaign: SearchResult, files: Mapping[int, str]) -> dict[str, An
                 {"seed": seed, "reason": why, "file": files.get(seed)}
                 for seed, why in list(campaign.undecided.items())[:SEEDS_SHOWN]
             ],
+            "reasons": [
+                {"reason": campaign.undecided[seeds[0]], "runs": len(seeds), "seeds": seeds[:SEEDS_SHOWN]}
+                for seeds in by_reason(campaign.undecided)
+            ],
         },
         "extent": campaign.extent.to_json(space.described),
         "milestones": dict(campaign.milestones),
@@ -100,20 +104,14 @@ def doubts(search: SearchResult, *, may_be_short: bool) -> Iterator[str]:
             f"Runs are not deterministic: the violation of seed {seeds} did not recur when "
             f"repeated.{violation}"
         )
-    if search.interrupted or not runs:
-        yield f"The search ended early, after {runs} runs."
     if search.outcomes and not search.outcomes.get("ok"):
         failed, unknown = (search.outcomes.get(each, 0) for each in ("fail", "info"))
         yield (
             f"In {runs} runs no operation succeeded, so nothing was tested: "
             f"{failed} failed, {unknown} had an unknown outcome. Do the nodes answer?"
         )
-    if 2 * len(search.undecided) > runs:
-        [(reason, _)] = Counter(search.undecided.values()).most_common(1)
-        yield f"{len(search.undecided)} of {runs} runs were inconclusive: {reason}"
-    if search.task.bugs and not search.findings:
-        bugs = " and ".join(search.task.bugs)
-        yield f"The seeded bug {bugs} was not found in {runs} runs: search for longer."
+    missed = () if search.findings else search.task.bugs
+    yield from doubts_about_runs(runs, search.undecided, interrupted=search.interrupted, missed_bugs=missed)
     if few and not may_be_short:
         yield f"No violation in {few} (--seeds, --time)."
     if search.missed and not (few or search.restricted or search.task.bugs):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, ClassVar, Literal, NamedTuple, overload
 
-from splitbrain.systems.contract import BaseNode, Client, Complete, Invoke, Received, Send
+from splitbrain.systems.contract import SECOND, BaseNode, Client, Complete, Invoke, Received, Send
 from splitbrain.systems.system import Leader, System
 from splitbrain.systems.topology import Role
 
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 
 LEADS = "leads"
 """The kind of the notes that record what `Servers.leads` returned."""
+LEADERS = {"leader": Leader(LEADS, {"leads": True}, rank_by="term")}
 GAVE_UP = "server-gave-up"
 """The kind of the note by which earlier releases recorded that a server exited on a damaged disk."""
 LEFT = "server-left"
@@ -103,10 +104,11 @@ def maintenance(method: Any = None, /, *, on: str = "any", role: str = "") -> An
 class Handover(Client):
     """The interpreter's side of a session: passes each operation to the client process, once."""
 
-    def step(self, event: ClientEvent, now: int) -> list[ClientEffect]:  # noqa: ARG002  the interpreter keeps the deadline
+    def step(self, event: ClientEvent, now: int) -> list[ClientEffect]:
         """Send an invocation, or complete it with the result."""
         if type(event) is Invoke:
-            return [Send(self.preferred, {"f": event.f, "key": event.key, "value": event.value})]
+            operation = {"f": event.f, "key": event.key, "value": event.value}
+            return [Send(self.preferred, {**operation, "seconds": (event.deadline - now) / SECOND})]
         assert type(event) is Received
         return [Complete(*event.body["result"])]
 
@@ -169,7 +171,7 @@ class Servers(System):
         if cls.leads is not Servers.leads or (
             cls.roles and any(event == "leads" for event, _ in hooks_of(cls))
         ):
-            cls.leaders = {"leader": Leader(LEADS, {"leads": True}, rank_by="term")}
+            cls.leaders = LEADERS
         cls.membership = cls.remove_node is not Servers.remove_node
         cls.maintenance_tasks = {
             name.replace("_", "-"): MaintenanceTask(name, summary_of(cls, name), *options)

@@ -11,7 +11,7 @@ hangs, or holds the interpreter lock, can't delay the controller. JSON lines on 
 Each session has a socket of its own, so that an operation wakes one thread and no other. The controller
 passes it, with the name of the node, over the descriptor `sessions`, and closes it to end the session.
 
-    {"f": f, "key": key, "value": value}            -> {"result": [type, value, error, fields]}
+    {"f": f, "key": key, "value": value, "seconds": s}  -> {"result": [type, value, error, fields]}
 """
 
 from __future__ import annotations
@@ -33,7 +33,8 @@ from splitbrain.systems.contract import Complete
 from ..plugins import registry
 from .adapter import Servers
 from .administration import Administrator, NotDoneError
-from .launch import Deployment, blame, error_text
+from .connections import watch_connections
+from .launch import TIMEOUT_SHARE, Deployment, blame, error_text
 from .roles import compose_files, method_of, roles_of
 from .sessions import PROGRAMMING_ERRORS, Caller, Session
 
@@ -108,6 +109,7 @@ class SessionPool:
             link.setblocking(True)  # an adapter may have set a default timeout
             for line in lines:
                 operation = json.loads(line)
+                session.allow(TIMEOUT_SHARE * operation.get("seconds", 0.0))
                 if route(preferred) == session.node:
                     result = session.perform(operation["f"], operation["key"], operation["value"])
                 else:  # a process keeps its connection until an unknown outcome ends it
@@ -262,6 +264,7 @@ def main() -> None:
         deployment = Deployment(**first["deployment"])
         listener = socket.socket(fileno=first["sessions"])
         confine({address for _, _, address, _ in deployment.nodes})
+        watch_connections()
         sessions = SessionPool(deployment, first["served"], output)
         Thread(target=sessions.administer, args=(orders,), daemon=True).start()
         sessions.accept(listener)

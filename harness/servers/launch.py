@@ -12,6 +12,7 @@ from ..errors import UsageError
 from ..plugins.source_files import line_of, source_of
 from .adapter import ServerNode, Servers
 from .builds import describe_builds, is_build_setting, plain_container, signal_name
+from .disk_model import DISK_SETTINGS
 from .node_path import NodePath
 from .roles import command_faults, roles_of
 
@@ -21,6 +22,9 @@ if TYPE_CHECKING:
     from ..agent.launch import Launch
 
 RESTART: Mapping[object, Any] = {False: "no", True: "always", "on-failure": "on-failure"}
+
+TIMEOUT_SHARE = 0.9
+"""A client library gets this share of the operation timeout, so that its own error is what is recorded."""
 
 
 @dataclass(frozen=True)
@@ -42,7 +46,11 @@ class Deployment:
         """Return an instance that knows the run's workload and settings."""
         with blaming(system, "__init__"):
             adapter = system()
-        settings = {name: value for name, value in self.settings.items() if not is_build_setting(name)}
+        settings = {
+            name: value
+            for name, value in self.settings.items()
+            if not is_build_setting(name) and name not in DISK_SETTINGS
+        }
         vars(adapter).update(settings=settings, workload=self.workload, timeout=self.timeout)
         return adapter
 

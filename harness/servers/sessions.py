@@ -13,6 +13,7 @@ from splitbrain.systems.contract import Complete
 from splitbrain.systems.errors import ABORT, refusal
 
 from .adapter import Aborted, Failed
+from .connections import Connections
 from .launch import blame, error_text
 from .roles import clients_role, method_of
 from .streams import Stream
@@ -57,7 +58,7 @@ class Caller:
     """
 
     def __init__(self, timeout: float) -> None:
-        self._timeout = timeout
+        self.timeout = timeout
         self._loop: asyncio.AbstractEventLoop | None = None
 
     def __call__(self, method: Callable[..., Any], *arguments: Any) -> Any:
@@ -67,7 +68,7 @@ class Caller:
     def _await(self, result: Awaitable[Any]) -> Any:
         import asyncio  # noqa: PLC0415  most adapters don't need it, and it takes 40 ms
 
-        return self.submit(asyncio.wait_for(result, self._timeout)).result()
+        return self.submit(asyncio.wait_for(result, self.timeout)).result()
 
     def submit(self, coroutine: Coroutine[Any, Any, Any]) -> Future[Any]:
         """Start a coroutine on the event loop, without a timeout."""
@@ -103,6 +104,7 @@ class Session:
         self._call = call
         self._timeout = timeout or adapter.timeout
         self._db = UNCONNECTED
+        self._connections = Connections()
         self._stream: Stream | None = None
 
     def db(self) -> Any:
@@ -125,6 +127,12 @@ class Session:
             with suppress(Exception):  # it is usually broken already
                 self._call(self._adapter.close, db)
 
+    def allow(self, seconds: float) -> None:
+        """Give calls more time from now on. A library gets its timeout in `connect`."""
+        if seconds > 2 * self._timeout:
+            self.disconnect()
+            self._timeout = self._call.timeout = self._adapter.timeout = seconds
+
     def _follow(self, events: Any) -> None:
         """Close the session's watch, and open another if `events` is an adapter's generator."""
         if self._stream is not None:
@@ -144,6 +152,7 @@ class Session:
             if f == "poll" and not hasattr(adapter, adapter.method_for(adapter.workload, f)):
                 name = adapter.method_for(adapter.workload, "watch")
                 return Complete("ok", self._poll())
+            self._connections.begin()
             db = self.db()
             if time.monotonic() - began > adapter.timeout:
                 return Complete("fail", error="connecting took too long")
@@ -165,6 +174,7 @@ class Session:
         except BaseException as error:  # noqa: BLE001  also CancelledError and SystemExit: the outcome is unknown
             time.sleep(max(0.0, began + min(BACKOFF_SECONDS, adapter.timeout / 2) - time.monotonic()))
             mistake = isinstance(error, PROGRAMMING_ERRORS)
+            outcome = "fail" if self._connections.sent_nothing(error) else outcome
             return Complete(
                 outcome, error=blame(type(adapter), name, error) if mistake else error_text(error)
             )

@@ -1,15 +1,17 @@
 """Shrinks the fault plan of a run that can't be simulated, by running it repeatedly.
 
-A real run doesn't repeat exactly, so one pass proves little and one failure may be chance. The search
-therefore has two phases. First it accepts any smaller plan that fails: fewer faults, then fewer nodes hit,
-then shorter faults. Then it measures the result on fresh runs, and returns to a larger plan if fewer than
-half of them fail. Only the fresh runs are reported, since the runs that selected a plan are biased.
+A real run doesn't repeat exactly, so one pass proves little and one failure may be chance. So the original
+plan is run first, until it fails again. The search then has two phases. First it accepts any smaller plan
+that fails: fewer faults, then fewer nodes hit, then shorter faults. Then it measures the result on fresh
+runs, and returns to a larger plan if fewer than half of them fail. Only the fresh runs are reported, since
+the runs that selected a plan are biased.
 """
 
 from __future__ import annotations
 
 import dataclasses
 from collections import Counter
+from math import inf
 from time import monotonic
 from typing import TYPE_CHECKING
 
@@ -18,11 +20,12 @@ from msgspec.structs import replace
 
 from ..agent.disk.crash_points import ANY_POINT
 from ..faults.base import IMPLIED_BY_PARTITION
+from ..faults.plan import Plan
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ..faults.plan import Plan, PlannedFault
+    from ..faults.plan import PlannedFault
 
 DEFAULT_TIME = 300.0
 """Seconds, enough for about thirty runs of a plan with one fault."""
@@ -30,6 +33,7 @@ MEASURED = 5
 """Number of runs that measure a plan's failure rate."""
 TRIES = 2
 """Number of attempts that a plan with fewer faults gets to fail."""
+ORIGINAL_TRIES = 3
 LEAD_IN, TAIL, SHORTEST = 1.0, 0.5, 0.2
 """Seconds before the first fault, after the last one, and that a fault lasts at least."""
 WITHOUT_FAULTS = 5.0
@@ -48,6 +52,10 @@ class ShrunkPlan:
     of: int
     runs: int
     complete: bool
+    original: tuple[int, int] = (0, 0)
+    """In how many of how many runs the original plan failed."""
+    is_minimal: bool = False
+    """Whether it failed when it was measured, and passed without any one of its faults."""
 
 
 class PlanShrinker:
@@ -84,8 +92,10 @@ class PlanShrinker:
 
     def shrink(self, plan: Plan) -> ShrunkPlan:
         """Return the smallest plan that fails in at least half of its runs, or else the most reliable one."""
+        failed, runs = self._first_failure(plan)
         found = [plan]
         results: list[ShrunkPlan] = []
+        original = failed, runs
         while found:
             complete = self._search(found)
             smallest = found.pop()
@@ -96,7 +106,29 @@ class PlanShrinker:
                 break
             self._passes[repr(smallest)] = TRIES  # it failed by chance, so don't try it again
         best = max(results, key=lambda each: min(0.5, each.failed / (each.of or 1)))
-        return dataclasses.replace(best, runs=self._runs)
+        if best.of and not best.failed:  # it failed once by chance, which is no reduction
+            best = ShrunkPlan(plan, *original, 0, complete=False)
+        elif best.plan == plan:
+            best = dataclasses.replace(best, failed=best.failed + original[0], of=best.of + original[1])
+        faults = best.plan.faults
+        without_one = ([other for other in faults if other is not fault] for fault in faults)
+        is_minimal = all(self._passes[repr(compact(best.plan, kept, self._recovery))] for kept in without_one)
+        return dataclasses.replace(
+            best, runs=self._runs, original=original, is_minimal=is_minimal and best.failed > 0
+        )
+
+    def _first_failure(self, plan: Plan) -> tuple[int, int]:
+        """Run a plan until it fails, within a third of the budget. Return the failures and the runs."""
+        runs = 0
+        while runs < ORIGINAL_TRIES and self._has_room(plan):
+            spent = 3 * (self._clock() - self._began + self._cost(plan)) > (self._seconds or inf)
+            if runs and (spent or 3 * (runs + 1) > (self._most_runs or inf)):
+                break
+            failed = self._run(plan)
+            if failed or self._interrupted():
+                return int(failed), runs + failed
+            runs += 1
+        return 0, runs
 
     def _search(self, found: list[Plan]) -> bool:
         """Append ever smaller failing plans to `found`, and return whether all candidates were tried."""
@@ -137,7 +169,10 @@ class PlanShrinker:
         if not faults:
             return
         if any(_is_unaimed(fault) for fault in faults):
-            yield from (compact(plan, [each], self._recovery) for each in self._points)
+            for point in self._points:
+                # A point of the maintenance comes only while that runs.
+                beside = [fault for fault in _overlapping([point, *faults]) if fault.id != point.id]
+                yield from (compact(plan, [point, *more], self._recovery) for more in ([], beside))
         choices = [faults[:1], [], _overlapping(faults), faults[:2], faults[: (len(faults) + 1) // 2]]
         choices += [[each] for each in faults[1:]]
         choices += [[other for other in faults if other is not each] for each in reversed(faults)]
@@ -166,13 +201,13 @@ class PlanShrinker:
         return self._clock() - self._began + self._cost(plan) + reserve <= self._seconds
 
     def _cost(self, plan: Plan) -> float:
-        return self._took.get(repr(plan), plan.duration + plan.recovery)
+        return self._took.get(repr(plan), plan.duration + (0.0 if plan.paced else plan.recovery))
 
 
 def compact(plan: Plan, kept: Sequence[PlannedFault], gap: float) -> Plan:
     """Return a plan with these faults only, which begins soon and idles for `gap` seconds at most."""
     if not kept:
-        return replace(plan, faults=(), duration=min(plan.duration, WITHOUT_FAULTS), recovery=0.0)
+        return Plan(plan.seed, min(plan.duration, WITHOUT_FAULTS), 0.0)
     if any(each.at is None and _until(each) is None for each in kept):
         return replace(plan, faults=tuple(kept))  # the time at which a trigger fires is unknown
     moved: list[PlannedFault] = []
@@ -197,8 +232,8 @@ def _is_unaimed(fault: PlannedFault) -> bool:
 
 def _overlapping(faults: Sequence[PlannedFault]) -> list[PlannedFault]:
     """Return the first fault and those that are on at the same time."""
-    start, end = faults[0].instant, faults[0].instant + faults[0].lasts
-    return [each for each in faults if each.instant < end and start < each.instant + each.lasts]
+    start, end = faults[0].instant, faults[0].planned_end
+    return [fault for fault in faults if fault.instant < end and start < fault.planned_end]
 
 
 def _until(fault: PlannedFault) -> float | None:

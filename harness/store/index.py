@@ -170,6 +170,11 @@ class Index:
             self._read(path for (path,) in undecided)
             read_journals(self.store, database)
 
+    def read_again(self, path: str) -> None:
+        """Update the row of a run whose verdict has changed."""
+        with self._database:
+            self._read([path])
+
     def _compare(self, folder: str) -> None:
         with os.scandir(self.store / folder) as entries:
             there = {f"{folder}/{each.name}" for each in entries if each.is_dir(follow_symlinks=False)}

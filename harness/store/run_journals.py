@@ -1,6 +1,6 @@
 """Indexes runs that left only a journal line, which are needed to know how rare a failure is.
 
-    explored.jsonl              a line for the simulated runs of each `splitbrain explore`
+    explored.jsonl              a line for each real run of `splitbrain explore`, and a few for simulated ones
     campaigns/NAME/runs.jsonl   a line for each run of a campaign
 
 Journals only grow, so the index reads only what was appended. A line that names a run directory is skipped,
@@ -15,11 +15,13 @@ from __future__ import annotations
 
 import os
 from collections import Counter
+from collections.abc import Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from msgspec import DecodeError, Struct
 from msgspec.json import Decoder, encode
+from msgspec.structs import replace
 
 from ..compat.findings import current_id
 from ..errors import writing
@@ -49,24 +51,65 @@ ON CONFLICT DO UPDATE SET runs = runs + excluded.runs, first = min(first, exclud
 """
 
 
-class Runs(Struct, omit_defaults=True):
-    """One run, or many that were alike. Lines have more fields, which are not for the index."""
+class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The result of a run of a search or a campaign, or of many `runs` that were alike."""
 
+    number: int = -1
+    """In a campaign it determines the run's test in the plan."""
     system: str
-    started: str
-    bugs: tuple[str, ...] = ()
+    backend: str = ""
+    workload: str = ""
     faults: tuple[str, ...] = ()
+    seed: int = -1
+    bugs: tuple[str, ...] = ()
+    verdict: str = FAILED
+    """valid, invalid, unknown, or failed: then the harness could not carry it out."""
+    kinds: tuple[str, ...] = ()
     findings: tuple[str, ...] = ()
     where: str | None = None
+    """Its run directory, within the store, if it was kept."""
+    seconds: float = 0.0
     revision: str = ""
-    verdict: str = FAILED
+    """The revision of the system under test."""
+    started: str
+    reason: str = ""
+    """The reason for the verdict, in a sentence."""
+    repeated: bool = True
+    """False if its violation did not appear in a second run of the case."""
+    divergence: str = ""
+    """How it differed in another process. Only the first simulated run of a test is compared."""
+    reached: tuple[str, ...] = ()
+    """The milestones of the system that a simulated run saw."""
+    nodes: int = 0
+    states: tuple[int, ...] = ()
+    """Digests of the states that a simulated run reached. A line omits those of runs with lower numbers."""
+    measured: Mapping[str, float | None] = {}
+    """The measurements of a real run."""
+    observation: Any = None
+    """What a guided run adds to its corpus. It is not journaled."""
+    command: tuple[str, ...] = ()
+    """The arguments of the `splitbrain` command that repeats a real run of a search, given its `plan`."""
+    plan: Any = None
     runs: int = 1
 
+    def with_verdict(self, verdict: Mapping[str, Any], finding: str = "") -> Run:
+        """Return the run with the result that `splitbrain run --json` printed."""
+        if verdict.get("error"):
+            return replace(self, verdict=FAILED, reason=verdict["reason"])
+        word = {True: "valid", False: "invalid"}.get(verdict["valid"], "unknown")
+        return replace(
+            self,
+            verdict=word,
+            kinds=tuple(dict.fromkeys(violation["kind"] for violation in verdict["violations"])),
+            findings=(finding,) if finding else (),
+            reason="" if word == "valid" else verdict["reason"],
+        )
 
-_LINE = Decoder(Runs)
+
+_LINE = Decoder(Run)
 
 
-def record_runs(store: Path, runs: Iterable[Runs]) -> None:
+def record_runs(store: Path, runs: Iterable[Run]) -> None:
     """Add runs to the store's journal of explorations.
 
     Raises:

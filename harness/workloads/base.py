@@ -59,6 +59,10 @@ class Workload(ABC):
     awaited_notes: ClassVar[tuple[str, ...]] = ()
     """The kinds of notes that `take_note` gets during a run on processes."""
     options: ClassVar[Mapping[str, Any]] = {}
+    slow_functions: ClassVar[tuple[str, ...]] = ()
+    """Final operations whose work grows with the run, such as reading a whole set. They get more time."""
+    longest_silence: ClassVar[float] = 30.0
+    """Seconds for which the final operations may go on without a new result, before they are cut short."""
     most_operations: ClassVar[int] = 240
     """Approximate operations in an explored run. A longer history costs more and rarely finds more."""
 
@@ -73,6 +77,12 @@ class Workload(ABC):
 
     def take_note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:  # noqa: B027  few need it
         """Hear one of the `awaited_notes`, so that the generators can wait for what nodes do."""
+
+    def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any] | None:
+        """Return the operation with which a real run reads a key at its very end, or None for none."""
+        del options
+        f = {"register": "read", "cas-register": "read", "kv": "get"}.get(self.model)
+        return {"f": f, "key": key} if f in self.functions else None
 
     def settle(self, options: Mapping[str, Any]) -> dict[str, Any]:
         """Return `options` completed by the defaults.

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 RETRY_SECONDS = 0.25
 """Seconds between two attempts of one client."""
 RECOVERY_TIMEOUT_SECONDS = 12.0
-"""Seconds to wait for every client's write. With the final reads it fits the 30 s that a run allows."""
+"""Seconds to wait for every client's write."""
 FIRST_PROBE = 1_000_000_000
 QUIET_SECONDS = 2.0
 """Seconds without writes in which replicas can catch up."""

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 KEY = "set"
 FINAL_READ_TIMEOUT_SECONDS = 10.0
-"""Seconds after which a client gives up its final read."""
+"""Seconds after which a client no longer repeats a final read that failed."""
 
 
 class SetWorkload(Workload):
@@ -28,6 +28,7 @@ class SetWorkload(Workload):
     model: ClassVar[str] = "g-set"
     functions: ClassVar[tuple[str, ...]] = ("add",)
     other_functions: ClassVar[tuple[str, ...]] = ("final-read",)
+    slow_functions: ClassVar[tuple[str, ...]] = ("final-read",)
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         del options, random

@@ -27,6 +27,9 @@ class Bank(Workload):
     functions: ClassVar[tuple[str, ...]] = ("transfer", "read")
     options: ClassVar[Mapping[str, Any]] = {"groups": 4, "accounts": 4, "lifetime": 40}
 
+    def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any]:
+        return {"f": "read", "key": key, "value": [f"a{number}" for number in range(options["accounts"])]}
+
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         at_least(options, groups=1, accounts=2, lifetime=1)
         accounts = [f"a{number}" for number in range(options["accounts"])]
@@ -50,6 +53,9 @@ class ListAppends(Workload):
     model: ClassVar[str] = "list-append"
     functions: ClassVar[tuple[str, ...]] = ("txn",)
     options: ClassVar[Mapping[str, Any]] = {"groups": 4, "lists": 4, "longest": 3, "lifetime": 40}
+
+    def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any]:
+        return _read_all(key, "l", options["lists"])
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         at_least(options, groups=1, lists=1, longest=1, lifetime=1)
@@ -78,6 +84,9 @@ class RwRegisters(Workload):
     functions: ClassVar[tuple[str, ...]] = ("txn",)
     options: ClassVar[Mapping[str, Any]] = {"groups": 4, "registers": 4, "longest": 3, "lifetime": 40}
 
+    def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any]:
+        return _read_all(key, "r", options["registers"])
+
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         at_least(options, groups=1, registers=1, longest=1, lifetime=1)
         registers = [f"r{number}" for number in range(options["registers"])]
@@ -103,6 +112,9 @@ class LongForks(Workload):
     functions: ClassVar[tuple[str, ...]] = ("txn",)
     options: ClassVar[Mapping[str, Any]] = {"groups": 4, "registers": 4, "lifetime": 16}
 
+    def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any]:
+        return _read_all(key, "r", options["registers"])
+
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         at_least(options, groups=1, registers=2, lifetime=1)
         registers = [f"r{number}" for number in range(options["registers"])]
@@ -113,3 +125,7 @@ class LongForks(Workload):
             return "txn", [["r", each, None] for each in random.sample(registers, len(registers))]
 
         return Grouped(operation, options["groups"], options["lifetime"], random.getrandbits(64))
+
+
+def _read_all(key: Any, prefix: str, count: int) -> dict[str, Any]:
+    return {"f": "txn", "key": key, "value": [["r", f"{prefix}{number}", None] for number in range(count)]}

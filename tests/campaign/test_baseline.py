@@ -7,9 +7,10 @@ import pytest
 
 from splitbrain.campaign.baseline import keep_baseline
 from splitbrain.campaign.execute import open_campaign
-from splitbrain.campaign.journal import Journal, Run
+from splitbrain.campaign.journal import Journal
 from splitbrain.campaign.summary import summarise
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
+from splitbrain.store.run_journals import Run
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 PLAN = """

@@ -13,9 +13,10 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.campaign.execute import keep_record, open_campaign
-from splitbrain.campaign.journal import Journal, Run, read_runs
+from splitbrain.campaign.journal import Journal, read_runs
 from splitbrain.main import main
 from splitbrain.store.directory import is_run
+from splitbrain.store.run_journals import Run
 from splitbrain.web.site import Site
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)

@@ -5,9 +5,10 @@ from collections import Counter
 import pytest
 
 from splitbrain.campaign import plan
-from splitbrain.campaign.journal import Journal, Run, read_runs
+from splitbrain.campaign.journal import Journal, read_runs
 from splitbrain.campaign.schedule import Schedule
 from splitbrain.errors import UsageError
+from splitbrain.store.run_journals import Run
 
 SIMULATED = plan.Test(system="raft", on="sim")
 REAL = plan.Test(system="raft", on="local", time_limit=10)

@@ -7,13 +7,14 @@ import shutil
 import pytest
 
 from splitbrain.campaign.execute import open_campaign
-from splitbrain.campaign.journal import Journal, Run
+from splitbrain.campaign.journal import Journal
 from splitbrain.campaign.summary import summarise
 from splitbrain.findings.fingerprint import fingerprint
 from splitbrain.findings.marks import change_remark
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page
 from splitbrain.search.extent import LEAST_RUNS
+from splitbrain.store.run_journals import Run
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 KNOWN = '[[known]]\n{what}\nuntil = {until}\nwhy = "ticket 12"\n'

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import fields
 
-from splitbrain.campaign.journal import Run
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, read_plan
+from splitbrain.store.run_journals import Run
 from splitbrain.verdict import Verdict
 
 PAGE = (Path(__file__).parents[2] / "docs" / "formats.md").read_text()

@@ -11,11 +11,13 @@ from splitbrain.campaign.plan import read_plan
 from splitbrain.campaign.real import _options
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
-from splitbrain.search.real.coverage import assertions_in, features_of, kind_of
+from splitbrain.search.real.coverage import assertions_in, features_of
 from splitbrain.search.real.generate import CaseGenerator, case_of
 from splitbrain.search.real.search import Progress, Trial
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
+from splitbrain.store.run_journals import Run
+from splitbrain.support.log_lines import kind_of
 
 from .test_runs import splitbrain
 
@@ -114,13 +116,23 @@ def test_log_lines_differ_by_their_words_alone():
         ([("kill", True), ("pause", True), ("kill", "unknown")], True, "1 of them inconclusive"),
         ([("kill", True), ("kill", True), ("pause", "unknown")], "unknown", "no valid run had pause"),
         ([("kill", True), ("pause", True), *[("kill", "unknown")] * 2], "unknown", "2 of 4 runs"),
+        ([*[("kill", True)] * 4, ("pause", True), *[("kill", "unknown")] * 2], "unknown", "for one reason"),
     ],
 )
 def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, said):
+    seeds = iter(range(99))
+
     def trial(fault, outcome):
         space = open_space(RunOptions(f"{TOY}:Toy", faults=(fault,)))
         (case,) = cases(space, 1)
-        return Trial(case, case.plan(space), outcome, "", 1.0)
+        word = "valid" if outcome is True else outcome
+        case = replace(case, seed=next(seeds))
+        return Trial(
+            case,
+            case.plan(space),
+            Run(system="toy", started="", seed=case.seed, verdict=word, reason="It was slow."),
+            1.0,
+        )
 
     space = open_space(RunOptions(f"{TOY}:Toy", faults=("kill", "pause")))
     verdict = verdict_of(space, Progress([trial(*each) for each in outcomes]), 0)

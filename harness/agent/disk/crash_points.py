@@ -6,7 +6,8 @@ rare point "write after write" beside the common "write after fsync".
 
 A trigger names a point, or leaves the choice to the disk (`ANY_POINT`). The disk then draws one of the points
 that it has seen, favouring those that are rare and were seldom tried, and waits about as long as that point
-takes to recur. Any rare point that was never tried may strike meanwhile.
+takes to recur. Any rare point that was never tried may strike meanwhile. A search also passes the points that
+it saw in earlier runs and has not hit yet (`prefer`); each of them strikes when it first comes.
 """
 
 from __future__ import annotations
@@ -39,6 +40,8 @@ SETTLING_SECONDS = 10.0
 server again, which means that it serves, but no longer than this after its port has opened."""
 RARE_SHARE = 0.1
 """A point is rare if it occurs less than this share as often as the commonest one."""
+UNTRIED_SHARE = 0.9
+"""While there are rare points that were never tried, this share of the strikes waits for one of them."""
 TRUNCATION_TRIES = 3
 RANDOM_NAMES = 4
 """This many different names of one length in one folder are assumed to be random."""
@@ -121,6 +124,8 @@ class Trigger:
     restarted: bool = False
     """Whether the node was down at some time since it was armed."""
     wanted: Point | None = None
+    insists: bool = False
+    """Whether `wanted` is a rare call that was never tried, and no other point may take its turn."""
     earliest: float = 0.0
     latest: float = 0.0
 
@@ -128,6 +133,11 @@ class Trigger:
     def kinds(self) -> tuple[str, ...]:
         """The calls at which it may fire."""
         return FAILING_CALLS if self.where.get("failing") else CALLS
+
+    @property
+    def sort(self) -> tuple[bool, str]:
+        """What makes a strike at the same point another experiment: whether it fails the call, and when."""
+        return bool(self.where.get("failing")), self.where.get("phase", "before")
 
 
 class CrashPoints:
@@ -142,7 +152,7 @@ class CrashPoints:
         self._seen_serving: Counter[Point] = Counter()
         self._with_unsynced_data: set[Point] = set()
         self._after_truncation: set[Point] = set()
-        self._tries: Counter[tuple[Point, tuple[str, ...]]] = Counter()
+        self._tries: Counter[tuple[Point, tuple[bool, str]]] = Counter()
         self._serving_since: float | None = None
         """When the server's recovery ended or will end; None until its port is open."""
         self._first_start = True
@@ -205,9 +215,18 @@ class CrashPoints:
             self._serving_since = min(self._serving_since, now)
         counts = self.seen - self._seen_serving if recovery else self._seen_serving
         points = [point for point in counts if point.kind in trigger.kinds]
+        untried = [point for point in points if self._is_rare(point) and not self._tries[point, trigger.sort]]
+        if any(counts[point] > 1 for point in untried) and random.random() < UNTRIED_SHARE:
+            # A point that came only once, such as after a restart, would keep the strike waiting for nothing.
+            untried = [point for point in untried if counts[point] > 1]
+            # The same call after another one is less likely to be another place in the code.
+            points = [point for point in untried if self._is_new_call(point, trigger)] or untried
         if points:
             trigger.wanted = random.choices(points, [self._weight(point, trigger) for point in points])[0]
-            self._tries[trigger.wanted, trigger.kinds] += 1  # also if it never comes
+            is_new = self._is_rare(trigger.wanted) and self._is_new_call(trigger.wanted, trigger)
+            recurs = counts[trigger.wanted] > 1 and not recovery
+            trigger.insists = is_new and recurs and not trigger.where.get("prefer")
+            self._tries[trigger.wanted, trigger.sort] += 1  # also if it never comes
         if recovery:
             trigger.latest = float("inf")
             return
@@ -215,14 +234,18 @@ class CrashPoints:
         wait = random.uniform(1, 2) if random.random() < 0.15 else random.uniform(0, 0.3)
         trigger.earliest = now + min(wait, within)
         if trigger.wanted is not None:
-            wait += max(IDLE_SECONDS, 2 * self._uptime(now) / counts[trigger.wanted])
+            period = self._uptime(now) / counts[trigger.wanted]
+            wait += max(IDLE_SECONDS, 2 * period) if counts[trigger.wanted] > 1 else min(period, 1.0)
             if self._is_rare(trigger.wanted):
                 trigger.earliest = now
         trigger.latest = now + min(wait, within)
 
     def _weight(self, point: Point, trigger: Trigger) -> float:
-        weight = (3 if point in self._after_truncation else 1) / (1 + self._tries[point, trigger.kinds])
+        weight = (3 if point in self._after_truncation else 1) / (1 + self._tries[point, trigger.sort])
         return weight * (3 if self._is_rare(point) else 1) * (3 if point in self._with_unsynced_data else 1)
+
+    def _is_new_call(self, point: Point, trigger: Trigger) -> bool:
+        return not any(tried.effect == point.effect and sort == trigger.sort for tried, sort in self._tries)
 
     def _is_rare(self, point: Point) -> bool:
         return self._seen_serving[point] < RARE_SHARE * max(self._seen_serving.values(), default=0)
@@ -239,15 +262,26 @@ class CrashPoints:
                 return False
             trigger.skip -= fnmatchcase(point.follows, follows)
             return trigger.skip < 0
+        return self._strikes_at(trigger, point, now)
+
+    def _strikes_at(self, trigger: Trigger, point: Point, now: float) -> bool:
+        """Return whether a trigger that leaves the choice to the disk fires at this point."""
+        recovery = trigger.where.get("recovery", False)
+        if trigger.insists and trigger.wanted is not None and now < trigger.latest:
+            return point.effect == trigger.wanted.effect
         if point == trigger.wanted and now >= trigger.earliest:
             return True
-        untried = not self._tries[point, trigger.kinds] and (
+        untried = not self._tries[point, trigger.sort] and (
             not self._seen_serving[point] if recovery else self._is_rare(point)
         )
         # A crash behind a truncation can lose old data as well as new, so it is worth several tries.
-        risky = point in self._after_truncation and self._tries[point, trigger.kinds] < TRUNCATION_TRIES
+        risky = point in self._after_truncation and self._tries[point, trigger.sort] < TRUNCATION_TRIES
         # By chance, or the first of several rare calls in a row would always hide the others.
-        if now >= trigger.latest or risky or (untried and self._random.random() < 0.25):
-            self._tries[point, trigger.kinds] += 1
+        preferred = not self._tries[point, trigger.sort] and [
+            point.effect,
+            point.follows,
+        ] in trigger.where.get("prefer", ())
+        if now >= trigger.latest or risky or preferred or (untried and self._random.random() < 0.25):
+            self._tries[point, trigger.sort] += 1
             return True
         return False

@@ -149,10 +149,12 @@ class FaultyDisk:
         self._channel.await_expiry()
         self._files.sync_all()
 
-    def cut_power(self, seed: int, *, tear: bool | None = None, names: bool = False) -> dict[str, Any]:
+    def cut_power(
+        self, seed: int, *, tear: bool | None = None, names: bool = False, **how: Any
+    ) -> dict[str, Any]:
         """Lose part of what is not durable. No process may have a file open."""
         self._channel.await_expiry()
-        return self._files.cut_power(seed, tear=tear, names=names)
+        return self._files.cut_power(seed, tear=tear, names=names, **how)
 
     def obey(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
         """Carry out an order, after the requests that were made before it."""

@@ -13,6 +13,7 @@ import os
 import stat
 import time
 from contextlib import suppress
+from fnmatch import fnmatchcase
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -25,10 +26,13 @@ from .volatile_file import SECTOR_BYTES
 from .volatile_names import VolatileNames
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from .fuse import Request
     from .inodes import Inode
 
 FALLOC_FL_KEEP_SIZE = 1
+MAX_LISTED_FILES = 500
 
 
 def _require_alignment(flags: int, offset: int, length: int) -> None:
@@ -68,22 +72,51 @@ class FileSystem:
         self.dirty = {inode for inode in self.dirty if not inode.contents.clean}
         self._names.sync_all()
 
-    def cut_power(self, seed: int, *, tear: bool | None, names: bool) -> dict[str, Any]:
-        """Lose part of what is not durable, and return the evidence. With `names` that includes names."""
-        random = Random(seed)
-        files = sorted(self.dirty | self._names.removed, key=lambda inode: inode.node)
-        cuts = [inode.contents.cut_power(random, tear) for inode in files]
-        lost = {"names_lost": self._names.cut_power(Random(f"{seed}/names"))} if names else {}
+    def cut_power(
+        self, seed: int, *, tear: bool | None, names: bool, ext4: bool = False, spare: Sequence[str] = ()
+    ) -> dict[str, Any]:
+        """Lose part of what is not durable, and return the evidence. With `names` that includes names.
+
+        With `ext4`, whatever that file system would have written is durable. So are the files whose path or
+        name matches a pattern of `spare`.
+        """
+
+        def is_spared(path: str) -> bool:
+            return any(fnmatchcase(name, pattern) for pattern in spare for name in (path, Path(path).name))
+
+        random, cuts, damaged = Random(seed), [], []
+        for inode in sorted(self.dirty | self._names.removed, key=lambda inode: inode.node):
+            path, size = self.inodes.path(inode), inode.contents.size
+            if is_spared(path):
+                inode.contents.sync()
+            elif ext4:
+                inode.contents.write_back()
+            cuts.append(cut := inode.contents.cut_power(random, tear))
+            if (cut.kept < cut.unsynced or inode.contents.size != size) and inode.stat().st_nlink:
+                lost = {"file": path, "bytes": cut.unsynced - cut.kept, "left": inode.contents.size}
+                damaged.append(lost | {"age": round(cut.age, 3)} | ({"ext4": cut.ext4} if cut.ext4 else {}))
+        evidence: dict[str, Any] = {
+            "unsynced": sum(c.unsynced for c in cuts),
+            "kept": sum(c.kept for c in cuts),
+        }
+        if names:
+            undone, now = self._names.cut_power(Random(f"{seed}/names"), is_spared), time.monotonic()
+            evidence["names_lost"] = [change.text for change in undone]
+            damaged += [
+                {"file": change.paths[-1], "undone": change.text, "age": round(now - change.time, 3)}
+                for change in undone
+            ]
         self.inodes.renamed()
         self.sync_all()
-        return {"unsynced": sum(cut.unsynced for cut in cuts), "kept": sum(cut.kept for cut in cuts), **lost}
+        return evidence | ({"lost": damaged[-MAX_LISTED_FILES:]} if damaged else {})
 
     # Contents
 
     def open(self, _request: Request) -> bytes:
         return fuse.opened()
 
-    def release(self, _request: Request) -> bytes:
+    def release(self, request: Request) -> bytes:
+        self.inodes[request.node].contents.closed()
         return b""
 
     def read(self, request: Request, offset: int, size: int, flags: int) -> bytes:
@@ -237,6 +270,8 @@ class FileSystem:
         with suppress(FileNotFoundError):
             replaced = self.inodes.find(target, new)
         volatile_names.rename(*paths, flags)
+        if replaced is not None and not flags & volatile_names.RENAME_EXCHANGE:
+            self.inodes.find(target, new).contents.replaces_another()
         self.inodes.renamed()
         self._names.renamed(*paths, (source, target), replaced, flags)
         return b""

@@ -9,11 +9,16 @@ that log backwards and undoes the changes that did not reach the disk:
 
 A failed sync behaves as on Linux: its pages count as clean, so no later sync writes them. They can be read
 until they leave the page cache, which is when the node next dies.
+
+That is all that POSIX promises. ext4 as mounted by default keeps more: it writes dirty data back after about
+30 s, and before a file replaces another by a rename, or is closed after it was emptied (`auto_da_alloc`).
 """
 
 from __future__ import annotations
 
 import os
+import time
+from bisect import bisect_right
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
@@ -22,6 +27,8 @@ if TYPE_CHECKING:
 
 SECTOR_BYTES = 512
 PAGE_BYTES = 4096
+WRITEBACK_SECONDS = 30.0
+"""Linux's default `dirty_expire_centisecs`."""
 MAX_UNSYNCED_BYTES = 64 << 20
 """A file with more is written back unasked, as a kernel would. This bounds the memory of the log."""
 
@@ -44,10 +51,16 @@ class Resize(NamedTuple):
 
 
 class Cut(NamedTuple):
-    """How many written bytes were unsynced at a power cut, and how many of them survived."""
+    """How many written bytes were unsynced at a power cut, and how many of them survived.
+
+    `age` is that of the oldest change that was lost, in seconds. `ext4` says why that file system would have
+    kept it, if it would.
+    """
 
     unsynced: int
     kept: int
+    age: float = 0.0
+    ext4: str = ""
 
 
 class VolatileFile:
@@ -57,6 +70,10 @@ class VolatileFile:
         self._descriptor = descriptor
         self._log: list[Write | Resize] = []
         self._log_bytes = 0
+        self._times: list[float] = []
+        self._flushed = 0
+        """How many changes of the log ext4 has written because of `auto_da_alloc`."""
+        self._emptied = False
         self.truncated = False
         """Whether data was cut off since the last sync."""
         self._unwritten: dict[int, bytearray] = {}
@@ -90,11 +107,13 @@ class VolatileFile:
         os.ftruncate(self._descriptor, size)
         self._unwritten = {page: old for page, old in self._unwritten.items() if page < size // PAGE_BYTES}
         self.truncated |= size < old_size
+        self._emptied |= size == 0 < old_size
         if size != old_size:
             self._append(Resize(size, old_size, removed), max(excess, SECTOR_BYTES))
 
     def _append(self, change: Write | Resize, size: int) -> None:
         self._log.append(change)
+        self._times.append(time.monotonic())
         self._log_bytes += size
         if self._log_bytes > MAX_UNSYNCED_BYTES:
             self.sync()
@@ -102,7 +121,27 @@ class VolatileFile:
     def sync(self) -> None:
         """Make all changes durable."""
         self._log.clear()
-        self._log_bytes, self.truncated = 0, False
+        self._times.clear()
+        self._log_bytes, self._flushed, self.truncated = 0, 0, False
+
+    def replaces_another(self) -> None:
+        """Record that the file was renamed over another one."""
+        self._flushed = len(self._log)
+
+    def closed(self) -> None:
+        """Record that a program closed the file."""
+        if self._emptied:
+            self._flushed, self._emptied = len(self._log), False
+
+    def _on_ext4(self) -> int:
+        """Return how many changes of the log ext4 would have written by now."""
+        return max(self._flushed, bisect_right(self._times, time.monotonic() - WRITEBACK_SECONDS))
+
+    def write_back(self) -> None:
+        """Make durable what ext4 would have written by now."""
+        count = self._on_ext4()
+        del self._log[:count], self._times[:count]
+        self._flushed = 0
 
     def sync_range(self, start: int, end: int) -> None:
         """Make the pages of a range durable, and the size up to them. Earlier appends may become holes."""
@@ -154,10 +193,14 @@ class VolatileFile:
         unsynced = sum(change.length for change in self._log if isinstance(change, Write))
         drawn = self._draw_prefix(random)
         torn = drawn is not None and random.random() < 0.5 if tear is None else tear
+        # Where sectors are torn, any overwritten one may be lost, so the oldest change is a bound.
+        first = drawn if drawn is not None and drawn < len(self._log) else 0
+        age = time.monotonic() - self._times[first] if self._times else 0.0
+        ext4 = "" if first >= self._on_ext4() else "auto_da_alloc" if first < self._flushed else "writeback"
         prefix = self._tear_append(drawn or 0, random) if torn else drawn or 0
         kept = self._undo(prefix, random if torn else None)
         self.sync()
-        return Cut(unsynced, kept)
+        return Cut(unsynced, kept, age, ext4)
 
     def _draw_prefix(self, random: Random) -> int | None:
         """Draw how many changes survive in order; None loses all. That, or a truncation, does most harm."""

@@ -39,10 +39,16 @@ class Change(NamedTuple):
     """One change. `synced_by` are the inodes whose sync commits it, `removed` is what lost a name by it."""
 
     time: float
-    text: str
+    kind: str
+    paths: tuple[str, ...]
     synced_by: tuple[Inode, ...]
     removed: Inode | None
     undo: Callable[[], None]
+
+    @property
+    def text(self) -> str:
+        """The change in words, such as `rename log.new log`."""
+        return " ".join((self.kind, *self.paths))
 
 
 class VolatileNames:
@@ -58,10 +64,10 @@ class VolatileNames:
 
     def created(self, path: str, folder: Inode, inode: Inode) -> None:
         undo = Path(path).rmdir if stat.S_ISDIR(inode.stat().st_mode) else Path(path).unlink
-        self._log(f"create {path}", (folder, inode), None, undo)
+        self._log("create", (path,), (folder, inode), None, undo)
 
     def deleted(self, path: str, folder: Inode, inode: Inode) -> None:
-        self._log(f"delete {path}", (folder,), inode, lambda: _restore(inode, path))
+        self._log("delete", (path,), (folder,), inode, lambda: _restore(inode, path))
 
     def renamed(
         self, old: str, new: str, folders: tuple[Inode, Inode], replaced: Inode | None, flags: int
@@ -73,13 +79,18 @@ class VolatileNames:
             if replaced is not None and not flags & RENAME_EXCHANGE:
                 _restore(replaced, new)
 
-        self._log(f"rename {old} {new}", folders, replaced, undo)
+        self._log("rename", (old, new), folders, replaced, undo)
 
     def _log(
-        self, text: str, synced_by: tuple[Inode, ...], removed: Inode | None, undo: Callable[[], None]
+        self,
+        kind: str,
+        paths: tuple[str, ...],
+        synced_by: tuple[Inode, ...],
+        removed: Inode | None,
+        undo: Callable[[], None],
     ) -> None:
         self._expire()
-        self._journal.append(Change(time.monotonic(), text, synced_by, removed, undo))
+        self._journal.append(Change(time.monotonic(), kind, paths, synced_by, removed, undo))
 
     def _expire(self) -> None:
         while self._journal and self._journal[0].time < time.monotonic() - COMMIT_SECONDS:
@@ -95,15 +106,20 @@ class VolatileNames:
         """Commit every change."""
         self._journal.clear()
 
-    def cut_power(self, random: Random) -> list[str]:
-        """Undo a drawn suffix of the changes, and return them, the latest first."""
+    def cut_power(self, random: Random, is_spared: Callable[[str], bool] = lambda _: False) -> list[Change]:
+        """Undo a drawn suffix of the changes, and return them, the latest first.
+
+        A change of a spared path is committed, and as in a journal, all before it too.
+        """
         self._expire()
         kept = 0 if random.random() < 0.5 else random.randint(0, len(self._journal))
+        spared = [count for count, change in enumerate(self._journal, 1) if any(map(is_spared, change.paths))]
+        kept = max([kept, *spared])
         lost = list(self._journal)[kept:][::-1]
         for change in lost:
             change.undo()
         self.sync_all()
-        return [change.text for change in lost]
+        return lost
 
 
 def rename(old: str, new: str, flags: int) -> None:

@@ -30,7 +30,7 @@ class ServerDevices(NodeDevices):
         """Whether the node has yet to be set up."""
         self._damaged = False
         """Whether the disk lost or changed data that was synced, so that the server may refuse to run."""
-        self._damage = Damage(self._real_folder)
+        self._damage = Damage(self.real_folder)
         self._lying = False
         self._installed = 0
         """When the server first came up, in nanoseconds of the wall clock."""
@@ -69,7 +69,7 @@ class ServerDevices(NodeDevices):
             return {}
         if self.disk is None:
             raise OSError("it has no faulty disk, so the power cut was only a kill")
-        if not any(files_under(self._real_folder)):
+        if not any(files_under(self.real_folder)):
             raise OSError("it keeps no data in node.folder, so the power cut was only a kill")
         self._damaged |= self._lying
         return self._cut_power(power_cut)
@@ -81,8 +81,8 @@ class ServerDevices(NodeDevices):
             outcome = self._damage.inflict(how, pattern, self._installed, random.Random(seed))
             self._damaged |= bool(outcome["spoiled"])
             return outcome
-        count = sum(1 for _ in files_under(self._real_folder))
-        for entry in self._real_folder.iterdir():
+        count = sum(1 for _ in files_under(self.real_folder))
+        for entry in self.real_folder.iterdir():
             if entry.is_dir() and not entry.is_symlink():
                 shutil.rmtree(entry)
             else:

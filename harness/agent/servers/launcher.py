@@ -36,6 +36,7 @@ from ..bootstrap import MARK
 from ..event_loop import CHILD_POLL_INTERVAL_NS, Loop, changed_children
 from ..json_pipe import JsonPipe
 from .account import Account
+from .backtrace import allow_core_dumps
 from .container import Container, Created
 from .sandbox import in_sandbox
 from .static_clocks import Tracer
@@ -242,6 +243,8 @@ class Launcher:
     def _enter(self) -> None:
         if self._tracer is not None:
             self._tracer.attach()
+        if not self._config["sandbox"]:  # a debugger of the host would not find an image's libraries
+            allow_core_dumps()
         self._account.become()
         process_tree.die_with_parent()
 

@@ -14,6 +14,7 @@ import shlex
 import signal
 import subprocess
 import time
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -24,12 +25,14 @@ from ..launch import LaunchError
 from ..leftovers import OUTSIDE, UNDO
 from ..node_process import NodeProcess
 from .account import Account
+from .backtrace import backtrace
 from .builds import configure_builds, name_of
 from .damage import files_under
 from .devices import ServerDevices
 from .events import SETUP_COMPLETE, Events
 from .launcher import COMMAND_TIMEOUT_SECONDS
 from .links import ServerLinks
+from .struck_folders import STRUCK, StruckFolders
 
 if TYPE_CHECKING:
     import selectors
@@ -38,6 +41,7 @@ if TYPE_CHECKING:
     from ..launch import Launch, Site
     from ..node_process import Incarnation
 
+STRUCK_FOLDERS_SENT = 2
 MAX_KEPT_BYTES = 32 << 20
 """How much of the files of a server that did not come up is kept. The smallest come first."""
 
@@ -94,6 +98,10 @@ class ServerProcess(NodeProcess):
         """The launchers of the user's own faults that are under way."""
         self._evidence: dict[str, Any] = {}
         self._events = Events(Path(launch["events"]), self.directory, site.loop, self._noted)
+        devices.disk_model = self._config.get("disk_model", {})
+        self._struck = StruckFolders(
+            devices.real_folder, Path(self._config.get("nodes_folder", site.directory), self.name)
+        )
 
     def start(
         self, selector: selectors.BaseSelector, on_message: Callable[[dict[str, Any]], None]
@@ -154,9 +162,17 @@ class ServerProcess(NodeProcess):
         return {"refused": {"sentence": sentence, "blame": "user"}}
 
     def left_behind(self) -> dict[str, Path]:
-        """Return the folders of a server that did not come up: many servers log to a file of their own."""
-        if not self._failed or "container" in self.launch:  # its volumes may hold secrets
+        """Return the folders of a server that did not come up: many servers log to a file of their own.
+
+        Of any other on a remote host, return what the last strikes left.
+        """
+        if "container" in self.launch:  # its volumes may hold secrets
             return {}
+        if not self._failed:
+            last = (
+                [] if "nodes_folder" in self._config else list(self._struck.archives)[-STRUCK_FOLDERS_SENT:]
+            )
+            return {f"{STRUCK}/{archive.name}": archive for archive in last}
         place, room, kept = Path(self.launch["folder"]).parent, MAX_KEPT_BYTES, {}
         files = [path for name in ("folder", "home") for path in files_under(Path(self._config[name]))]
         for size, path in sorted((path.stat().st_size, path) for path in files):
@@ -185,6 +201,22 @@ class ServerProcess(NodeProcess):
                 {"code": None, "status": f"{self.name} ended meanwhile", "output": ""}
             )
         return incarnation
+
+    def save_folder(self, incarnation: Incarnation) -> dict[str, Any]:
+        """Save the data folder after a strike, and return the evidence."""
+        if "container" in self.launch or not self._struck.save(incarnation.pid):  # volumes may hold secrets
+            return {}
+        return {"saved": f"{STRUCK}/{incarnation.pid}.tar"}
+
+    def log_end(self, incarnation: Incarnation) -> str:
+        """Return why an incarnation ended, with the stack of any core dump that it left."""
+        with suppress(OSError):
+            folders = self.devices.real_folder, Path(self.launch["home"])
+            is_plain = not (self._config["sandbox"] or "container" in self.launch)
+            if is_plain and (stack := backtrace(folders, self._config["program"]["path"])):
+                with self.log.open("a", encoding="utf-8") as log:
+                    log.write(f"\n{stack}")
+        return super().log_end(incarnation)
 
     def run_fault(self, order: Mapping[str, Any], done: Callable[[dict[str, Any], str | None], None]) -> None:
         """Run the command that begins or ends a fault of the user's (the action `RunCommand`).

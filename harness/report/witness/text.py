@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from ...agent.exits import is_cause
 from ..text import DEFAULT_WIDTH, GAP, clock, plural, shorten, wrap
 
 if TYPE_CHECKING:
@@ -204,6 +205,9 @@ def _details(witness: Witness, width: int, log_lines: int | None) -> Iterator[st
         if len(lines) == 1:
             yield from wrap(text, width, f"{name}: ", GAP)
             continue
-        tail = lines[-(log_lines or len(lines)) :]
-        yield f"{name}:" if tail == lines else f"end of the {name}:"
-        yield from (f"{GAP}{line}" if log_lines is None else shorten(f"{GAP}{line}", width) for line in tail)
+        # The excerpt of a crash begins with its cause. Any other log says most at its end.
+        part = "beginning" if is_cause(lines[0]) else "end"
+        count = log_lines or len(lines)
+        shown = lines[:count] if part == "beginning" else lines[-count:]
+        yield f"{name}:" if shown == lines else f"{part} of the {name}:"
+        yield from (f"{GAP}{line}" if log_lines is None else shorten(f"{GAP}{line}", width) for line in shown)

@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 
 DEPENDENCIES = ("ww", "wr", "rw")
 MAX_DETAIL_CHARS = 2_000
+FAULT_LAG_SECONDS = 0.1
+"""The last answer of a system may come this long before the fault that stops it."""
+NOT_SHOWN = ("explanation", "signature", "cause", "refused", "cited_operations", "key")
 POSITIONS = "An operation's position is the index of its invocation in the history, counted from 0."
 
 
@@ -153,6 +156,9 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
         if stall
         else where_and_when(events, edges, known)
     )
+    if "refused" in evidence:
+        moment = evidence["time"] / 1e9
+        where, _ = stall_in_words(moment, moment + FAULT_LAG_SECONDS, [Event("", time=moment)], known)
     plain = not operations and "notes" not in evidence
     return Witness(
         kind=printable(str(violation.get("kind"))),
@@ -268,5 +274,5 @@ def _details(evidence: Mapping[str, Any], mentioned: Collection[str]) -> Iterato
         repeats_summary = name in ("node", "status", "time") and (
             name == "time" or tokens_of([text]) <= set(mentioned)
         )
-        if name != "explanation" and text.strip() and not repeats_summary:
+        if name not in NOT_SHOWN and text.strip() and not repeats_summary:
             yield printable(name), "\n".join(map(printable, text.rstrip("\n").expandtabs().split("\n")))

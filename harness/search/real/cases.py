@@ -1,6 +1,7 @@
 """A case of a search on real processes: a cluster, a load and a few episodes of faults.
 
-An episode is one main fault and the faults that overlap it. A plan is a row of episodes with short gaps:
+An episode is one main fault and the faults that overlap it. A plan is a row of episodes, each of which
+begins when clients are served again:
 
     main         AAAAAAAAAAAA              DDDD
     second              BBBBBBBBB
@@ -19,7 +20,7 @@ from msgspec import structs
 
 from ...faults.crash_points import as_series
 from ...faults.plan import Plan
-from ...faults.random_plan import QUIET_START_SECONDS, SLACK_GAP
+from ...faults.random_plan import PACED_GAP, QUIET_START_SECONDS, SLACK_GAP
 from ...faults.targets import split_aim
 from ...runner.members import as_typed
 
@@ -30,8 +31,6 @@ if TYPE_CHECKING:
     from ...runner.prepare import RunOptions
     from .space import Space
 
-GAP_SHARE = 0.5
-"""The gap between episodes, as a share of the system's recovery time: enough to elect a leader."""
 TAIL_SECONDS = 0.3
 HEAVY_RATE_FACTOR, HEAVY_CLIENTS_FACTOR = 10, 3
 
@@ -47,6 +46,13 @@ class Episode:
     """Whether it ends in a way that no other fault may disturb, such as a node that joins."""
     at_crash_points: bool = False
     """Whether the main fault strikes again and again at calls on the disk, instead of lasting."""
+    points: tuple[list[str], ...] = ()
+    """The crash points that it prefers."""
+
+    @property
+    def names(self) -> list[str]:
+        """The kinds of its faults."""
+        return list(dict.fromkeys(fault.fault for fault in self.faults))
 
     @property
     def seconds(self) -> float:
@@ -94,10 +100,13 @@ class Case:
                 at = round(start + each.instant, 3)
                 entry = structs.replace(each, id=f"{name}-{numbers[name]}", at=at)
                 if episode.at_crash_points and each is episode.faults[0]:
-                    entry = as_series(entry, space.faults[each.fault], cluster, round(at + each.lasts, 3))
+                    until = round(at + each.lasts, 3)
+                    entry = as_series(entry, space.faults[each.fault], cluster, until, episode.points)
                 faults.append(structs.replace(entry, fault=split_aim(entry.fault)[0]))
             end = start + episode.seconds
-            start = end + GAP_SHARE * system.recovery
+            start = end + PACED_GAP
         if system.defaults.get("end_under_faults"):  # later operations could repair what only a retry should
-            return Plan(self.seed, round(end, 3), 0.0, tuple(faults))
-        return Plan(self.seed, round(end + TAIL_SECONDS, 3), system.recovery + SLACK_GAP, tuple(faults))
+            return Plan(self.seed, round(end, 3), 0.0, tuple(faults), paced=True)
+        return Plan(
+            self.seed, round(end + TAIL_SECONDS, 3), system.recovery + SLACK_GAP, tuple(faults), paced=True
+        )

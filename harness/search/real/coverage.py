@@ -7,10 +7,11 @@ code ran which had not run before. Clients' errors, leader changes and crash poi
 from __future__ import annotations
 
 import json
-import re
 from contextlib import suppress
 from itertools import islice
 from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ...support.log_lines import kind_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -21,9 +22,6 @@ CRASH_POINT, STRIKE = "crash point seen", "crash point hit"
 ASSERTION, SATISFIED = "assertion seen", "assertion satisfied"
 MOST_LOG_LINES = 50_000
 """Lines that are read of each node's log."""
-MOST_WORDS = 20
-WORD = re.compile(r"(?<![\w.-])(?:[A-Za-z][a-z]+|[A-Z]{2,})(?![\w-])")
-"""A plain word. What has digits or mixed case is a time, an address, a number or a generated name."""
 
 
 class Feature(NamedTuple):
@@ -58,11 +56,6 @@ def assertions_in(seen: Collection[Feature]) -> dict[str, bool]:
 def leader_changes(verdict: Mapping[str, Any]) -> int:
     """Return how often a node was seen to take over. Each change is two notes, after the first leader's."""
     return int(verdict.get("coverage", {}).get("notes", {}).get("leads", 0)) // 2
-
-
-def kind_of(text: str) -> str:
-    """Return a line of a log, or an error, without what differs from one occurrence to the next."""
-    return " ".join(WORD.findall(text[:1000])[:MOST_WORDS])
 
 
 def _errors(history: Path) -> Iterator[str]:

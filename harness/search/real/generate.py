@@ -1,7 +1,8 @@
 """Generates and mutates cases. No rule here knows a server or a bug.
 
-A real run takes half a minute, so a search has dozens of them, not thousands, and plain random choice would
-repeat itself before it had tried everything once. Two techniques make the most of few runs:
+Every fault comes early, and then every pair of them. A real run takes half a minute, so a search has dozens
+of them, not thousands, and plain random choice would repeat itself before it had tried everything once. Two
+techniques make the most of few runs:
 
 - Combinatorial testing (AETG, Cohen et al. 1997): of several random episodes, the one is taken whose
   combinations of fault, target, length, companions and load were tried least.
@@ -13,17 +14,20 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
-from itertools import count
+from itertools import combinations as subsets
+from itertools import count, islice
 from random import Random
 from typing import TYPE_CHECKING, Any
 
 from ...backends.capabilities import OWN_FILES, can
+from ...faults.crash_points import throughout
 from ...faults.kinds.administration import Maintenance
 from ...faults.kinds.disk import DiskError
-from ...faults.kinds.process import PowerCut
+from ...faults.kinds.process import Kill, PowerCut
 from ...faults.kinds.upgrade import Upgrade
 from ...faults.plan import PlannedFault
 from .cases import Case, Episode
+from .points import Points
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -39,9 +43,13 @@ OUTAGE_OPERATIONS, LONGEST_OUTAGE_SECONDS = 10_000, 90.0
 """Servers retain entries, not seconds, so on a slow machine an outage lasts for this many operations."""
 OUTAGE_FAULTS = ("partition", "pause", "kill")
 SHORTEST_SECONDS, LONGEST_SECONDS = 0.25, 40.0
-CASE_LENGTH = 2.0
-"""Target length of a case, in recovery times. The limit on the number of episodes also applies."""
-MOST_EPISODES = 4
+SHORT_FAULTS_UNIT_SECONDS = 5.0
+"""Faults that are not long are as short as for a system with this recovery time, also if it claims more."""
+CASE_LENGTH = 4.0
+"""Target length of a case, in recovery times. A cluster's start is paid once for all its episodes."""
+MOST_EPISODES = 10
+AIMED_SHARE, AIMED_SECONDS = 0.6, 4.0
+"""This share of the cases begins with a series at crash points that were never hit, while there are any."""
 CANDIDATES = 20
 """Random episodes of which the least tried is taken."""
 LONG_BONUS = 0.5
@@ -56,14 +64,15 @@ STALLS = {"slow-disk": "delay"}
 class CaseGenerator:
     """Makes the cases of one search. It remembers which combinations it has handed out."""
 
-    def __init__(self, space: Space, seed: int) -> None:
+    def __init__(self, space: Space, seed: int, points: Points | None = None) -> None:
+        self._points = Points() if points is None else points
         self.throughput: float | None = None
         """Operations a second that the last run under heavy load reached."""
         self._tried: Counter[tuple[object, ...]] = Counter()
         self._space = space
         self._random = Random(f"real-search/{seed}")
         self._seeds = count(seed)
-        self._tasks = [name for name, each in space.faults.items() if isinstance(each, Maintenance)]
+        self._tasks = space.tasks
         self._others = [name for name in space.faults if name not in self._tasks]
 
     def fresh(self, seconds: float = float("inf"), *, may_be_heavy: bool = True) -> Case:
@@ -84,12 +93,36 @@ class CaseGenerator:
         if Upgrade.name in space.faults:  # first, so that the other faults meet mixed versions
             upgrade = self._fault(case, Upgrade.name, 0.0, SHORTEST_SECONDS, may_be_wild=False)
             case = _arranged(case, [Episode((upgrade,), "blink")])
-        enough = min(CASE_LENGTH * space.system.recovery, seconds / 2)
+        case = self._aimed(case, seconds)
+        enough = min(CASE_LENGTH * space.system.recovery, LONGEST_SECONDS, 0.7 * seconds)
         while space.faults and len(case.episodes) < MOST_EPISODES:
-            case = _arranged(case, (*case.episodes, self._least_tried(case, tasks, seconds)))
+            left = seconds - sum(episode.seconds for episode in case.episodes)
+            case = _arranged(case, (*case.episodes, self._least_tried(case, tasks, left)))
             if case.episodes[-1].is_last or sum(each.seconds for each in case.episodes) >= enough:
                 break
         return case
+
+    def try_again(self, case: Case) -> None:
+        """Take back what a case has tried, because its run decided nothing."""
+        for episode in case.episodes:
+            self._tried -= Counter(("fault", name) for name in episode.names)
+
+    def _aimed(self, case: Case, seconds: float) -> Case:
+        """Maybe add an episode with the maintenance that leads to crash points that were never hit."""
+        random = self._random
+        strikes = [name for name in self._others if self._can_strike(name)]
+        if not (self._points and strikes and seconds > 2 * AIMED_SECONDS and random.random() < AIMED_SHARE):
+            return case
+        if (aim := self._points.aim(random)) is None:
+            return case
+        case = replace(case, settings={**case.settings, **aim.settings})
+        name = min(_shuffled(strikes, random), key=lambda name: self._tried["aimed", name])
+        main = self._fault(case, name, 0.0, AIMED_SECONDS, may_be_wild=False)
+        tasks = [self._fault(case, task, 0.0, AIMED_SECONDS) for task in sorted(aim.tasks)]
+        faults = (main, *(throughout(task, self._space.faults[task.fault]) for task in tasks))
+        episode = Episode(faults, "short", at_crash_points=True, points=tuple(aim.points))
+        self._tried.update([("aimed", name), *combinations(case, episode)])
+        return _arranged(case, (*case.episodes, episode))
 
     def mutate(self, parent: Case, seconds: float = float("inf"), *, may_be_heavy: bool = True) -> Case:
         """Return a case that keeps one episode of its parent and varies its load, length or context."""
@@ -106,7 +139,7 @@ class CaseGenerator:
             kept = self._episode(case, kept.faults[0], kept.length, self._some_tasks())
         elif change == "length":
             length = random.choice([each for each in LENGTHS if each != kept.length])
-            main = self._fault(case, kept.faults[0].fault, 0.0, self._seconds(*LENGTHS[length]))
+            main = self._fault(case, kept.faults[0].fault, 0.0, self._seconds(length))
             kept = self._episode(case, main, length, self._some_tasks())
         self._tried.update(combinations(case, kept))
         episodes = [kept]
@@ -146,31 +179,38 @@ class CaseGenerator:
         return {name: self._random.choice(each) for name, each in variations if self._random.random() < 0.7}
 
     def _some_tasks(self) -> list[str]:
-        return [name for name in self._tasks if self._random.random() < 0.4]
+        return [name for name in self._tasks if self._random.random() < 0.4 or not self._tried["fault", name]]
 
     def _least_tried(self, case: Case, tasks: Sequence[str], seconds: float) -> Episode:
-        def novelty(episode: Episode) -> tuple[bool, float]:
-            scores = [1 / (1 + self._tried[each]) for each in combinations(case, episode)]
-            bonus = LONG_BONUS * scores[1] if episode.length == "long" else 0.0
-            return episode.seconds <= seconds, sum(scores) + bonus
+        untried = [name for name in self._others if not self._tried["fault", name]]
 
-        best = max((self._random_episode(case, tasks) for _ in range(CANDIDATES)), key=novelty)
+        def novelty(episode: Episode) -> tuple[bool, bool, float]:
+            scores = [1 / (1 + self._tried[choice]) for choice in islice(combinations(case, episode), 4)]
+            bonus = LONG_BONUS * scores[1] if episode.length == "long" else 0.0
+            has_new_pair = any(not self._tried[pair] for pair in _pairs(episode))
+            return episode.seconds <= seconds, has_new_pair and not untried, sum(scores) + bonus
+
+        # A fault that has to be the last of its case would leave the others to the next one.
+        first = [name for name in untried if self._space.faults[name].overlaps] or untried
+        best = max((self._random_episode(case, tasks, first) for _ in range(CANDIDATES)), key=novelty)
         self._tried.update(combinations(case, best))
         return best
 
-    def _random_episode(self, case: Case, tasks: Sequence[str]) -> Episode:
-        name = self._random.choice(self._others or self._tasks)
+    def _random_episode(self, case: Case, tasks: Sequence[str], among: Sequence[str]) -> Episode:
+        name = self._random.choice(among or self._others or self._tasks)
         length = self._random.choice(list(LENGTHS))
-        main = self._fault(case, name, 0.0, self._seconds(*LENGTHS[length]))
+        main = self._fault(case, name, 0.0, self._seconds(length))
         return self._episode(case, main, length, [each for each in tasks if each != name])
 
-    def _seconds(self, least: float, most: float) -> float:
-        seconds = self._space.system.recovery * self._random.uniform(least, most)
+    def _seconds(self, length: str) -> float:
+        recovery = self._space.system.recovery
+        unit = recovery if length == "long" else min(recovery, SHORT_FAULTS_UNIT_SECONDS)
+        seconds = unit * self._random.uniform(*LENGTHS[length])
         return min(max(seconds, SHORTEST_SECONDS), LONGEST_SECONDS)
 
     def _episode(self, case: Case, main: PlannedFault, length: str, tasks: Sequence[str]) -> Episode:
         """Add maintenance and up to two overlapping faults, each outlasting the previous, to a main fault."""
-        random, recovery = self._random, self._space.system.recovery
+        random, recovery = self._random, min(self._space.system.recovery, SHORT_FAULTS_UNIT_SECONDS)
         faults = [main]
         while self._others and len(faults) < 3 and self._overlaps(faults[-1]) and random.random() < 0.35:
             before = faults[-1]
@@ -180,17 +220,22 @@ class CaseGenerator:
             has_leader = not any(str(each.target).startswith(("all", "majority")) for each in faults)
             faults.append(self._fault(case, random.choice(self._others), at, lasts, has_leader=has_leader))
         is_last = not self._overlaps(faults[-1])
-        at_crash_points = len(faults) == 1 and self._can_aim(main) and random.random() < 0.7
+        at_crash_points = len(faults) == 1 and self._can_strike(main.fault) and main.lasts >= 1.0
+        # A kill that lasts tests catching up, which is all that tells it from a power cut.
+        at_crash_points &= random.random() < (
+            0.5 if isinstance(self._space.faults[main.fault], Kill) else 0.7
+        )
         ends = faults[-1].instant + faults[-1].lasts + ALONE_SECONDS
         for name in tasks:
             at = random.uniform(0, min(main.lasts / 2, ALONE_SECONDS))
             faults.append(self._fault(case, name, at, max(ends - at, 0.6 * recovery)))
         return Episode(tuple(faults), length, is_last, at_crash_points)
 
-    def _can_aim(self, entry: PlannedFault) -> bool:
-        """Return whether a fault can strike at crash points, and lasts long enough to wait for one."""
-        needs_disk = isinstance(self._space.faults[entry.fault], PowerCut | DiskError)
-        return needs_disk and entry.lasts >= 1.0 and can(self._space.system, OWN_FILES)
+    def _can_strike(self, name: str) -> bool:
+        """Return whether a fault can strike at crash points."""
+        fault = self._space.faults[name]
+        needs_disk = isinstance(fault, PowerCut | DiskError) and can(self._space.system, OWN_FILES)
+        return needs_disk or (isinstance(fault, Kill) and self._space.may_mount)
 
     def _overlaps(self, entry: PlannedFault) -> bool:
         return self._space.faults[entry.fault].overlaps
@@ -244,6 +289,12 @@ def combinations(case: Case, episode: Episode) -> Iterator[tuple[object, ...]]:
     yield case.workload, main.fault, episode.length, *how
     yield case.workload, main.fault, episode.length, case.is_heavy, *sorted(case.settings)
     yield case.workload, main.fault, frozenset(each.fault for each in company)
+    yield from (("fault", name) for name in episode.names)
+    yield from _pairs(episode)
+
+
+def _pairs(episode: Episode) -> list[tuple[object, ...]]:
+    return [("pair", frozenset(pair)) for pair in subsets(episode.names, 2)]
 
 
 def _arranged(case: Case, episodes: Sequence[Episode]) -> Case:

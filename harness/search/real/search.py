@@ -12,17 +12,28 @@ from random import Random
 from time import monotonic, sleep
 from typing import TYPE_CHECKING, Any
 
+from msgspec import structs
+
+from splitbrain.systems.contract import SECOND
+
 from ...errors import HarnessError, UsageError, writing
 from ...findings.fingerprint import fingerprint
+from ...plugins.revisions import revision_of
+from ...runner.run import FAILED_START
+from ...runner.service import patience
 from ...store.directory import RunDirectory, move_run
+from ...store.run_journals import Run, record_runs
 from ...support.subcommand import Subcommand
+from ...support.typed_json import to_json
 from ...support.workers import cores
+from ..passing import by_reason
 from .coverage import features_of, leader_changes
 from .generate import CaseGenerator
+from .points import Points
 from .runs import Capacity, run_words, write_plan
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Mapping, Sequence
 
     from ...faults.plan import Plan
     from ...findings.fingerprint import Fingerprint
@@ -30,29 +41,31 @@ if TYPE_CHECKING:
     from .coverage import Feature
     from .space import Space
 
-POLL_SECONDS = 0.1
+POLL_SECONDS = 0.05
 START_SECONDS = 3.0
 """Approximate overhead of a run beyond its plan."""
 MUTATED_SHARE = 0.3
 WARM_UP_RUNS = 6
 """In the first runs everything is new, so none is mutated before this many have ended."""
-MOST_UNKNOWN_KEPT = 3
+RUNS_KEPT = 3
+"""How many runs are kept of each finding, and of each reason for which runs were undecided."""
 MOST_FAILURES = 5
 
 
 @dataclass(frozen=True)
 class Trial:
-    """A case that was run. `run` is its directory in the store, if it was kept."""
+    """A case that was run. `result` is its line in the store's journal, and `run` its directory, if kept."""
 
     case: Case
     plan: Plan
-    valid: bool | str
-    reason: str
+    result: Run
     ended: float
     """Seconds into the search."""
     finding: Fingerprint | None = None
     run: Path | None = None
     leader_changes: int = 0
+    occurrences: Sequence[Mapping[str, Any]] = ()
+    """The faults that struck, as in the `context` of its verdict."""
 
 
 @dataclass
@@ -61,6 +74,7 @@ class Progress:
 
     trials: list[Trial] = field(default_factory=list)
     seen: Counter[Feature] = field(default_factory=Counter)
+    points: Points = field(default_factory=Points)
     last_new: int = 0
     """The number of the last run that showed something new."""
     running: int = 0
@@ -77,6 +91,12 @@ class Progress:
                 found.setdefault(each.finding.id, []).append(each)
         return found
 
+    @property
+    def undecided(self) -> dict[int, str]:
+        """The reason of each run that decided nothing, by seed."""
+        results = (trial.result for trial in self.trials)
+        return {run.seed: run.reason for run in results if run.verdict not in ("valid", "invalid")}
+
 
 @dataclass(frozen=True)
 class Budget:
@@ -88,15 +108,16 @@ class Budget:
 
 
 class Search:
-    """One search. The first run of each finding, and a few that decided nothing, are kept in `store`."""
+    """One search. Each run gets a line in the journal of `store`, and those worth reading are kept there."""
 
     def __init__(self, space: Space, store: Path, budget: Budget, seed: int) -> None:
         self.progress = Progress()
         self._space, self._store, self._budget = space, store, budget
-        self._generator = CaseGenerator(space, seed)
+        self._generator = CaseGenerator(space, seed, self.progress.points)
         self._random = Random(seed)
         self._corpus: list[tuple[Case, frozenset[Feature]]] = []
-        self._running: dict[Subcommand, tuple[Case, Plan]] = {}
+        self._running: dict[Subcommand, Trial] = {}
+        self._revision = revision_of(space.system)
         self._began = monotonic()
         self._failures = 0
 
@@ -113,7 +134,14 @@ class Search:
             work = Path(tempfile.mkdtemp(prefix=".explore-", dir=self._store))
         try:
             while not is_enough(progress) and (self._running or self._wants_more()):
-                if self._wants_more() and capacity.has_room(len(self._running)):
+                # A run that is only being checked has no cluster any more, so the next one may begin.
+                clusters = sum(not _is_torn_down(process.store) for process in self._running)
+                if (
+                    self._wants_more()
+                    and len(self._running) <= 2 * clusters + 1
+                    and capacity.has_room(clusters)
+                ):
+                    progress.most_at_once = max(progress.most_at_once, clusters + 1)
                     self._start(work)
                 sleep(POLL_SECONDS)
                 self._collect()
@@ -132,18 +160,21 @@ class Search:
         if self._budget.seconds is None:
             return float("inf")
         left = self._budget.seconds - (monotonic() - self._began)
-        return left - START_SECONDS - self._space.system.recovery
+        return left - START_SECONDS - min(self._space.system.recovery, START_SECONDS)
 
     def _wants_more(self) -> bool:
         started = len(self.progress.trials) + len(self._running)
         if self._budget.runs is not None and started >= self._budget.runs:
             return False
-        return not started or self._seconds_for_faults() > self._space.system.recovery
+        return not started or self._seconds_for_faults() > min(self._space.system.recovery, START_SECONDS)
 
     def _start(self, work: Path) -> None:
         seconds, progress = self._seconds_for_faults(), self.progress
         # Two heavy loads would take the CPU from each other, unless there is plenty.
-        is_free = sum(case.is_heavy for case, _ in self._running.values()) < max(1, cores() // 2)
+        is_free = sum(
+            trial.case.is_heavy and not _is_torn_down(process.store)
+            for process, trial in self._running.items()
+        ) < max(1, cores() // 2)
         if self._corpus and len(progress.trials) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
             # Weight cases by the rarity of their features. The weight falls as mutants show them too.
             weights = [sum(1 / progress.seen[each] ** 2 for each in found) for _, found in self._corpus]
@@ -152,56 +183,109 @@ class Search:
         else:
             case = self._generator.fresh(seconds, may_be_heavy=is_free)
         plan, folder = case.plan(self._space), work / str(case.seed)
-        options = replace(case.options(self._space), plan=write_plan(folder / "plan.json", plan))
-        self._running[Subcommand(run_words(options), folder, plan.duration + plan.recovery)] = (case, plan)
-        progress.most_at_once = max(progress.most_at_once, len(self._running))
+        options, system = case.options(self._space), self._space.system
+        result = Run(
+            system=system.name,
+            backend=options.on or "",
+            workload=case.workload,
+            faults=tuple(sorted({fault.fault for fault in plan.faults})),
+            seed=case.seed,
+            bugs=options.bugs,
+            started=datetime.now(UTC).isoformat(timespec="seconds"),
+            revision=self._revision,
+            command=tuple(run_words(options)),
+            plan=to_json(plan),
+        )
+        words = run_words(replace(options, plan=write_plan(folder / "plan.json", plan)))
+        longest = plan.duration + plan.recovery + len(case.episodes) * patience(system) / SECOND
+        self._running[Subcommand(words, folder, longest)] = Trial(
+            case, plan, result, monotonic() - self._began
+        )
 
     def _collect(self) -> None:
         self.progress.seconds = monotonic() - self._began
         for process in list(self._running):
             if (verdict := process.poll()) is not None:
-                self._add(*self._running.pop(process), verdict)
+                self._add(self._running.pop(process), verdict, process.store)
                 shutil.rmtree(process.store, ignore_errors=True)
         self.progress.running = len(self._running)
 
-    def _add(self, case: Case, plan: Plan, verdict: Mapping[str, Any]) -> None:
+    def _add(self, begun: Trial, verdict: Mapping[str, Any], work: Path) -> None:
+        progress, case = self.progress, begun.case
+        self._raise_if_hopeless(verdict, work)
+        violations = verdict.get("violations")
+        finding = fingerprint(self._space.system.name, violations) if violations else None
+        result = begun.result.with_verdict(verdict, finding.id if finding else "")
+        trial = replace(
+            begun,
+            result=structs.replace(result, seconds=round(progress.seconds - begun.ended, 3)),
+            ended=progress.seconds,
+            finding=finding,
+            leader_changes=leader_changes(verdict),
+            occurrences=(verdict.get("context") or {}).get("faults", ()),
+        )
+        progress.trials.append(trial)
+        if case.is_heavy and result.verdict == "valid":
+            self._generator.throughput = verdict["measurements"].get("throughput")
+        if case.seed in progress.undecided:
+            self._generator.try_again(case)
+        if verdict.get("run"):
+            self._learn(trial, Path(verdict["run"]), verdict)
+        if self._is_worth_keeping(trial):
+            trial = progress.trials[-1] = self._keep(trial, verdict, work)
+        record_runs(self._store, [trial.result])
+
+    def _raise_if_hopeless(self, verdict: Mapping[str, Any], work: Path) -> None:
         progress = self.progress
-        if verdict.get("error") == "usage" and all(each.valid == "unknown" for each in progress.trials):
-            raise UsageError(verdict["reason"])  # after a run has worked, it is a slow start or the like
+        # After a run has worked, a usage error is a slow start or the like.
+        if verdict.get("error") == "usage" and len(progress.undecided) == len(progress.trials):
+            raise UsageError(self._keep_failed_start(verdict["reason"], work, FAILED_START)[0])
         self._failures = self._failures + 1 if verdict.get("error") == "harness" else 0
         if self._failures >= MOST_FAILURES and not progress.findings:
             raise HarnessError(
                 f"{self._failures} runs in a row could not be carried out: {verdict['reason']}"
             )
-        if case.is_heavy and verdict["valid"] is True:
-            self._generator.throughput = verdict["measurements"].get("throughput")
-        violations = verdict.get("violations")
-        finding = fingerprint(self._space.system.name, violations) if violations else None
-        trial = Trial(
-            case,
-            plan,
-            verdict["valid"],
-            verdict["reason"],
-            progress.seconds,
-            finding,
-            None,
-            leader_changes(verdict),
-        )
-        if verdict.get("run"):
-            run = Path(verdict["run"])
-            features = features_of(run, verdict)
-            if not features <= progress.seen.keys():
-                progress.last_new = len(progress.trials) + 1
-                if trial.valid is True:  # mutants of other runs would mostly fail in the same way
-                    self._corpus.append((case, features))
-            progress.seen.update(features)
-            if self._is_worth_keeping(trial):
-                name = f"{datetime.now(UTC):%Y-%m-%dT%H-%M-%S}-{case.seed}"
-                trial = replace(trial, run=move_run(RunDirectory(run), self._store, name).path)
-        progress.trials.append(trial)
+
+    def _learn(self, trial: Trial, run: Path, verdict: Mapping[str, Any]) -> None:
+        progress, case = self.progress, trial.case
+        features = features_of(run, verdict)
+        if not features <= progress.seen.keys():
+            progress.last_new = len(progress.trials)
+            if trial.result.verdict == "valid":  # mutants of other runs would mostly fail in the same way
+                self._corpus.append((case, features))
+        progress.seen.update(features)
+        faults = {fault.fault for episode in case.episodes for fault in episode.faults}
+        points = verdict.get("coverage", {}).get("crash_points", ())
+        progress.points.add(points, faults.intersection(self._space.tasks), case.settings)
 
     def _is_worth_keeping(self, trial: Trial) -> bool:
         if trial.finding is not None:
-            return trial.finding.id not in self.progress.findings
-        kept = sum(each.valid == "unknown" and each.run is not None for each in self.progress.trials)
-        return trial.valid == "unknown" and kept < MOST_UNKNOWN_KEPT
+            return len(self.progress.findings[trial.finding.id]) <= RUNS_KEPT
+        return any(trial.case.seed in seeds[:RUNS_KEPT] for seeds in by_reason(self.progress.undecided))
+
+    def _keep(self, trial: Trial, verdict: Mapping[str, Any], work: Path) -> Trial:
+        result = trial.result
+        if not verdict.get("run"):
+            reason, kept = self._keep_failed_start(result.reason, work, f"{FAILED_START}-{result.seed}")
+            return replace(trial, result=structs.replace(result, reason=reason), run=kept)
+        name = f"{datetime.fromisoformat(result.started):%Y-%m-%dT%H-%M-%S}-{result.seed}"
+        run = move_run(RunDirectory(Path(verdict["run"])), self._store, name).path
+        return replace(trial, result=structs.replace(result, where=f"{run.parent.name}/{name}"), run=run)
+
+    def _keep_failed_start(self, reason: str, work: Path, name: str) -> tuple[str, Path | None]:
+        """Move what a failed start left into the store. Return the updated reason, and the new path."""
+        left = next(work.glob(f"*/{FAILED_START}"), None)
+        if left is None:
+            return reason, None
+        kept = self._store / left.parent.name / name
+        with writing(kept):
+            kept.parent.mkdir(exist_ok=True)
+            shutil.rmtree(kept, ignore_errors=True)
+            left.rename(kept)
+        return reason.replace(str(left), str(kept)), kept
+
+
+def _is_torn_down(store: Path) -> bool:
+    """Return whether the one run of a store has ended, so that only its check is left."""
+    run = next(store.glob("*/latest"), None)
+    return run is not None and (run / "history.jsonl").exists() and not RunDirectory(run).is_going_on()

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
 from ...errors import UsageError
 from ...faults.base import check_usable
+from ...faults.kinds.administration import Maintenance
 from ...faults.kinds.connections import strikes_for
 from ...faults.lookup import find_fault
 from ...faults.random_plan import rooms_of
+from ...faults.targets import split_aim
 from ...maelstrom.system import ProgramSystem
+from ...runner.deployment import may_mount
 from ...runner.prepare import implied_faults, prepare
 
 if TYPE_CHECKING:
@@ -39,6 +43,26 @@ class Space:
     usual: Mapping[str, Prepared]
     """A run without faults of each workload, which has its usual rate and number of clients."""
     varies_load: bool
+    may_mount: bool = False
+    """Whether the faulty disk can be had, so that kills can aim at crash points too."""
+
+    @property
+    def tasks(self) -> list[str]:
+        """The faults that are maintenance."""
+        return [name for name, fault in self.faults.items() if isinstance(fault, Maintenance)]
+
+    @property
+    def pairs(self) -> list[frozenset[str]]:
+        """The pairs of faults that can be on at the same time. One of the two must allow that."""
+        return [
+            frozenset(pair)
+            for pair in combinations(self.faults, 2)
+            if any(self.faults[name].overlaps for name in pair)
+        ]
+
+    def title(self, fault: str) -> str:
+        """Return the name of a fault for a reader, without the path of its file."""
+        return self.faults[fault].name + "".join(f"@{aim}" for aim in split_aim(fault)[1:] if aim)
 
 
 def open_space(options: RunOptions) -> Space:
@@ -71,6 +95,7 @@ def open_space(options: RunOptions) -> Space:
         faults=_faults(options.faults, first),
         usual={each: prepare(replace(quiet, workload=each)) for each in workloads},
         varies_load=options.rate is None and options.concurrency is None and not is_program,
+        may_mount=may_mount(system, spec),
     )
 
 

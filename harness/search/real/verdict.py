@@ -1,33 +1,34 @@
 """The verdict of a search on real processes, as `explore --json` prints it.
 
-Without a finding a search is valid if it ran to its end, most of its runs were valid, and each fault was in
-a valid run, where it was seen to take effect.
+Without a finding a search is valid if its runs pass (`passing.py`), and each fault was in a valid run, where
+it was seen to take effect.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from datetime import UTC, datetime
+from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
 from ...faults.base import not_promised
-from ...plugins.revisions import revision_of
-from ...store.run_journals import Runs, record_runs
-from .coverage import CRASH_POINT, ERROR, LOG_LINE, STRIKE, assertions_in
+from ..passing import by_reason, doubts_about_runs, is_explained
+from .coverage import ERROR, LOG_LINE, assertions_in
 
 if TYPE_CHECKING:
-    from pathlib import Path
+    from collections.abc import Sequence
 
     from .search import Progress, Trial
     from .space import Space
-
-WORDS = {True: "valid", False: "invalid", "unknown": "unknown"}
 
 
 def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
     """Return the verdict of a search."""
     valid, reason = _judge(space, progress)
-    unknown = [each for each in progress.trials if each.valid == "unknown"]
+    undecided, kept = progress.undecided, {trial.case.seed: trial.run for trial in progress.trials}
+
+    def run_of(seed: int) -> str | None:
+        return str(kept[seed]) if kept[seed] else None
+
     return {
         "valid": valid,
         "reason": f"{reason} {not_promised(space.system, space.faults)}".rstrip(),
@@ -40,10 +41,17 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
         "jobs": progress.most_at_once,
         "violations": [_violation(trials) for trials in progress.findings.values()],
         "undecided": {
-            "runs": len(unknown),
-            "seeds": [
-                {"seed": each.case.seed, "reason": each.reason, "run": each.run and str(each.run)}
-                for each in unknown
+            "runs": len(undecided),
+            "seeds": [{"seed": seed, "reason": why, "run": run_of(seed)} for seed, why in undecided.items()],
+            "reasons": [
+                {
+                    "reason": undecided[seeds[0]],
+                    "runs": len(seeds),
+                    "seeds": seeds,
+                    "explained": is_explained(undecided[seeds[0]]),
+                    "run": run_of(seeds[0]),
+                }
+                for seeds in by_reason(undecided)
             ],
         },
         "coverage": _coverage(space, progress),
@@ -52,23 +60,22 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
 
 
 def _judge(space: Space, progress: Progress) -> tuple[bool | str, str]:
-    outcomes = Counter(each.valid for each in progress.trials)
-    runs = f"{outcomes.total():,} run{'' if outcomes.total() == 1 else 's'}"
-    if outcomes[False]:
-        return False, f"{outcomes[False]} of {runs} of {space.system.name} had a violation."
-    untested = [name for name, count in _fault_counts(space, progress).items() if not count]
-    if progress.interrupted or not progress.trials:
-        doubt = f"The search ended early, after {runs}."
-    elif space.fixed.bugs:
-        doubt = f"The seeded bug {' and '.join(space.fixed.bugs)} was not found in {runs}; allow more --time."
-    elif 2 * outcomes["unknown"] >= outcomes.total():
-        doubt = f"{outcomes['unknown']} of {runs} were inconclusive."
-    elif untested:
-        doubt = f"No violation in {runs}, but no valid run had {', '.join(untested)}; allow more --time."
-    else:
-        unknown = f", {outcomes['unknown']} of them inconclusive" if outcomes["unknown"] else ""
-        return True, f"No violation in {runs} of {space.system.name}{unknown}."
-    return "unknown", doubt
+    count, undecided = len(progress.trials), progress.undecided
+    runs = f"{count:,} run{'' if count == 1 else 's'}"
+    if failed := sum(map(len, progress.findings.values())):
+        return False, f"{failed} of {runs} of {space.system.name} had a violation."
+    doubts = doubts_about_runs(
+        count, undecided, interrupted=progress.interrupted, missed_bugs=space.fixed.bugs
+    )
+    if doubt := next(doubts, None):
+        return "unknown", doubt
+    if untested := [name for name, times in _fault_counts(space, _valid(progress)).items() if not times]:
+        return (
+            "unknown",
+            f"No violation in {runs}, but no valid run had {', '.join(untested)}; allow more --time.",
+        )
+    unknown = f", {len(undecided)} of them inconclusive" if undecided else ""
+    return True, f"No violation in {runs} of {space.system.name}{unknown}."
 
 
 def _violation(trials: list[Trial]) -> dict[str, Any]:
@@ -87,51 +94,41 @@ def _violation(trials: list[Trial]) -> dict[str, Any]:
     }
 
 
-def _fault_counts(space: Space, progress: Progress) -> dict[str, int]:
-    counts = Counter(
-        fault.fault for each in progress.trials if each.valid is True for fault in each.plan.faults
-    )
-    return {fault.name: counts[name] for name, fault in space.faults.items()}
+def _valid(progress: Progress) -> list[Trial]:
+    return [trial for trial in progress.trials if trial.result.verdict == "valid"]
+
+
+def _fault_counts(space: Space, trials: Sequence[Trial]) -> dict[str, int]:
+    episodes = (episode for trial in trials for episode in trial.case.episodes)
+    counts = Counter(fault.fault for episode in episodes for fault in episode.faults)
+    return {space.title(name): counts[name] for name in space.faults}
 
 
 def _coverage(space: Space, progress: Progress) -> dict[str, Any]:
     """Count what the valid runs tried, and what all runs showed."""
-    valid = [each for each in progress.trials if each.valid is True]
-    lengths = [episode.faults[0].lasts for each in valid for episode in each.case.episodes]
-    sorts = Counter(each.sort for each in progress.seen)
+    valid = _valid(progress)
+    episodes = [episode for trial in valid for episode in trial.case.episodes]
+    lengths = [episode.faults[0].lasts for episode in episodes]
+    pairs = {frozenset(pair) for episode in episodes for pair in combinations(episode.names, 2)}
+    sorts = Counter(feature.sort for feature in progress.seen)
     return {
-        "workloads": dict(Counter(each.case.workload for each in valid)),
-        "nodes": dict(Counter(str(len(space.rooms[each.case.nodes][0].cluster.members)) for each in valid)),
-        "settings": dict(Counter(name for each in valid for name in each.case.settings)),
-        "heavy_load": sum(each.case.is_heavy for each in valid),
-        "faults": _fault_counts(space, progress),
+        "workloads": dict(Counter(trial.case.workload for trial in valid)),
+        "nodes": dict(Counter(str(len(space.rooms[trial.case.nodes][0].cluster.members)) for trial in valid)),
+        "settings": dict(Counter(name for trial in valid for name in trial.case.settings)),
+        "heavy_load": sum(trial.case.is_heavy for trial in valid),
+        "faults": _fault_counts(space, valid),
         "fault_seconds": [min(lengths), max(lengths)] if lengths else [],
+        "occurrences": sum(len(trial.occurrences) for trial in progress.trials),
+        "pairs": len(space.pairs),
+        "pairs_not_reached": [sorted(map(space.title, pair)) for pair in space.pairs if pair not in pairs],
+        "workloads_not_reached": [
+            name for name in space.workloads if all(t.case.workload != name for t in valid)
+        ],
         "log_line_kinds": sorts[LOG_LINE],
         "error_kinds": sorts[ERROR],
-        "crash_points": sorts[CRASH_POINT],
-        "crash_points_hit": sorts[STRIKE],
-        "leader_changes": sum(each.leader_changes for each in progress.trials),
+        "crash_points": len(progress.points),
+        "crash_points_hit": sum(point.hit > 0 for point in progress.points.values()),
+        "leader_changes": sum(trial.leader_changes for trial in progress.trials),
         "assertions": assertions_in(progress.seen),
         "last_new_run": progress.last_new,
     }
-
-
-def count_runs(space: Space, progress: Progress, store: Path) -> None:
-    """Count the runs that were not kept, so that `splitbrain findings` knows how rare a finding is."""
-    now, revision = datetime.now(UTC).isoformat(timespec="seconds"), revision_of(space.system)
-    record_runs(
-        store,
-        [
-            Runs(
-                system=space.system.name,
-                started=now,
-                bugs=space.fixed.bugs,
-                faults=tuple(sorted({fault.fault for fault in each.plan.faults})),
-                findings=(each.finding.id,) if each.finding else (),
-                revision=revision,
-                verdict=WORDS[each.valid],
-            )
-            for each in progress.trials
-            if each.run is None
-        ],
-    )

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from splitbrain.backends.base import Kill, NodeExited, NodeUp, Restart
-from splitbrain.runner.loop import _Run
+from splitbrain.runner.loop import Phases
 
 pytestmark = pytest.mark.cluster
 
@@ -42,7 +42,7 @@ def test_a_node_whose_notes_can_not_be_written_has_no_bug(one):
 
 def test_an_error_of_the_machine_is_a_remark_about_the_run_and_no_crash():
     nemesis = SimpleNamespace(deliver=lambda _event, _now: None)
-    run = _Run(SimpleNamespace(now=lambda: 0), None, nemesis, lambda: False, None, fail_fast=True)
+    run = Phases(SimpleNamespace(now=lambda: 0), None, nemesis, lambda: False, None, fail_fast=True)
     crash = NodeExited("n2", "exit status 1", "")
     run._deliver(NodeExited("n1", "exit status 1", "", "the disk is full"))
     assert not run.cut_short

@@ -1,0 +1,112 @@
+"""Names a crash by its cause: the line that says what went wrong, and the innermost frames of its stack.
+
+As in syzbot's titles, addresses, line numbers and the frames of the runtime are left out, so the same bug
+has the same name in another run and in another build.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import NamedTuple
+
+from ..agent.exits import BACKTRACE, PYTHON_TRACEBACK, is_cause, reason
+
+FRAMES = 3
+"""Callers further out differ by chance."""
+MAX_MESSAGE_CHARACTERS = 200
+
+_FRAME = re.compile(
+    r"^(?P<go>[\w./*()\[\]@%-]+\.[\w.*()\[\]·-]+)\((?:0x|\.\.\.|\{|\))"
+    r"|^\s+\d+: +(?:0x[0-9a-f]+ - )?(?P<rust>\S.*?)(?:::h[0-9a-f]{16})?$"
+    r"|^\s+at (?:[\w.]+/)*(?P<java>[\w.$<>]+)\("
+    r"|^# [CVJj]  .*?\]  (?P<jvm>[\w:]+)"
+    r"|^\s*#\d+ +(?:0x[0-9a-f]+ +(?:- \d +)?(?:in )?)?(?P<native>[A-Za-z_][\w:~.<>]*)"
+    r"|^\S+\((?P<glibc>[A-Za-z_]\w*)\+0x"
+    r"|in (?:function|call from) +(?P<erlang>[\w.']+:[\w'-/]+/\d+)"
+)
+_ERLANG_FRAME = re.compile(r"\{(\w+),('[^']+'|\w+),(\d+),\s*\[")
+_PYTHON_FRAME = re.compile(r'^\s+File "(?P<file>[^"]+)", line \d+,? in (?P<function>\S+)')
+_RUNTIME = re.compile(
+    r"runtime[./]|panic$|log\.|go\.uber\.org/zap|(std|core|alloc)::|<(std|core|alloc)::|rust_|__|_start$|_IO_"
+    r"|(raise|abort|gsignal|pthread_kill|malloc_printerr|_int_free|start_thread|clone3?|erlang:.*)(\..*|@.*)?$"
+    r"|java\.|jdk\.|sun\."
+)
+"""Frames that are the same in every crash."""
+_LOG_PREFIX = re.compile(r"^.{0,40}?\d\d:\d\d:\d\d[\d.,]*Z?\]?\s+(?:[#*|-]\s+)?")
+_THREAD = re.compile(r"""^thread '[^']*' (\(\d+\) )?|^Exception in thread "[^"]*" """)
+_VARIABLE = re.compile(r"""0x[0-9a-f]+|"[^"]*"|(?<!\w)'[^']*'|(?<![\w.])/[^\s:,)]+|\b[\w-]*\d[\w.-]*""")
+
+
+class Cause(NamedTuple):
+    """Why a process ended. `frames` are functions, the innermost first."""
+
+    message: str
+    frames: tuple[str, ...]
+
+    @property
+    def title(self) -> str:
+        """The cause as the title of a bug report."""
+        return f"{self.message} in {self.frames[0]}" if self.frames else self.message
+
+    @property
+    def shape(self) -> str:
+        """What is the same whenever this bug shows."""
+        return " < ".join([" ".join(_VARIABLE.sub("_", self.message).split()), *self.frames])
+
+
+def cause_of(status: str, log: str) -> Cause:
+    """Return the cause of an exit, from its status in words and the excerpt of its log."""
+    lines = [line.rstrip() for line in log.splitlines() if line.strip()]
+    if lines and lines[0].endswith(PYTHON_TRACEBACK):
+        message = next((line for line in lines[1:] if not line.startswith(" ")), status)
+        frames = _python_frames(lines)[::-1]
+    elif lines and is_cause(lines[0]):
+        message = status if lines[0].startswith(BACKTRACE) else _message(lines)
+        frames = _frames(lines) or _python_frames(lines) or _erlang_frames(log)
+    else:
+        # What a program logged last says why it chose to exit, but not why a signal killed it.
+        said = "" if status.startswith("signal") else _LOG_PREFIX.sub("", reason(log))
+        message, frames = said or status, []
+    message = re.sub(r" ?\b0x[0-9a-f]+", "", message)[:MAX_MESSAGE_CHARACTERS]
+    return Cause(message.strip().removesuffix("."), tuple(frames[:FRAMES]))
+
+
+def _message(lines: list[str]) -> str:
+    first = _THREAD.sub("", _LOG_PREFIX.sub("", lines[0]))
+    if "BUG REPORT START" in first:  # Redis and Valkey say what happened a few lines later
+        first = next((line for line in lines if re.search("==> |crashed by signal|Guru", line)), first)
+        return _LOG_PREFIX.sub("", first)
+    if first.startswith(("panicked at", "terminate called", "BOOT FAILED")) and lines[1:]:
+        said = next((line.strip() for line in lines[1:] if re.search(r"\w", line)), "")
+        return first if first.startswith("panicked at '") else f"{first.removesuffix(':')}: {said}"
+    if assertion := re.search(r"Assertion .* failed", first):
+        return assertion[0]
+    if fatal := re.search(r'"msg":"([^"]*)"', first):
+        return fatal[1]
+    return re.sub(r" \[recovered.*| at pc=.*| on (unknown )?address .*", "", first).lstrip("# ")
+
+
+def _frames(lines: list[str]) -> list[str]:
+    frames: list[str] = []
+    for line in lines[1:]:
+        if frames and line.startswith(("goroutine ", "created by ", "Caused by", "TID ")):
+            break  # the stack of another thread
+        if found := _FRAME.search(line):
+            name = next(filter(None, found.groups()))
+            frames += [] if _RUNTIME.match(name) else [name.rpartition("/")[2] if found["go"] else name]
+    # Without a debugger, glibc still names the function of an assertion.
+    assertion = re.search(r":\d+: (?:.* )?([\w:]+)(?:\(.*\))?: Assertion", lines[0])
+    return frames or ([assertion[1]] if assertion else [])
+
+
+def _python_frames(lines: list[str]) -> list[str]:
+    return [
+        f"{found['file'].rpartition('/')[2]}:{found['function']}"
+        for found in filter(None, map(_PYTHON_FRAME.match, lines))
+        if not re.search(r"/lib/python3[^/]*/(?!(site|dist)-packages/)|^<frozen ", found["file"])
+    ]
+
+
+def _erlang_frames(log: str) -> list[str]:
+    frames = (f"{module}:{function}/{arity}" for module, function, arity in _ERLANG_FRAME.findall(log))
+    return [frame for frame in frames if not frame.startswith(("erlang:", "init:", "proc_lib:"))]

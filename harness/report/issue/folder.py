@@ -1,0 +1,285 @@
+"""Writes a bug report and all that goes with it into a folder, from the files of a run alone."""
+
+from __future__ import annotations
+
+import gzip
+import json
+import re
+import shlex
+import shutil
+import time
+from contextlib import closing
+from datetime import UTC, datetime
+from pathlib import Path, PurePosixPath
+from typing import TYPE_CHECKING, Any
+
+from ...errors import UsageError, writing
+from ...findings.catalog import findings, runs_of
+from ...findings.fingerprint import nearest
+from ...runner.members import as_typed
+from ...runner.prepare import RunOptions
+from ...runner.record import read_record
+from ...runner.run_code import CODE
+from ...runner.saved_folders import START
+from ...runner.signatures import read_shrunk
+from ...search.real.runs import run_words, write_plan
+from ...store.directory import RunDirectory, is_run
+from ...store.index import Index
+from ...support.log_lines import telling_lines
+from ..real_search import on_ext4
+from ..run_page import kept_verdict
+from ..text import plural
+from ..witness.view import witness_of
+from .markdown import Material, render_issue
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from ...runner.record import RunRecord
+
+ISSUE = "issue.md"
+LOG_LINES, LOG_LEAD_SECONDS = 8, 3.0
+WORK, HERE = "@WORK@", "@HERE@"
+"""These stand for the folder that a start script makes, and for the one that it is in."""
+SCRIPT = """\
+#!/bin/sh
+# Starts {node} on a copy of its data folder as the strike left it, at 127.0.0.1:{port}.
+{remarks}set -e
+here=$(cd "$(dirname "$0")" && pwd)
+work=$(mktemp -d)
+mkdir "$work/data" "$work/home"
+tar -xzf "$here/data.tar.gz" --no-same-owner -C "$work/data"
+{files}cd "$work/data"
+exec {command}
+"""
+
+
+def write_issue(directory: RunDirectory, target: Path) -> Path:
+    """Write the report on a run's violation, and return the path of its text. A shrunk run is preferred.
+
+    Raises:
+        UsageError: the run has no violation, or the folder can't be written or holds other files.
+    """
+    verdict = kept_verdict(directory)
+    if not verdict["violations"]:
+        raise UsageError(f"{directory.path} has no violation, so there is no bug to report.")
+    if target.exists() and (not target.is_dir() or any(target.iterdir())):
+        raise UsageError(f"{target} exists already; name a new or empty folder for --issue.")
+    kind, run = nearest(verdict["violations"])["kind"], directory
+    if is_run(example := directory.path / f"shrunk-{kind}"):
+        verdict = kept_verdict(run := RunDirectory(example))
+    violation = next(found for found in verdict["violations"] if found["kind"] == kind)
+    record, system = read_record(run), directory.path.resolve().parent.name
+    starts = _starts(run, record)
+    with writing(target):
+        target.mkdir(parents=True, exist_ok=True)
+        attached = dict(_attach(run, record, target))
+        struck = _attach_struck_folders(run, verdict, starts, target)
+        attached |= {
+            f"{node}/": "its data folder after the strike, and a script that starts it" for node in struck
+        }
+        material = Material(
+            system=system,
+            record=record,
+            violation=violation,
+            verdict=verdict,
+            functions=_functions(run),
+            starts=starts,
+            logs=_logs(run, record, violation, verdict),
+            recurrence=list(_recurrence(directory, kind)),
+            command=_command(record, run),
+            struck_nodes=[node for node in struck if "command" in starts.get(node, {})],
+            attached=attached,
+        )
+        (target / ISSUE).write_text(render_issue(material), encoding="utf-8")
+    return target / ISSUE
+
+
+def _attach(run: RunDirectory, record: RunRecord, target: Path) -> Iterator[tuple[str, str]]:
+    """Copy what repeats the run and what it recorded; yield each name with a description."""
+    if (run.path / CODE).is_dir():
+        shutil.copytree(run.path / CODE, target / "adapter")
+        yield "adapter/", "how the test starts the server and talks to it"
+    elif (built_in := _built_in_adapter(record.spec.system)) is not None:
+        (target / "adapter").mkdir()
+        shutil.copy(built_in, target / "adapter")
+        yield f"adapter/{built_in.name}", "how the test starts the server and talks to it"
+    if record.spec.on == "sim":
+        shutil.copy(run.path / "replay.json", target)
+        yield "replay.json", "the simulated run, which repeats exactly"
+    else:
+        plan = write_plan(target / "plan.json", record.spec.plan)
+        Path(plan).write_text(
+            _in_the_folder(Path(plan).read_text(encoding="utf-8"), record), encoding="utf-8"
+        )
+        yield "plan.json", "the faults and their times"
+    shutil.copy(run.history, target)
+    yield "history.jsonl", "every request and reply, a line each"
+    if logs := sorted(run.nodes.glob("*/node.log")):
+        (target / "logs").mkdir()
+        for log in logs:
+            shutil.copy(log, target / "logs" / f"{log.parent.name}.log")
+        yield "logs/", "the whole log of each node"
+
+
+def _built_in_adapter(system: str) -> Path | None:
+    """Return the source of an adapter of ours, without importing its client library."""
+    from importlib.metadata import entry_points  # noqa: PLC0415  slow to import
+    from importlib.util import find_spec  # noqa: PLC0415  as above
+
+    found = next(
+        (find_spec(point.module) for point in entry_points(group="splitbrain.servers", name=system)), None
+    )
+    return Path(found.origin) if found is not None and found.origin else None
+
+
+def _in_the_folder(words: str, record: RunRecord) -> str:
+    """Let the paths of the user's files name their copies beside the report."""
+    copies = {file.original: f"./adapter/{file.path}" for file in record.code}
+    # Where the originals are gone, the record names the run's own copies.
+    return _replaced(re.sub(rf"/[^\s\"']*/{CODE}/(?=\S+:)", "./adapter/", words) if copies else words, copies)
+
+
+def _command(record: RunRecord, run: RunDirectory) -> str:
+    spec = record.spec
+    if spec.on == "sim":
+        return "splitbrain replay replay.json" + (" --allow adapter" if (run.path / CODE).is_dir() else "")
+    roles = [member.role for member in spec.members]
+    sizes = {role: roles.count(role) for role in roles}
+    options = RunOptions(
+        system=spec.system.replace(".toml:Servers", ".toml"),
+        on="netns" if spec.hosts else spec.on,
+        nodes=as_typed(sizes).replace(" ", "") if len(sizes) > 1 else str(len(roles)),
+        settings=tuple(as_typed({name: value}) for name, value in spec.settings.items()),
+        workload=spec.workload,
+        plan="plan.json",
+        bugs=spec.bugs,
+        promises=spec.promises,
+        **{name: getattr(spec, name) for name in ("rate", "concurrency", "operation_timeout", "seed")},
+    )
+    return shlex.join(["splitbrain", *(_in_the_folder(word, record) for word in run_words(options))])
+
+
+def _functions(run: RunDirectory) -> list[str]:
+    with run.history.open(encoding="utf-8") as lines:
+        events = (json.loads(line) for line in lines if line.endswith("\n"))
+        return list(dict.fromkeys(event["f"] for event in events if event["type"] == "invoke"))
+
+
+def _logs(
+    run: RunDirectory, record: RunRecord, violation: Mapping[str, Any], verdict: Mapping[str, Any]
+) -> dict[str, list[str]]:
+    """Return what each node logged from the likeliest cause on, or else around the violation."""
+    context = verdict.get("context") or {}
+    witness = witness_of(violation, context)
+    blamed = [
+        f["began"] for f in context.get("faults", ()) if f["id"] == context.get("strike", {}).get("id", "")
+    ]
+    since = min([*blamed, (witness.moment or 0.0) - LOG_LEAD_SECONDS])
+    began = (record.outcome and record.outcome.wall_clock) or 0.0
+    logs = sorted(run.nodes.glob("*/node.log"))
+    return {log.parent.name: telling_lines(log, began, since, LOG_LINES) for log in logs}
+
+
+def _recurrence(directory: RunDirectory, kind: str) -> Iterator[str]:
+    shrunk = read_shrunk(directory).get(kind, {})
+    if shrunk.get("of"):
+        yield f"With these steps it showed in {shrunk['failed']} of {plural(shrunk['of'], 'fresh run')}."
+    if said := on_ext4(shrunk):
+        yield said
+    store, name = directory.path.resolve().parents[1], "/".join(directory.path.resolve().parts[-2:])
+    with closing(Index(store)) as index:
+        index.refresh(time.time_ns())
+        for finding in findings(index, datetime.now(UTC).date()):
+            if finding.of > 1 and any(row["path"] == name for row in runs_of(index, finding)):
+                yield (
+                    f"It showed in {finding.runs:,} of all {finding.of:,} test runs of this system, with "
+                    "any faults."
+                )
+                return
+    if not shrunk.get("of"):
+        yield "It was seen in one run, and how often it recurs has not been measured."
+
+
+# A node's data folder as a strike left it.
+
+
+def _starts(run: RunDirectory, record: RunRecord) -> dict[str, dict[str, Any]]:
+    """Return how each node starts: on loopback, in the folder `WORK`, with the adapter's files in `HERE`."""
+    nodes = sorted(path.parent.name for path in run.nodes.glob(f"*/{START}"))
+    starts = {node: run.read(f"nodes/{node}/{START}") for node in nodes}
+    paths = {str(PurePosixPath(start["folder"]).parent): WORK for start in starts.values()}
+    paths |= {file.original: f"{HERE}/../adapter/{file.path}" for file in record.code}
+    portable = {}
+    for node, start in starts.items():
+        # Its own address comes first, since that is the one that a reader will connect to.
+        addresses = dict.fromkeys(other["address"] for other in (start, *starts.values()))
+        renamed = paths | {address: f"127.0.0.{number}" for number, address in enumerate(addresses, 1)}
+        portable[node] = own = json.loads(_replaced(json.dumps(start, ensure_ascii=False), renamed))
+        if "command" in own:
+            variables = [f"{name}={value}" for name, value in own["environment"].items()]
+            own["words"] = [*(["env", *variables] if variables else []), *own["command"]]
+            own["shown"] = _replaced(shlex.join(own["words"]), {WORK: ".", f"{HERE}/..": "."})
+    return portable
+
+
+def _replaced(text: str, names: Mapping[str, str]) -> str:
+    """Replace paths or addresses all at once, so that no replacement is replaced again."""
+    pattern = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
+    return re.sub(rf"(?:{pattern})(?!\d)", lambda found: names[found[0]], text) if names else text
+
+
+def _attach_struck_folders(
+    run: RunDirectory, verdict: Mapping[str, Any], starts: Mapping[str, Any], target: Path
+) -> list[str]:
+    nodes = []
+    for node, name in (verdict.get("context") or {}).get("strike", {}).get("folders", {}).items():
+        archive = (run.path / name).resolve()
+        if node not in starts or not archive.is_file() or not archive.is_relative_to(run.path.resolve()):
+            continue
+        (target / node).mkdir()
+        with archive.open("rb") as plain, gzip.open(target / node / "data.tar.gz", "wb") as packed:
+            shutil.copyfileobj(plain, packed)
+        if "command" in starts[node]:
+            _write_script(node, starts[node], target / node, has_peers=len(starts) > 1)
+        nodes.append(node)
+    return nodes
+
+
+def _shell_word(word: str) -> str:
+    """Quote a word of a command, with the script's variables for `WORK` and `HERE`."""
+    variables = {WORK: '"$work"', HERE: '"$here"'}
+    parts = re.split(f"({WORK}|{HERE})", word)
+    return "".join(variables.get(part) or shlex.quote(part) for part in parts if part) or "''"
+
+
+def _write_script(node: str, start: Mapping[str, Any], folder: Path, *, has_peers: bool) -> None:
+    lines = []
+    for path, content in start["files"].items():
+        relative = PurePosixPath(path.removeprefix(f"{WORK}/"))
+        if relative.parts[0] != "home" or ".." in relative.parts:
+            continue  # those of the data folder are in its archive
+        (folder / relative).parent.mkdir(parents=True, exist_ok=True)
+        (folder / relative).write_text(content, encoding="utf-8")
+        name, parent = shlex.quote(str(relative)), shlex.quote(str(relative.parent))
+        lines.append(
+            f'mkdir -p "$work"/{parent}\n'
+            f'sed "s|{WORK}|$work|g;s|{HERE}|$here|g" "$here"/{name} >"$work"/{name}\n'
+        )
+    remarks = [
+        *(
+            ["Its data may name the test's private addresses. `unshare -rn` keeps it from trying them."]
+            * has_peers
+        ),
+        *([f"The test ran it as the user {start['user']!r}, and not as root."] * bool(start["user"])),
+    ]
+    command = " ".join(map(_shell_word, start["words"]))
+    script = SCRIPT.format(
+        node=node,
+        port=start["port"],
+        remarks="".join(f"# {remark}\n" for remark in remarks),
+        files="".join(lines),
+        command=command,
+    )
+    (folder / "start.sh").write_text(script, encoding="utf-8")
+    (folder / "start.sh").chmod(0o755)

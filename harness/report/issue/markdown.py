@@ -1,0 +1,219 @@
+"""The text of a bug report, in the Markdown of GitHub's and GitLab's trackers.
+
+The order is that of a maintainer's questions: what is wrong, in which version, why that is a bug, what
+happened, and how to see it. Whatever a server or a user wrote stays text: no HTML, link or mention.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.values import listed
+
+from ...verdict import KINDS
+from ..text import clock, plural, printable, shorten
+from ..witness.view import witness_of
+from .steps import fault_steps
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ...runner.record import RunRecord
+    from ..witness.view import Witness
+
+MAX_TITLE_CHARACTERS = 140
+MAX_OPERATIONS = 12
+EXPECTED = {
+    "LIN": "Each operation takes effect at one instant between its request and its reply (linearizability). "
+    "So a read that starts after a write was acknowledged sees that write, or a later one.",
+    "CRASH": "A node keeps running, and can start again from whatever a crash left on its disk.",
+    "LIVE": (
+        "Once all nodes run and can reach each other again, the system serves clients without an operator."
+    ),
+    "UNREADABLE": (
+        "Data whose write was acknowledged can be read once all nodes run and can reach each other."
+    ),
+    "lost": "A write that was acknowledged is not lost.",
+}
+
+
+@dataclass(frozen=True)
+class Material:
+    """What a report is made of. `recurrence` are sentences, `attached` describes each file beside it."""
+
+    system: str
+    record: RunRecord
+    violation: Mapping[str, Any]
+    verdict: Mapping[str, Any]
+    functions: Sequence[str]
+    starts: Mapping[str, Mapping[str, Any]]
+    logs: Mapping[str, Sequence[str]]
+    recurrence: Sequence[str]
+    command: str
+    struck_nodes: Sequence[str]
+    attached: Mapping[str, str]
+
+
+def text(sentence: str) -> str:
+    """Escape a sentence, but for what stands between backticks."""
+    parts = re.split(r"(`[^`]+`)", " ".join(printable(sentence).split()))
+    return "".join(
+        part if number % 2 else re.sub(r"([\\`*_<>\[\]|#~&!])", r"\\\1", part).replace("@", "@\u200b")
+        for number, part in enumerate(parts)
+    )
+
+
+def code(words: str) -> str:
+    """Return words as a code span, which may stand in a table."""
+    ticks = "`" * (max(map(len, re.findall(r"`+", words)), default=0) + 1)
+    space = " " if "`" in words else ""
+    return f"{ticks}{space}{printable(words)}{space}{ticks}".replace("|", "\\|")
+
+
+def block(lines: Sequence[str]) -> str:
+    """Return lines as a code block that none of them can close."""
+    body = "\n".join(printable(line.expandtabs()) for line in lines)
+    fence = "`" * max([3, *(len(ticks) + 1 for ticks in re.findall(r"`+", body))])
+    return f"{fence}\n{body}\n{fence}"
+
+
+def render_issue(material: Material) -> str:
+    """Return the report."""
+    context = material.verdict.get("context") or {}
+    witness = witness_of(material.violation, context)
+    sections = {
+        "Version and configuration": _configuration(material),
+        "Expected": _expected(material),
+        "What happened": _happened(material, witness),
+        "Steps to reproduce": _steps(material, witness),
+        "How often": map(text, material.recurrence),
+        "Logs": (f"{text(node)}:\n\n{block(lines)}" for node, lines in material.logs.items() if lines),
+        "Attached": ["\n".join(f"- {code(name)}: {about}" for name, about in material.attached.items())],
+    }
+    parts = [f"# {text(title(material, witness))}", text(witness.summary)]
+    for heading, paragraphs in sections.items():
+        body = list(paragraphs)
+        parts += [f"## {heading}", *body] if body else []
+    return "\n\n".join(parts) + "\n"
+
+
+def title(material: Material, witness: Witness) -> str:
+    """Name the symptom and what brings it about."""
+    evidence, context = material.violation.get("evidence", {}), material.verdict.get("context") or {}
+    blamed = witness.blamed
+    symptom = evidence.get("cause") or {
+        "LIVE": "never serves again",
+        "UNREADABLE": "a key can't be read any more",
+        "LIN": f"`{blamed.label.split()[0]}` has an impossible result" if blamed else "not linearizable",
+        "lost": "acknowledged writes are lost",
+    }.get(witness.kind, KINDS.get(witness.kind, witness.summary.partition(". ")[0].removesuffix(".")))
+    needs = evidence.get("signature", {}).get("needs")
+    faults = sorted({fault["fault"] for fault in context.get("faults", ())}) if needs is None else needs
+    when = (
+        f"after {listed(faults)}" if 0 < len(faults) <= 2 else "under faults" if faults else "with no fault"
+    )
+    if emptied := re.search(
+        r"`[^`]+`(?= lost .* left empty)", " ".join(context.get("strike", {}).get("lost", ()))
+    ):
+        when = f"after a power cut leaves {emptied[0]} empty"
+    return f"{shorten(f'{material.system}: {symptom}', MAX_TITLE_CHARACTERS)}, {when}"
+
+
+def _configuration(material: Material) -> Iterator[str]:
+    record, spec = material.record, material.record.spec
+    programs = record.outcome.programs if record.outcome else ()
+    versions = dict.fromkeys(
+        f"{code(program.version or 'version not known')} "
+        f"({code(program.image or program.path.rpartition('/')[2])})"
+        for program in programs
+    )
+    where = "each on a host of its own" if spec.hosts else "on one machine"
+    facts = [
+        *(f"Version: {version}" for version in versions),
+        (
+            f"{plural(len(spec.members), 'node')} ({text(', '.join(spec.names))}), {where}; "
+            f"{text(record.platform)}"
+        ),
+        *(f"Setting of the test: {code(f'{name}={value}')}" for name, value in spec.settings.items()),
+    ]
+    yield "\n".join(f"- {fact}" for fact in facts)
+    roles = {member.role: member.name for member in reversed(spec.members)}
+    for node in sorted(roles.values()):
+        if "command" in (start := material.starts.get(node, {})):
+            yield f"{text(node)} is started with:\n\n{block([start['shown']])}"
+            for path, content in start["files"].items():
+                yield f"Its {code(path.rpartition('/')[2])}:\n\n{block(content.splitlines())}"
+
+
+def _expected(material: Material) -> Iterator[str]:
+    kind = material.violation["kind"]
+    failed = [check["checker"] for check in material.verdict["checks"] if check["valid"] is False]
+    yield EXPECTED.get(kind) or text(
+        f"The system keeps the property {listed(failed)}. This run shows: {KINDS.get(kind, kind)}."
+    )
+    if beyond := re.search(r"its `tolerates` doesn't list (.*)\.$", material.verdict["reason"]):
+        yield text(f"The test's description of the system does not claim that under {beyond[1]}.")
+
+
+def _happened(material: Material, witness: Witness) -> Iterator[str]:
+    if events := [*witness.operations, *witness.cited][-MAX_OPERATIONS:]:
+        yield (
+            "Times are seconds since the clients began. The sentences below name an operation by its "
+            "position in `history.jsonl`, and a client as a process."
+        )
+        rows = ["| position | sent | answered | client | node | operation and result | |", "|---" * 7 + "|"]
+        for event in events:
+            answered = clock(event.end_time) if event.complete is not None and event.end_time else "no result"
+            cells = (
+                "" if event.position is None else str(event.position),
+                "" if event.time is None else clock(event.time),
+                "" if event.position is None else answered,
+                "" if event.process is None else text(str(event.process)),
+                text(event.node),
+                code(f"{event.label} {event.fields}".strip()),
+                "**impossible**" if event.blamed else text(event.says),
+            )
+            rows.append(f"| {' | '.join(cells)} |")
+        yield "\n".join(rows)
+    if witness.story:
+        yield "\n".join(f"{number}. {text(step)}" for number, step in enumerate(witness.story, 1))
+    if witness.where:
+        yield text(witness.where)
+    yield from map(text, (material.verdict.get("context") or {}).get("strike", {}).get("lost", ()))
+    for name, content in witness.details:
+        if not name.startswith("log of "):  # those have a section of their own
+            caption = {"errors": "The errors that clients got", "log": "The node's last words"}.get(
+                name, name
+            )
+            yield f"{text(caption)}:\n\n{block(content.splitlines())}"
+
+
+def _steps(material: Material, witness: Witness) -> Iterator[str]:
+    spec, outcome = material.record.spec, material.record.outcome
+    rate = f"about {spec.rate:g} a second in all" if spec.rate else "as fast as they are answered"
+    context = material.verdict.get("context") or {}
+    faults = fault_steps(outcome.faults if outcome else (), context, until=witness.moment)
+    steps = [
+        f"Start {plural(len(spec.members), 'node')} as above, and wait until they serve.",
+        (
+            f"Let {plural(spec.concurrency, 'client')} send "
+            f"{listed([code(f) for f in material.functions])} requests, {rate}, throughout. They never "
+            "retry. The adapter has a short method for each request."
+        ),
+        *faults,
+        "Look for the result above." if faults else "No fault is needed: look for the result above.",
+    ]
+    yield "\n".join(f"{number}. {step}" for number, step in enumerate(steps, 1))
+    for node in material.struck_nodes:
+        yield (
+            f"**Without any test tool or timing:** {code(f'{node}/data.tar.gz')} is the data folder "
+            f"of {text(node)} exactly as that step left it. This starts the server on a copy of it, "
+            "on 127.0.0.1:\n\n" + block([f"sh {node}/start.sh"])
+        )
+    yield (
+        "The test was run with splitbrain, a fault-injection tool. With that, its client library and "
+        "the server "
+        "installed, this repeats it, and exits with 1 if the bug shows:\n\n" + block([material.command])
+    )

@@ -1,0 +1,116 @@
+"""The faults of a run as steps that a person could follow by hand."""
+
+from __future__ import annotations
+
+from itertools import groupby
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.values import listed
+from splitbrain.systems.contract import SECOND
+
+from ...runner.strikes import point_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ...faults.occurrence import FaultRecord
+
+MAX_STEPS = 12
+CUT = "cut the power of {nodes}: kill it with SIGKILL, and drop data that it had not synced"
+PHRASES = {
+    "kill": ("kill {nodes} with SIGKILL", "start it again"),
+    "stop": ("stop {nodes} with SIGTERM", "start it again"),
+    "pause": ("freeze {nodes} with SIGSTOP", "send SIGCONT"),
+    "power-cut": (CUT, "start it again"),
+    "blackout": (CUT, "start it again"),
+    "strict-power-cut": (
+        f"{CUT}, also renames and new files in folders that it had not synced",
+        "start it again",
+    ),
+    "partition": ("block the network, so that {effect}", "restore it"),
+    "slow": ("delay the packets of {nodes}", "end the delay"),
+    "lossy": ("drop some packets of {nodes}", "stop dropping them"),
+    "lost-reply": (
+        "let requests reach {nodes}, but drop some replies and break those connections",
+        "stop that",
+    ),
+    "connection-reset": ("reset some TCP connections of {nodes}", "stop that"),
+    "disk-error": ("let one write, sync or rename of {nodes} fail", "restart it"),
+    "full-disk": ("fill the disk of {nodes}", "free the space"),
+    "slow-disk": ("delay each fsync of {nodes}", "end the delay"),
+    "lost-sync": ("let the disk of {nodes} ignore fsync", "cut its power and start it again"),
+    "bit-rot": ("stop {nodes} and flip a bit in one of its files", "start it again"),
+    "truncated-file": ("stop {nodes} and truncate one of its files", "start it again"),
+    "wiped-disk": ("stop {nodes} and empty its data folder", "start it again"),
+    "clock-jump": ("change the wall clock of {nodes}", "set it back"),
+    "clock-skew": ("let the clock of {nodes} run at another rate", "correct it"),
+    "membership": ("remove {nodes} from the cluster and empty its data folder", "add it again"),
+    "upgrade": ("stop {nodes}", "start it on the other version"),
+}
+"""What begins and what ends each fault."""
+CALLS = {
+    "fsyncdir": "fsync of the folder",
+    "rename": "rename to",
+    "create": "creation of",
+    "unlink": "deletion of",
+    "write": "write to",
+}
+SETTINGS = ("error", "delay", "offset", "rate", "every")
+
+
+def fault_steps(
+    records: Sequence[FaultRecord], context: Mapping[str, Any], *, until: float | None
+) -> list[str]:
+    """Return a sentence for each fault that began before a second of the run, and one for each series."""
+    told = {fault["id"]: fault for fault in context.get("faults", ())}
+    blamed = context.get("strike", {}).get("id")
+    began = sorted((record for record in records if record.id in told), key=lambda r: told[r.id]["began"])
+    began = [r for r in began if until is None or told[r.id]["began"] <= until or r.id == blamed]
+    steps = list(_steps(began, told, blamed))
+    if len(steps) > MAX_STEPS:
+        steps[: -MAX_STEPS + 1] = [f"Inject the first {len(steps) - MAX_STEPS + 1} faults of `plan.json`."]
+    return steps
+
+
+def _steps(records: Sequence[FaultRecord], told: Mapping[str, Any], blamed: str | None) -> Iterator[str]:
+    for _, group in groupby(records, key=lambda record: record.id == blamed or record.series or record.id):
+        first, *others = group
+        start = told[first.id]["began"]
+        if not others:
+            yield _sentence(first, told[first.id]) + (
+                " **This is the step that seems to matter.**" * (first.id == blamed)
+            )
+            continue
+        nodes = listed(sorted({node for record in (first, *others) for node in record.nodes}), "or")
+        begin, end = _phrases(first, nodes, "")
+        yield f"From {start:.1f} s on, {len(others) + 1} times: {begin}, and {end}."
+
+
+def _sentence(record: FaultRecord, told: Mapping[str, Any]) -> str:
+    begin, end = _phrases(record, listed(record.nodes) if record.nodes else "the nodes", told["effect"])
+    moment = ""
+    if point := point_of(record):
+        call, _, path = point["effect"].partition(" ")
+        phase, during = point["where"].get("phase", "before"), point["where"].get("recovery")
+        moment = (
+            f" just {phase} its {CALLS.get(call, f'{call} of')} `{path}`{' during start-up' * bool(during)},"
+        )
+    values = {
+        name: seen[name]
+        for seen in record.evidence
+        if seen["stage"] == "begin"
+        for name in SETTINGS
+        if seen.get(name)
+    }
+    details = f" ({', '.join(f'{name} {value}' for name, value in values.items())})" if values else ""
+    lasted = ((record.ended or 0) - (record.began or 0)) / SECOND
+    ending = f" After {lasted:.2f} s, {end}." if end and record.ended is not None else ""
+    return f"At {told['began']:.1f} s,{moment} {begin}{details}.{ending}"
+
+
+def _phrases(record: FaultRecord, nodes: str, effect: str) -> tuple[str, str]:
+    method = f"`{record.fault.replace('-', '_')}`"
+    if any(seen["action"] == "Maintain" for seen in record.evidence):
+        return f"do on {nodes} what the adapter's method {method} does", ""
+    begin, end = PHRASES.get(record.fault, (f"inject the adapter's fault {method} on {{nodes}}", "undo it"))
+    return begin.format(nodes=nodes, effect=effect.replace(" cut off", " is cut off")), end

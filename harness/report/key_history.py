@@ -1,0 +1,99 @@
+"""The operations of one key, with node and error: `splitbrain explain RUN --key K --around T`.
+
+A witness is as small as it can be. To judge it, people want what else went on with that key.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.isolation.evidence import described
+from splitbrain.checkers.values import name_of_key
+from splitbrain.systems.contract import SECOND
+
+from ..errors import UsageError
+from ..runner.context import entries_at
+from .text import as_json, clock, plural, printable
+from .witness.labels import label_of
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.histories import History
+
+MAX_OPERATIONS = 40
+MAX_KEYS_NAMED = 8
+
+
+def key_history(
+    history: History, key: str, around: float | None, faults: Sequence[Mapping[str, Any]]
+) -> dict[str, Any]:
+    """Return a key's operations, all or those nearest to a second of the run, and the faults meanwhile.
+
+    Raises:
+        UsageError: the history has no such key, or no times.
+    """
+    every = [op for op in history if key in (op.key, as_json(op.key, 10_000))]
+    if not every:
+        keys = list(dict.fromkeys(name_of_key(op.key) for op in history if op.key is not None))
+        named = ", ".join(keys[:MAX_KEYS_NAMED]) + (", ..." if len(keys) > MAX_KEYS_NAMED else "")
+        raise UsageError(
+            f"No operation has the key {key!r}; the keys are {named or 'none: leave out --key'}."
+        )
+    shown = every
+    if around is not None:
+        if any(op.time is None for op in every):
+            raise UsageError("The history has no times, so leave out --around.")
+        middle = bisect_left(every, around * SECOND, key=lambda op: op.time or 0)
+        first = max(0, min(middle - MAX_OPERATIONS // 2, len(every) - MAX_OPERATIONS))
+        shown = every[first : first + MAX_OPERATIONS]
+    entries = entries_at(history, {op.complete for op in shown if op.complete is not None})
+    operations = [
+        {
+            **described(op),
+            "time": None if op.time is None else op.time / SECOND,
+            "end_time": None if op.end_time is None else op.end_time / SECOND,
+            "node": entries.get(-1 if op.complete is None else op.complete, {}).get("node"),
+            "error": op.error,
+        }
+        for op in shown
+    ]
+    begin, end = (shown[0].time or 0) / SECOND, max(op.end_time or op.time or 0 for op in shown) / SECOND
+    during = [fault for fault in faults if fault["began"] <= end and (fault["ended"] or end) >= begin]
+    return {"key": every[0].key, "of": len(every), "operations": operations, "faults": during}
+
+
+def render_key_history(document: Mapping[str, Any]) -> str:
+    """Return a row for each operation, and one where a fault begins or ends."""
+    rows = [
+        (
+            op["time"] or 0.0,
+            f"{_time(op['time'])}  {_time(op['end_time'])}  {printable(str(op['node'] or '')):<8}"
+            f"{op['process']!s:>7}  {op['position']:>8}  {op['status']:<7}  "
+            + printable(
+                label_of({**op, "key": None}) + ("" if op["error"] is None else f"  ({op['error']})")
+            ),
+        )
+        for op in document["operations"]
+    ]
+    for fault in document["faults"]:
+        name = printable(f"{fault['fault']} ({fault['effect']})")
+        changes = ((fault["began"], "begins"), (fault["ended"], "ends"))
+        rows += [(time, f"{_time(time)}  ** {name} {verb}") for time, verb in changes if time is not None]
+    count = len(document["operations"])
+    part = "" if count == document["of"] else f"{count} of the "
+    return "\n".join(
+        [
+            (
+                f"{part}{plural(document['of'], 'operation')} on the key "
+                f"{printable(name_of_key(document['key']))}:"
+            ),
+            f"{'sent':>9}  {'ended':>9}  {'node':<8}process  position  outcome  operation",
+            *(row for _, row in sorted(rows, key=lambda row: row[0])),
+        ]
+    )
+
+
+def _time(seconds: float | None) -> str:
+    return f"{'' if seconds is None else clock(seconds):>9}"

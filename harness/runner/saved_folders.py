@@ -1,0 +1,74 @@
+"""What a failed run of servers keeps for a maintainer: how each node was started, and one struck data folder.
+
+    nodes/N/start.json        its command, environment, files and folders
+    nodes/N/struck/PID.tar    its data as the likeliest strike left it (`agent/servers/struck_folders.py`)
+
+A valid run keeps neither.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+from typing import TYPE_CHECKING, Any
+
+from ..agent.servers.struck_folders import STRUCK
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ..agent.launch import Launch
+    from ..store.directory import RunDirectory
+    from ..verdict import Verdict
+
+START = "start.json"
+HIDDEN = "<left out>"
+_PRIVATE_KEY = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]*PRIVATE KEY-----", re.DOTALL)
+_SECRET_NAME = re.compile(r"PASS|SECRET|TOKEN|KEY|CREDENTIAL", re.IGNORECASE)
+MIN_SECRET_CHARACTERS = 6
+
+
+def write_starts(directory: RunDirectory, launches: Mapping[str, Launch]) -> None:
+    """Write down how each server is started. Runs get shared, so the user's own secrets are left out."""
+    secrets = [
+        value
+        for name, value in os.environ.items()
+        if _SECRET_NAME.search(name) and len(value) >= MIN_SECRET_CHARACTERS
+    ]
+
+    def public(text: str) -> str:
+        for secret in secrets:
+            text = text.replace(secret, HIDDEN)
+        return _PRIVATE_KEY.sub(HIDDEN, text)
+
+    for name, launch in launches.items():
+        if "restart_command" not in launch:
+            continue
+        start: dict[str, Any] = {
+            key: launch.get(key) for key in ("address", "port", "folder", "home", "user")
+        }
+        # What an image is given comes from the user's own files, such as a compose project's `.env`.
+        if not (image := launch.get("build", {}).get("image")) and "container" not in launch:
+            start["command"] = list(map(public, launch["restart_command"]))
+            start["environment"] = {key: public(value) for key, value in launch["environment"].items()}
+            start["files"] = {path: public(text) for path, text in launch["files"].items()}
+            start["prepare"] = [list(map(public, words)) for words in launch["prepare"]]
+        (directory.nodes / name).mkdir(exist_ok=True)
+        directory.write(f"nodes/{name}/{START}", {"version": 1, **start, "image": image})
+
+
+def keep_what_matters(directory: RunDirectory, verdict: Verdict) -> None:
+    """Delete the saved folders that the verdict doesn't blame, and all starts unless the run failed."""
+    blamed = {
+        directory.path / path
+        for path in (verdict.context or {}).get("strike", {}).get("folders", {}).values()
+    }
+    for folder in directory.nodes.glob(f"*/{STRUCK}"):
+        if blamed.isdisjoint(archives := set(folder.iterdir())):
+            shutil.rmtree(folder, ignore_errors=True)
+            continue
+        for archive in archives - blamed:
+            archive.unlink()
+    for start in directory.nodes.glob(f"*/{START}") if verdict.valid is not False else ():
+        start.unlink()

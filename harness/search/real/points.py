@@ -1,0 +1,70 @@
+"""The crash points that a search has seen in any of its runs, and what leads to each.
+
+One run sees a rare point once or twice, and may have no strike waiting then. So a later run repeats the
+maintenance and the settings that led there, and its strikes prefer the points that were never hit.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping
+    from random import Random
+
+MAX_ATTEMPTS = 2
+"""Some points never come again, such as those of a cluster's first start."""
+MAX_PREFERRED = 12
+
+
+@dataclass
+class Point:
+    """A crash point. `tasks` and `settings` are those that all runs which saw it had in common."""
+
+    tasks: frozenset[str]
+    settings: dict[str, Any]
+    seen: int = 0
+    hit: int = 0
+    attempts: int = 0
+
+
+class Aim(NamedTuple):
+    """Points to strike at, each as its effect and what that follows, and how to get there."""
+
+    points: list[list[str]]
+    tasks: frozenset[str]
+    settings: Mapping[str, Any]
+
+
+class Points(dict[tuple[str, str], Point]):
+    """The points of a search, by effect and what that follows."""
+
+    def add(
+        self, seen: Iterable[Mapping[str, Any]], tasks: Collection[str], settings: Mapping[str, Any]
+    ) -> None:
+        """Count the points of a run, as its verdict lists them."""
+        for found in seen:
+            key = found["effect"], found.get("follows", "")
+            point = self.setdefault(key, Point(frozenset(tasks), dict(settings)))
+            point.tasks &= frozenset(tasks)
+            point.settings = {
+                name: value for name, value in point.settings.items() if settings.get(name) == value
+            }
+            point.seen += found["seen"]
+            point.hit += found.get("hit", 0)
+
+    def aim(self, random: Random) -> Aim | None:
+        """Choose a point that was never hit, a rare one most likely, with others that lie on the same way."""
+        untried = {
+            key: point for key, point in self.items() if not point.hit and point.attempts < MAX_ATTEMPTS
+        }
+        if not untried:
+            return None
+        weights = [(3 if point.tasks else 1) / point.seen**0.5 for point in untried.values()]
+        chosen = random.choices(list(untried.values()), weights)[0]
+        on_the_way = [key for key, point in untried.items() if point.tasks <= chosen.tasks]
+        on_the_way.sort(key=lambda key: (self[key] is not chosen, -len(self[key].tasks), self[key].seen))
+        for key in on_the_way[:MAX_PREFERRED]:
+            self[key].attempts += 1
+        return Aim([list(key) for key in on_the_way[:MAX_PREFERRED]], chosen.tasks, chosen.settings)

@@ -1,0 +1,65 @@
+"""Reads the logs of unknown servers: the time of each line, and its kind.
+
+Servers write times in many formats, but nearly all have HH:MM:SS near the start of a line. The time zone is
+taken from a log's first such line, which was written within minutes of the run's start.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+    from pathlib import Path
+
+MOST_WORDS = 20
+MAX_LINE_CHARACTERS = 300
+DAY_SECONDS, ZONE_STEP_SECONDS = 86_400, 900
+WORD = re.compile(r"(?<![\w.-])(?:[A-Za-z][a-z]+|[A-Z]{2,})(?![\w-])")
+"""A plain word. What has digits or mixed case is a time, an address, a number or a generated name."""
+_TIME_OF_DAY = re.compile(r"^.{0,60}?(?<![\d:])(\d\d?):(\d\d):(\d\d(?:[.,]\d+)?)")
+_COMPLAINT = re.compile(
+    r"err|fatal|panic|fail|corrupt|can(no|')t|could not|unable|invalid|missing|\bno\b.*\bfound|not found",
+    re.IGNORECASE,
+)
+
+
+def kind_of(text: str) -> str:
+    """Return a line of a log, or an error, without what differs from one occurrence to the next."""
+    return " ".join(WORD.findall(text[:1000])[:MOST_WORDS])
+
+
+def timed(lines: Iterable[str], began: float) -> Iterator[tuple[float | None, str]]:
+    """Yield each line with its time, in seconds since the Unix time `began`; None until a line has one."""
+    time: float | None = None
+    for line in lines:
+        if found := _TIME_OF_DAY.match(line):
+            since = int(found[1]) * 3600 + int(found[2]) * 60 + float(found[3].replace(",", ".")) - began
+            if time is None:
+                zone = round(since / ZONE_STEP_SECONDS) * ZONE_STEP_SECONDS
+                time = since - zone
+            # The date is not read, so a line is taken to be within twelve hours of the one before.
+            time += (since - zone - time + DAY_SECONDS / 2) % DAY_SECONDS - DAY_SECONDS / 2
+        yield time, line
+
+
+def telling_lines(log: Path, began: float, since: float, most: int) -> list[str]:
+    """Return the lines of a log that best say what went wrong from a second of the run on, in their order.
+
+    Each kind of line counts once. Complaints come first, and of these the kinds that the log never had
+    before. A log without times is taken as a whole.
+    """
+    earlier: set[str] = set()
+    later: dict[str, str] = {}
+    with log.open(encoding="utf-8", errors="replace") as file:
+        lines = list(timed(file, began))
+    has_times = bool(lines) and lines[-1][0] is not None
+    for time, line in lines:
+        if has_times and (time is None or time < since):
+            earlier.add(kind_of(line))
+        elif line.strip():
+            later.setdefault(kind_of(line), line.rstrip()[:MAX_LINE_CHARACTERS])
+    kinds = list(later) if has_times else list(later)[::-1]
+    best = sorted(kinds, key=lambda kind: (not _COMPLAINT.search(later[kind]), kind in earlier))[:most]
+    return [line for kind, line in later.items() if kind in best]

@@ -1,0 +1,114 @@
+"""A crash is named by its cause, from what real programs print, and the name is the same in every run."""
+
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from splitbrain.agent.exits import excerpt
+from splitbrain.agent.servers.backtrace import allow_core_dumps, backtrace
+from splitbrain.findings.crashes import cause_of
+from splitbrain.findings.fingerprint import broader_ids, fingerprint
+
+C = """#include <assert.h>
+int *table;
+void compact(void) { *table = 1; }
+void replay(int length) { assert(length < 0); }
+int main(int count, char **words) { if (words[1][0] == 'a') compact(); else replay(count); }
+"""
+GO = """package main
+import "os"
+type store struct{ keys []int }
+//go:noinline
+func (s *store) compact(n int) int { return s.keys[n] }
+//go:noinline
+func replay() { panic("torn record") }
+func main() { if os.Args[1] == "a" { (&store{}).compact(os.Getpid()) } else { replay() } }
+"""
+PYTHON = """import os, sys
+def compact(): return {}[os.getpid()]
+def replay(): assert False, "torn record"
+print("serving\\n" * 50, file=sys.stderr)
+compact() if sys.argv[1] == "a" else replay()
+"""
+
+
+def cause(command, folder):
+    ended = subprocess.run(
+        command, cwd=folder, capture_output=True, text=True, check=False, preexec_fn=allow_core_dumps
+    )
+    status = f"signal {-ended.returncode}" if ended.returncode < 0 else f"exit status {ended.returncode}"
+    return cause_of(status, "\n".join(excerpt(ended.stderr + backtrace([folder], command[0]))))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("file", "source", "build", "titles"),
+    [
+        ("a.c", C, "gcc -o server a.c", ("signal 11", "Assertion `length < 0' failed in replay")),
+        (
+            "a.go",
+            GO,
+            "go build -o server a.go",
+            ("in main.(*store).compact", "panic: torn record in main.replay"),
+        ),
+        ("a.py", PYTHON, "", ("in a.py:compact", "AssertionError: torn record in a.py:replay")),
+    ],
+    ids=["c", "go", "python"],
+)
+def test_two_crashes_of_a_program_have_two_names_that_repeat(tmp_path, file, source, build, titles):
+    (tmp_path / file).write_text(source)
+    if build and not shutil.which(build.split()[0]):
+        pytest.skip(f"needs {build.split()[0]}")
+    subprocess.run(build or "true", shell=True, cwd=tmp_path, check=True)
+    command = [str(tmp_path / "server")] if build else [sys.executable, file]
+    first, again, other = (cause([*command, which], tmp_path) for which in "aab")
+    assert first.shape == again.shape != other.shape
+    assert titles[0] in first.title
+    assert other.title == titles[1]
+    assert not list(tmp_path.glob("core*"))
+
+
+@pytest.mark.parametrize(
+    ("log", "title"),
+    [
+        (
+            (
+                "thread 'worker-3' panicked at src/wal.rs:41:9:\nbad checksum\nstack backtrace:\n"
+                "   0: rust_begin_unwind\n   1: core::panicking::panic_fmt\n   2: db::wal::replay\n"
+            ),
+            "panicked at src/wal.rs:41:9: bad checksum in db::wal::replay",
+        ),
+        (
+            (
+                'Exception in thread "main" java.lang.IllegalStateException: gap\n'
+                "\tat java.base/java.util.Objects.check(Objects.java:1)\n\tat db.Log.replay(Log.java:7)\n"
+            ),
+            "java.lang.IllegalStateException: gap in db.Log.replay",
+        ),
+        (
+            (
+                "** exception error: no match of right hand side value eof\n"
+                "     in function  ra_log:recover/2 (src/ra_log.erl, line 9)\n"
+            ),
+            "** exception error: no match of right hand side value eof in ra_log:recover/2",
+        ),
+    ],
+    ids=["rust", "java", "erlang"],
+)
+def test_the_excerpt_begins_at_the_cause_and_skips_the_frames_of_the_runtime(log, title):
+    lines = excerpt("serving\n" * 99 + log + "more\n" * 99)
+    assert lines[0] == log.partition("\n")[0]
+    assert cause_of("exit status 1", "\n".join(lines)).title == title
+
+
+def test_a_signature_extends_the_old_id_and_keeps_runs_without_faults_apart():
+    def finding(**signature):
+        return fingerprint("db", [{"kind": "LIN", "evidence": {"signature": signature}}]).id
+
+    old, stale = finding(), finding(shape="get")
+    shrunk, without_faults = finding(shape="get", needs=["kill"]), finding(shape="get", needs=[])
+    assert len({old, stale, shrunk, without_faults, finding(shape="cas applied")}) == 5
+    assert broader_ids(shrunk) == [stale, old]
+    assert broader_ids(without_faults) == broader_ids(stale) == [old]

@@ -1,0 +1,101 @@
+"""The end of a run of servers, on stores whose answer is known, and the report that a failure becomes."""
+
+import json
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from .test_runs import splitbrain
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+STORE = Path(__file__).with_name("fragile_store.py")
+
+
+def run(folder, style, *faults, more=()):
+    entries = [
+        {"id": f"{fault}-{number}", "fault": fault, "at": 1 + number, "for": 0.3, "target": "n1"}
+        for number, fault in enumerate(faults)
+    ]
+    plan = {"seed": 1, "duration": 1 + len(faults), "recovery": 2, "faults": entries, "paced": True}
+    (folder / "plan.json").write_text(json.dumps(plan))
+    shutil.copy(STORE, folder)
+    options = ("--on=local", f"--setting=style={style}", "--plan=plan.json", "--json", *more)
+    return json.loads(splitbrain("run", f"./{STORE.name}:Store", *options, folder=folder).stdout)
+
+
+def lines_of(verdict, folder):
+    return [json.loads(line) for line in (folder / verdict["run"] / "history.jsonl").read_text().splitlines()]
+
+
+def test_a_sound_store_passes_and_every_key_is_read_at_the_end(tmp_path, conclusive):
+    verdict = conclusive(lambda: run(tmp_path, "Sound", "kill", "kill"), dict)
+    assert verdict["valid"] is True, verdict["reason"]
+    (read,) = [gate["observed"] for gate in verdict["gates"] if gate["gate"] == "final-reads-answered"]
+    lines = lines_of(verdict, tmp_path)
+    assert read["keys"] == read["of"] == len({line["key"] for line in lines if "key" in line})
+    assert {line["type"] for line in lines if "ConnectionRefused" in str(line.get("error"))} == {"fail"}
+    assert not list((tmp_path / verdict["run"]).glob("nodes/*/struck"))
+
+
+def test_a_store_that_never_takes_a_write_again_is_invalid_and_gets_no_further_fault(tmp_path):
+    verdict = run(tmp_path, "RefusesWrites", "kill", "kill")
+    if "machine was starved" in verdict["reason"]:
+        assert verdict["valid"] == "unknown"
+        return
+    (violation,) = verdict["violations"]
+    assert (violation["kind"], violation["evidence"]["refused"]) == ("LIVE", ["write"])
+    assert "read-only" in violation["evidence"]["errors"]
+    assert len(verdict["context"]["faults"]) == 1
+
+
+def test_a_key_that_keeps_failing_while_others_are_served_is_invalid(tmp_path):
+    verdict = run(tmp_path, "Unreadable", "kill")
+    assert "checksum mismatch" in verdict["reason"]
+    assert verdict["valid"] == ("unknown" if "machine was starved" in verdict["reason"] else False)
+    key = verdict["reason"].split()[2].strip('"')
+    listed = splitbrain("explain", verdict["run"], "--key", key, "--around", "999", folder=tmp_path).stdout
+    assert "n1" in listed
+    assert "(RuntimeError: checksum mismatch)" in listed
+
+
+def test_the_report_of_a_failed_restart_names_the_file_and_repeats_it_without_splitbrain(tmp_path):
+    verdict = run(tmp_path, "RenamesUnsynced", *["power-cut"] * 6)
+    assert verdict["reason"].startswith("n1 exited unexpectedly (exit status 1): node.conf is empty")
+    (lost,) = verdict["context"]["strike"]["lost"]
+    assert "`node.conf` lost 6 bytes and was left empty" in lost
+    assert "auto_da_alloc" in lost
+    assert splitbrain("report", verdict["run"], "--issue", "issue", folder=tmp_path).returncode == 0
+    text = (tmp_path / "issue/issue.md").read_text()
+    assert text.startswith("# store: node.conf is empty, after a power cut leaves `node.conf` empty")
+    assert f"splitbrain run ./adapter/{STORE.name}:Store" in text
+    assert str(tmp_path) not in text
+    (tmp_path / STORE.name).unlink()
+    started = subprocess.run(
+        ["sh", "n1/start.sh"], cwd=tmp_path / "issue", capture_output=True, text=True, timeout=60, check=False
+    )
+    assert started.stderr == "node.conf is empty\n"
+    again = splitbrain("report", verdict["run"], "--issue", "issue", folder=tmp_path)
+    assert (again.returncode, "exists already" in again.stderr) == (64, True)
+
+
+@pytest.mark.parametrize("milder", ["--disk=ext4", "--spare=*.conf"])
+def test_a_milder_disk_and_a_spared_file_get_past_that_bug(tmp_path, milder):
+    assert run(tmp_path, "RenamesUnsynced", *["power-cut"] * 6, more=[milder])["violations"] == []
+
+
+def test_a_run_is_explained_and_reported_without_its_client_library(tmp_path, monkeypatch):
+    (tmp_path / "library").mkdir()
+    (tmp_path / "library/its_client.py").touch()
+    (tmp_path / "needy.py").write_text(
+        STORE.read_text().replace("class Store(", "import its_client\n\n\nclass Store(")
+    )
+    with monkeypatch.context() as installed:
+        installed.setenv("PYTHONPATH", str(tmp_path / "library"))
+        options = ("--on=local", "--faults=none", "--time-limit=1", "--json")
+        verdict = json.loads(splitbrain("run", "./needy.py:Store", *options, folder=tmp_path).stdout)
+    explained = splitbrain("explain", verdict["run"], "--json", folder=tmp_path)
+    assert json.loads(explained.stdout)["reason"] == verdict["reason"]
+    assert "stored verdict" in explained.stdout
+    assert splitbrain("report", verdict["run"], folder=tmp_path).returncode == 0
