@@ -19,7 +19,7 @@ from splitbrain.systems.promise import Broken, Promise
 from .reading import check_no_bad_event
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
 
     from splitbrain.systems.promise import ClientOperation, NodeNote, Reads, Run
 
@@ -103,10 +103,6 @@ class JobsEnd(_JobPromise):
         """Also require that every accepted job had its time."""
         missing = len(_Jobs(run).unfinished())
         return super().untested(run) or (f"The run ended before {missing:,} jobs did" if missing else "")
-
-    def measure(self, run: Run) -> Mapping[str, float]:
-        jobs = _Jobs(run)
-        return {"jobs_started_again": sum(len(jobs.of(job, START)) > 1 for job in jobs.notes)}
 
 
 class JobsWereSubmitted(_JobPromise):

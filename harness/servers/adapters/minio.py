@@ -20,7 +20,6 @@ class Minio(S3Servers):
         return ["minio", "server", "--address", f"{node.address}:{node.port}", *drives]
 
     def environment(self, node: ServerNode) -> dict[str, str]:
-        del node
         return {
             "MINIO_ROOT_USER": self.access_key,
             "MINIO_ROOT_PASSWORD": self.secret_key,

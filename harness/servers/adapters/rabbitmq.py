@@ -38,11 +38,9 @@ class RabbitMQ(Servers):
         return {"rabbitmq.conf": "\n".join(lines) + "\n", "plugins": "[].\n"}
 
     def start(self, node: ServerNode) -> list[str]:
-        del node
         return ["rabbitmq-server"]
 
     def version_command(self, node: ServerNode) -> list[str]:
-        del node
         return ["rabbitmqctl", "version"]
 
     def environment(self, node: ServerNode) -> dict[str, Any]:
