@@ -101,7 +101,7 @@ def test_the_search_finds_the_lost_write_and_its_runs_repeat():
 def test_the_write_is_lost_over_the_librarys_own_transport(python):
     said = python(EXAMPLES / "pysyncobj_over_tcp.py").stdout
     assert said == "the write was acknowledged: True\nnodes that have it: 0\n"
-    assert said in PAGES["libraries"]
+    assert said in (DOCS / "bugs" / "pysyncobj.md").read_text()
 
 
 @pytest.mark.slow

@@ -61,6 +61,8 @@ def test_the_commands_of_the_readme_give_a_verdict(tmp_path):
     commands = re.findall(r"^    (splitbrain (\w+) [^#\n]*)", readme.read_text(), re.MULTILINE)
     assert commands
     for command, verb in commands:
+        if "compose.yaml" in command:  # needs a project, and the tests of compose build one
+            continue
         done = type_in(command + shorter[verb], tmp_path)
         assert done.stdout.startswith(("VALID", "INVALID", "UNKNOWN")), f"{command}\n{done.stderr}"
         assert "Traceback" not in done.stderr
@@ -90,7 +92,7 @@ def test_a_chapter_says_what_happens(chapter, tmp_path, conclusive):
 
 def test_every_chapter_is_in_the_table_of_contents():
     contents = (CHAPTERS[0].parent / "README.md").read_text()
-    assert len(CHAPTERS) == 7
+    assert len(CHAPTERS) == 8
     assert all(f"({chapter.name})" in contents for chapter in CHAPTERS)
 
 

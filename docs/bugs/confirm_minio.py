@@ -1,0 +1,75 @@
+"""Shows two bugs of MinIO without splitbrain and without faults. Needs minio on the PATH, and botocore.
+
+unshare -n sh -c 'ip link set lo up; ip address add 10.77.0.1/32 dev lo; python confirm_minio.py'
+"""
+
+import os
+import subprocess
+import tempfile
+import time
+from contextlib import suppress
+from threading import Thread
+
+import botocore.session
+from botocore.config import Config
+
+SERVERS = [f"10.77.0.1:{9001 + number}" for number in range(4)]
+KEY = "only-for-test"
+session = botocore.session.Session()
+session.set_credentials(KEY, KEY)
+config = Config(retries={"total_max_attempts": 1}, proxies={})
+s3 = [
+    session.create_client("s3", "us-east-1", endpoint_url=f"http://{server}", config=config)
+    for server in SERVERS
+]
+OBJECT = {"Bucket": "test", "Key": "key"}
+
+
+def form():
+    for _ in range(120):
+        with suppress(Exception):
+            if not s3[0].list_buckets()["Buckets"]:
+                s3[0].create_bucket(Bucket="test")
+            return [client.put_object(**OBJECT, Body=b"first") for client in s3][-1]["ETag"]
+        time.sleep(0.5)
+    raise TimeoutError
+
+
+def experiments():
+    etag = form()
+    s3[0].delete_object(**OBJECT)
+    status = s3[0].put_object(**OBJECT, Body=b"second", IfMatch=etag)["ResponseMetadata"]["HTTPStatusCode"]
+    print(f"If-Match on a deleted key: HTTP {status}")
+    deadline, counts = time.monotonic() + 25, []
+
+    def overwrite():
+        while time.monotonic() < deadline:
+            s3[0].put_object(**OBJECT, Body=os.urandom(50))
+
+    (writer := Thread(target=overwrite)).start()
+    while writer.is_alive():
+        counts.append(s3[1].list_objects_v2(Bucket="test")["KeyCount"])
+    print(f"{counts.count(0)} of {len(counts)} listings lack a key that is only overwritten")
+
+
+with tempfile.TemporaryDirectory() as folder:
+    environment = {
+        "PATH": os.environ["PATH"],
+        "HOME": folder,
+        "MINIO_ROOT_USER": KEY,
+        "MINIO_ROOT_PASSWORD": KEY,
+        "MINIO_CI_CD": "1",
+    }
+    environment |= dict.fromkeys(("MINIO_UPDATE", "MINIO_BROWSER", "MINIO_CALLHOME_ENABLE"), "off")
+    drives = [f"http://{server}{folder}/{number}" for number, server in enumerate(SERVERS)]
+    quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+    processes = [
+        subprocess.Popen(["minio", "server", "--address", server, *drives], env=environment, **quiet)
+        for server in SERVERS
+    ]
+    try:
+        experiments()
+    finally:
+        for process in processes:
+            process.kill()
+            process.wait()
