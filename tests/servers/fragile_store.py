@@ -1,4 +1,4 @@
-"""A one-node store that comes back from a crash well or badly, and its adapter: fragile_store.py ADDRESS STYLE."""
+"""A one-node store that comes back from a crash well or badly (ADDRESS STYLE), and its adapter."""
 
 import json
 import os

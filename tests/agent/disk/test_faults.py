@@ -86,7 +86,10 @@ def test_a_disk_that_ignores_syncs_loses_them(disk):
     append(disk.path / "log", "true")
     disk.order("configure", lose_syncs=True)
     append(disk.path / "log", "!" * 100_000)
-    assert disk.order("cut_power", seed=LOSES_ALL) == {"unsynced": 100_000, "kept": 0}
+    evidence = disk.order("cut_power", seed=LOSES_ALL)
+    (lost,) = evidence.pop("lost")
+    assert evidence == {"unsynced": 100_000, "kept": 0}
+    assert (lost["file"], lost["bytes"], lost["left"]) == ("log", 100_000, 4)
     assert (disk.path / "log").read_text() == "true"
 
 
@@ -107,7 +110,7 @@ def test_a_power_cut_interrupts_a_slow_sync(disk, wait_until):
     with running(disk, "echo text > log; sync log") as process:
         wait_until(lambda: disk.order("configure", delay=3600)["hits"])
         kill(disk, process)
-    assert disk.order("cut_power", seed=LOSES_ALL) == {"unsynced": 5, "kept": 0}
+    assert disk.order("cut_power", seed=LOSES_ALL).items() >= {"unsynced": 5, "kept": 0}.items()
 
 
 @pytest.mark.parametrize(("phase", "left"), [("before", "1\n"), ("after", "1\n2\n")])
