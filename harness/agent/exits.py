@@ -50,8 +50,9 @@ def excerpt(log: str) -> list[str]:
     traceback = _last_traceback(lines)
     if traceback is not None and (not causes or traceback > causes[-1]):
         report = lines[traceback:]
-        half = STACK_LINES // 2  # Python names the cause last
-        return report if len(report) <= STACK_LINES else [report[0], "  ...", *report[-half:]]
+        if len(report) > EXCERPT_LINES:
+            report[1 : 2 - EXCERPT_LINES] = ["  ..."]  # Python names the cause last
+        return report
     if not causes:
         return lines[-EXCERPT_LINES:]
     first = last = causes.pop()

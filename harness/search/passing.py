@@ -51,7 +51,7 @@ def doubts_about_runs(
     runs: int, undecided: Mapping[int, str], *, interrupted: bool, missed_bugs: Sequence[str]
 ) -> Iterator[str]:
     """Yield the reasons why runs without a violation prove nothing. `undecided` has reasons by seed."""
-    counted = f"{runs:,} run{'' if runs == 1 else 's'}"
+    counted = f"{runs} run{'' if runs == 1 else 's'}"
     if interrupted or not runs:
         yield f"The search ended early, after {counted}."
     groups = by_reason(undecided)

@@ -128,6 +128,8 @@ class CommandsSucceed(Promise):
 
     def untested(self, run: Run) -> str:
         """Name a command of the start or the end whose result is not known."""
+        if not any(op.f in (*TestCommands.functions, *TestCommands.other_functions) for op in run.operations):
+            return "No test command ran"
         unknown = (op for op in run.operations if op.status == "info" and op.f != "run")
         return next((f"{op.key} did not end: {_error(op).partition(chr(10))[0]}" for op in unknown), "")
 
@@ -177,6 +179,8 @@ class HealthyAgain(Promise):
 
     def untested(self, run: Run) -> str:
         """Name a node that was not seen healthy at the end."""
+        if not any(op.f in Health.other_functions for op in run.operations):
+            return "No final health check ran"
         return next((f"{node} was not seen healthy at the end" for node in _final_checks(run)), "")
 
     def unjudged(self, run: Run) -> str:

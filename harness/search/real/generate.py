@@ -187,8 +187,8 @@ class CaseGenerator:
         def novelty(episode: Episode) -> tuple[bool, bool, float]:
             scores = [1 / (1 + self._tried[choice]) for choice in islice(combinations(case, episode), 4)]
             bonus = LONG_BONUS * scores[1] if episode.length == "long" else 0.0
-            has_new_pair = any(not self._tried[pair] for pair in _pairs(episode))
-            return episode.seconds <= seconds, has_new_pair and not untried, sum(scores) + bonus
+            is_new = any(not self._tried[choice] for choice in (*_pairs(episode), *_series(episode)))
+            return episode.seconds <= seconds, is_new and not untried, sum(scores) + bonus
 
         # A fault that has to be the last of its case would leave the others to the next one.
         first = [name for name in untried if self._space.faults[name].overlaps] or untried
@@ -290,7 +290,11 @@ def combinations(case: Case, episode: Episode) -> Iterator[tuple[object, ...]]:
     yield case.workload, main.fault, episode.length, case.is_heavy, *sorted(case.settings)
     yield case.workload, main.fault, frozenset(each.fault for each in company)
     yield from (("fault", name) for name in episode.names)
-    yield from _pairs(episode)
+    yield from (*_pairs(episode), *_series(episode))
+
+
+def _series(episode: Episode) -> list[tuple[object, ...]]:
+    return [("series", *episode.names)] if episode.at_crash_points else []
 
 
 def _pairs(episode: Episode) -> list[tuple[object, ...]]:
