@@ -55,6 +55,10 @@ def excerpt(log: str) -> list[str]:
         return report
     if not causes:
         return lines[-EXCERPT_LINES:]
+    if reports := [at for at in causes if "BUG REPORT START" in lines[at]]:
+        return lines[
+            reports[-1] : reports[-1] + STACK_LINES
+        ]  # Redis's own report is long, and may crash again
     first = last = causes.pop()
     while causes and first - causes[-1] <= SAME_REPORT_LINES:
         first = causes.pop()

@@ -14,7 +14,10 @@ OPTIONS = {
     "image": ("REF", "Run the server from an OCI image: NAME:TAG, or any reference that skopeo accepts."),
     "program": ("PATH", "The server's executable, or the folder that holds it."),
     "upgrade_to": ("PATH|REF", "Add the `upgrade` fault, a rolling restart onto this program or image."),
-    "disk": ("posix|ext4", "What a power cut may lose: all that POSIX allows [default], or what ext4 would."),
+    "disk": (
+        "[posix|ext4]",
+        "What a power cut may lose: all that POSIX allows (default), or what ext4 would.",
+    ),
     "spare": ("PATTERN,...", "Files that power cuts leave alone, to get past a bug that is known."),
 }
 

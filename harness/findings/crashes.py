@@ -21,13 +21,13 @@ _FRAME = re.compile(
     r"|^\s+at (?:[\w.]+/)*(?P<java>[\w.$<>]+)\("
     r"|^# [CVJj]  .*?\]  (?P<jvm>[\w:]+)"
     r"|^\s*#\d+ +(?:0x[0-9a-f]+ +(?:- \d +)?(?:in )?)?(?P<native>[A-Za-z_][\w:~.<>]*)"
-    r"|^\S+\((?P<glibc>[A-Za-z_]\w*)\+0x"
+    r"|\((?P<glibc>[A-Za-z_]\w*)\+0x"
     r"|in (?:function|call from) +(?P<erlang>[\w.']+:[\w'-/]+/\d+)"
 )
 _ERLANG_FRAME = re.compile(r"\{(\w+),('[^']+'|\w+),(\d+),\s*\[")
 _PYTHON_FRAME = re.compile(r'^\s+File "(?P<file>[^"]+)", line \d+,? in (?P<function>\S+)')
 _RUNTIME = re.compile(
-    r"runtime[./]|panic$|log\.|go\.uber\.org/zap|(std|core|alloc)::|<(std|core|alloc)::|rust_|__|_start$|_IO_"
+    r"runtime[./]|panic$|log\.|go\.uber\.org/zap|(std|core|alloc)::|<(std|core|alloc)::|rust_|__|_server(Panic|Assert)|_start$|_IO_"
     r"|(raise|abort|gsignal|pthread_kill|malloc_printerr|_int_free|start_thread|clone3?|erlang:.*)(\..*|@.*)?$"
     r"|java\.|jdk\.|sun\."
 )
@@ -89,9 +89,11 @@ def _message(lines: list[str]) -> str:
 def _frames(lines: list[str]) -> list[str]:
     frames: list[str] = []
     for line in lines[1:]:
-        if frames and line.startswith(("goroutine ", "created by ", "Caused by", "TID ")):
+        if frames and line.startswith(("goroutine ", "created by ", "Caused by", "TID ", "------")):
             break  # the stack of another thread
-        if found := _FRAME.search(line):
+        if "__restore_rt" in line or "<signal handler called>" in line:
+            frames.clear()  # they were those of the program's signal handler
+        elif found := _FRAME.search(line):
             name = next(filter(None, found.groups()))
             frames += [] if _RUNTIME.match(name) else [name.rpartition("/")[2] if found["go"] else name]
     # Without a debugger, glibc still names the function of an assertion.

@@ -81,7 +81,11 @@ def check_ending(
 def _excuse(outcome: Outcome, ending: Ending, system: type[System]) -> str:
     if ending.starved:
         return f"the machine was starved ({ending.starved})"
-    errors = [*outcome.remarks, *(fault.error for fault in outcome.faults if fault.error and fault.began)]
+    # Maintenance fails on a system that is down, and leaves nothing behind. Any other fault may still be on.
+    lasting = [
+        fault for fault in outcome.faults if all(seen["action"] != "Maintain" for seen in fault.evidence)
+    ]
+    errors = [*outcome.remarks, *(fault.error for fault in lasting if fault.error and fault.began)]
     if any(not NOT_UP_IN_TIME.search(error) for error in errors):
         return "the run itself had errors"
     unclaimed = {fault.fault for fault in outcome.faults if _harms_disk(fault)} - set(system.tolerated())

@@ -15,7 +15,7 @@ from functools import cache
 from typing import Any
 
 from ..contract import MILLISECOND
-from .stand_ins import current
+from .current import current
 
 UNIX_EPOCH_IN_JULIAN_MS = 210_866_760_000_000
 OPEN_READWRITE = 0x2

@@ -17,7 +17,6 @@ import random
 import stat
 import sys
 import tempfile
-import threading
 import time
 import uuid
 import zlib
@@ -26,6 +25,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, Protocol
 
 from ..contract import SECOND, Now
+from .current import current as current  # noqa: PLC0414  exported
 from .patches import Patches
 
 if TYPE_CHECKING:
@@ -65,13 +65,6 @@ class SimulatedMachine(Protocol):
 
     def file_synced(self, file: os.stat_result | None) -> bool:
         """Sync a file, or all if it is None. Return whether it is one of the node's."""
-
-
-class _Current(threading.local):
-    node: SimulatedMachine | None = None
-
-
-current = _Current()
 
 
 class _StandIn:

@@ -19,7 +19,7 @@ ROW = re.compile(r"^\| `([a-z-]+)` \| (.*) \|", re.MULTILINE)
 def test_the_table_has_every_model_and_every_operation():
     rows = dict(ROW.findall(CHAPTER.partition("\n## ")[0]))
     assert set(rows) == {model.name for model in BUILT_IN}
-    inherited = ("and ", "the same")
+    inherited = ("and ", "the same", "as `kv`")
     for model in BUILT_IN:
         row = rows[model.name]
         named = set(re.findall(r"`([a-z]+)\b", row))

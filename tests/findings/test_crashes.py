@@ -94,8 +94,16 @@ def test_two_crashes_of_a_program_have_two_names_that_repeat(tmp_path, file, sou
             ),
             "** exception error: no match of right hand side value eof in ra_log:recover/2",
         ),
+        (
+            "=== VALKEY BUG REPORT START: Cut & paste starting from here ===\n"
+            "7:M 26 Dec 2026 23:10:46.303 # Guru Meditation: corrupted cluster config file\n"
+            "valkey-server *:6379 [cluster](clusterLoadConfig+0x17d)[0x55f927b8ef7d]\n"
+            + "more\n" * 99
+            + "Backtrace from the core dump:\n#0  0x00007f9e02c5a267 kill\n",
+            "Guru Meditation: corrupted cluster config file in clusterLoadConfig",
+        ),
     ],
-    ids=["rust", "java", "erlang"],
+    ids=["rust", "java", "erlang", "valkey"],
 )
 def test_the_excerpt_begins_at_the_cause_and_skips_the_frames_of_the_runtime(log, title):
     lines = excerpt("serving\n" * 99 + log + "more\n" * 99)

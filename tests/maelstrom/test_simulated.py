@@ -84,7 +84,7 @@ def test_any_way_of_reading_standard_input_works(program, loop):
     [
         ("print('hello', flush=True)", "on line 1 of its output 'hello', which is not JSON"),
         ("print('{}'); sys.stdin.read()", "did not answer `init`. Flush standard output"),
-        ("print('usage', file=sys.stderr); sys.exit(2)", "Its output ends with: usage"),
+        ("print('usage', file=sys.stderr); sys.exit(2)", "Its output ends with:\nusage"),
         ("import no_such_package", "can't load its program"),
         ("os.system('true')", "uses a subprocess (node, line 21)"),
     ],
