@@ -37,7 +37,7 @@ def anchors(text):
 def test_the_manual_is_short():
     words = {name: len(text.split()) for name, text in PAGES.items() if not name.startswith("docs/bugs")}
     assert {name: many for name, many in words.items() if many > 3000} == {}
-    assert sum(words.values()) <= 50_000
+    assert sum(words.values()) <= 45_000
 
 
 @pytest.mark.parametrize("page", [*PAGES, "CHANGELOG.md"])
