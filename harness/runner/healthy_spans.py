@@ -16,7 +16,8 @@ example, with a sixth of a second each way and one entry at a time, it stays lea
 out.
 
 Only simulation knows reachability for certain, so only there is a missing answer a violation. On real nodes
-the spans are derived from the faults, and a missing answer makes the run inconclusive.
+the spans are derived from the faults, and a missing answer makes the run inconclusive, unless it lasts
+through the final phase, which `recovery` judges.
 """
 
 from __future__ import annotations

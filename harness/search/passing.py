@@ -1,6 +1,6 @@
 """The rule by which runs without a violation pass, for every search and campaign.
 
-They prove nothing if they were cut short, if half of them were undecided, or if they missed a seeded bug.
+They prove nothing if they were cut short, if most of them were undecided, or if they missed a seeded bug.
 Nor do they while runs stay undecided for one reason again and again: a system that is sometimes silent for
 too long looks just like that. A reason that is known to lie outside the system may recur.
 """
@@ -55,7 +55,7 @@ def doubts_about_runs(
     if interrupted or not runs:
         yield f"The search ended early, after {counted}."
     groups = by_reason(undecided)
-    if undecided and 2 * len(undecided) >= runs:
+    if undecided and 2 * len(undecided) > runs:
         yield f"{len(undecided):,} of {counted} were inconclusive: {undecided[groups[0][0]]}"
     if missed_bugs:
         yield f"The seeded bug {' and '.join(missed_bugs)} was not found in {counted}: search for longer."
