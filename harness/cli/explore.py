@@ -197,15 +197,15 @@ def _keep(case: RunSpec, broken: Mapping[str, str], store: Path) -> str:
 
 
 def _write_down(campaign: SearchResult, kept: Collection[int], store: Path) -> None:
-    """Count the runs that are not kept, which are needed to know how rare a finding is."""
+    """Count the runs that are not kept, to know how rare a finding is and which faults were tried."""
     from ..plugins.revisions import revision_of  # noqa: PLC0415  as above
     from ..store.run_journals import Run, record_runs  # noqa: PLC0415  as above
 
     system = registry.find("systems", campaign.task.system).value
-    others = Counter(("invalid", each.id) for each in campaign.findings if each.seed not in kept)
-    unknown = {*campaign.undecided, *campaign.unrepeated}
-    others["unknown", ""] = len(unknown - {*kept})
-    others["valid", ""] = campaign.runs - len(campaign.findings) - len(unknown)
+    others = Counter({("valid", "", faults): runs for faults, runs in campaign.passed.items()})
+    failed = dict.fromkeys([*campaign.undecided, *campaign.unrepeated], ("unknown", ""))
+    failed |= {found.seed: ("invalid", found.id) for found in campaign.findings}
+    others.update((*failed[seed], campaign.case(seed).faults) for seed in failed if seed not in kept)
     now, revision = datetime.now(UTC).isoformat(timespec="seconds"), revision_of(system)
     record_runs(
         store,
@@ -213,14 +213,14 @@ def _write_down(campaign: SearchResult, kept: Collection[int], store: Path) -> N
             Run(
                 system=system.name,
                 started=now,
+                faults=tuple(sorted(faults)),
                 bugs=campaign.task.bugs,
                 findings=(finding,) if finding else (),
                 revision=revision,
                 verdict=verdict,
                 runs=runs,
             )
-            for (verdict, finding), runs in others.items()
-            if runs
+            for (verdict, finding, faults), runs in others.items()
         ],
     )
 

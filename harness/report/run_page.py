@@ -136,8 +136,8 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         {**each, "asks": GATES.get(each["gate"], ""), "observed": observed_text(each)}
         for each in verdict["gates"]
     ]
-    failed = sum(not each["held"] for each in gates)
-    diagram, no_diagram = _diagram(spec, resolved, outcome, verdict) if resolved else ("", "")
+    failed = [gate["gate"] for gate in gates if not gate["held"]]
+    diagrams = _diagrams(spec, resolved, outcome, verdict) if resolved else {}
     parts = common_parts(verdict, history, _proof(directory, verdict), {"run": run})
     return render(
         "run.html",
@@ -149,7 +149,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         ),
         gates=sorted(gates, key=lambda each: each["held"]),
         gates_failed=failed,
-        gates_told=f"{failed} of {plural(len(gates), 'sanity check')} failed"
+        gates_told=f"{len(failed)} of {plural(len(gates), 'sanity check')} failed: {', '.join(failed)}"
         if failed
         else f"All {plural(len(gates), 'sanity check')} passed",
         remarks=[printable(str(each)) for each in verdict["remarks"]],
@@ -159,8 +159,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
             line.strip().removeprefix("- ")
             for line in sensitivity_lines(verdict.get("sensitivity"), UNWRAPPED_WIDTH)
         ],
-        diagram=diagram,
-        no_diagram=no_diagram,
+        **{"diagram": "", "close_up": "", "no_diagram": ""} | diagrams,
         logs=list(log_excerpts(directory, outcome, moment)),
         began=record.started,
         versions=f"splitbrain {record.splitbrain}, Python {record.python}, {record.platform}",
@@ -251,12 +250,13 @@ def _faults(
     measured, began = iter(recoveries), injection_times(records, history)
     for record in records:
         if record.began is None:
-            yield {"name": record.id, "cells": ["", "never", "", "no", "", "", ""]}
+            yield {"name": record.fault, "cells": [record.id, "", "never", "", "no", "", "", ""]}
             continue
         recovery = next(measured, {})
         yield {
-            "name": record.id,
+            "name": record.fault,
             "cells": [
+                record.id,
                 ", ".join(record.nodes) or "no node",
                 clock(began[record.id] / SECOND),
                 "to the end"
@@ -272,20 +272,29 @@ def _seconds(value: float | None) -> str:
     return "never" if value is None else f"{value:.2f} s"
 
 
-def _diagram(
+def _diagrams(
     spec: RunSpec, resolved: Resolved, outcome: Outcome | None, verdict: Mapping[str, Any]
-) -> tuple[str, str]:
-    """Return the message diagram of an invalid simulated run, or else the reason why there is none."""
+) -> dict[str, str]:
+    """Return the message diagrams of an invalid simulated run, or else the reason why there are none."""
     if spec.on != "sim" or verdict["valid"] is not False or outcome is None:
-        return "", ""
+        return {}
     from ..simulation.check_case import assess  # noqa: PLC0415  only simulated runs need it
     from ..simulation.simulate import simulate  # noqa: PLC0415  as above
-    from .spacetime.diagram import render_lamport  # noqa: PLC0415  as above
+    from .spacetime.diagram import render_close_up, render_lamport  # noqa: PLC0415  as above
 
     try:
         again = simulate(spec, resolved, trace=True)
     except HarnessError as error:
-        return "", f"The messages are not drawn, since the run could not be simulated again: {error}"
+        return {
+            "no_diagram": f"The messages are not drawn, since the run could not be simulated again: {error}"
+        }
     if again.trace is None or again.trace.digest() != outcome.trace:
-        return "", "The messages are not drawn: the code has changed, so the run no longer repeats."
-    return render_lamport(spec, again, assess(resolved, again)), ""
+        return {
+            "no_diagram": "The messages are not drawn: the code has changed, so the run no longer repeats."
+        }
+    assessment = assess(resolved, again)
+    first = next((violation["summary"] for violation in clearest_first(verdict["violations"])), "")
+    return {
+        "diagram": render_lamport(spec, again, assessment),
+        "close_up": render_close_up(spec, again, assessment, first),
+    }

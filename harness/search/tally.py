@@ -69,6 +69,8 @@ class SearchResult:
     """Whether it had feedback. Then most runs are known by numbers that are no seeds to run alone."""
     cases: Mapping[int, RunSpec] = field(default_factory=dict)
     """The cases of a guided search that did not pass and don't follow from their seeds alone."""
+    passed: Mapping[frozenset[str], int] = field(default_factory=dict)
+    """The number of valid runs, by the faults that they had."""
 
     def case(self, seed: int) -> RunSpec:
         """Return the case of a run that did not pass."""
@@ -103,6 +105,7 @@ class Tally:
         self._extent = Extent()
         self._cases: dict[int, RunSpec] = {}
         self._outcomes: Counter[str] = Counter()
+        self._passed: Counter[frozenset[str]] = Counter()
         system = registry.find("systems", task.system).value
         self._milestones = dict.fromkeys(milestones_of(system), 0)
         self._wanted = {kind for bug in named_bugs(system, task.bugs) for kind in bug.verdicts}
@@ -141,6 +144,7 @@ class Tally:
             self._coverage = [merge(self._coverage)]
         if summary.case is not None and (summary.broken or summary.undecided):
             self._cases[summary.seed] = summary.case
+        self._passed.update([] if summary.broken or summary.undecided else [summary.faults])
         if summary.undecided:
             self.undecided[summary.seed] = summary.undecided
         if summary.broken and summary.repeated:
@@ -162,6 +166,7 @@ class Tally:
             unrepeated=tuple(sorted(self.unrepeated)),
             undecided=dict(sorted(self.undecided.items())),
             milestones=self._milestones,
+            passed=self._passed,
             coverage=merge(self._coverage),
             interrupted=interrupted,
             divergence=self.divergence,

@@ -1,6 +1,6 @@
 """Indexes runs that left only a journal line, which are needed to know how rare a failure is.
 
-    explored.jsonl              a line for each real run of `splitbrain explore`, and a few for simulated ones
+    explored.jsonl              a line for each real run of `splitbrain explore`, or many simulated ones
     campaigns/NAME/runs.jsonl   a line for each run of a campaign
 
 Journals only grow, so the index reads only what was appended. A line that names a run directory is skipped,

@@ -31,12 +31,12 @@ pen.clearRect = function (...area) {
   (this.canvas.frames ??= []).push([]);
   clearRect.apply(this, area);
 };
-pen.fillText = function (text, x, y) {
+pen.fillText = function (text, x, y, most = 1e6) {
   const size = this.measureText(text);
   this.canvas.frames.at(-1).push({text,
-    left: x - size.actualBoundingBoxLeft, right: x + size.actualBoundingBoxRight,
+    left: x - size.actualBoundingBoxLeft, right: x + Math.min(most, size.actualBoundingBoxRight),
     top: y - size.actualBoundingBoxAscent, bottom: y + size.actualBoundingBoxDescent});
-  fillText.call(this, text, x, y);
+  fillText.call(this, text, x, y, most);
 };
 """
 LABELS = """picture => picture.frames?.findLast((frame) => frame.length) ??
@@ -150,7 +150,8 @@ def collisions_in_any_font(page, selector):
 
 
 def test_no_labels_collide_in_a_report(report):
-    assert collisions_in_any_font(report, ".violation svg, #charts, #axis, .diagram svg") == []
+    report.locator("summary", has_text="More messages").click()
+    assert collisions_in_any_font(report, ".violation svg, #charts, #axis, .close-up svg, .diagram svg") == []
 
 
 def test_figure_8_of_raft_fits_two_screens_and_no_labels_collide(visit, tmp_path):
@@ -268,7 +269,68 @@ def test_a_drag_across_the_charts_shows_that_time_below(report):
     assert " ok per second" in report.locator("#reading").inner_text()
 
 
+def test_a_large_diagram_opens_on_the_messages_of_the_first_violation(report):
+    close_up = report.locator(".close-up svg")
+    box = close_up.bounding_box()
+    assert box["x"] + box["width"] <= report.viewport_size["width"]
+    assert box["height"] <= 2 * report.viewport_size["height"]
+    marked = " ".join(close_up.locator("text.strong.bad").all_text_contents())
+    positions = re.findall(r"position (\d+)", report.locator("header .paragraph").first.inner_text())
+    assert {*positions} <= {*re.findall(r"#(\d+)", marked)}
+    assert close_up.locator(".cited").count() == report.locator(".violation .operation").count()
+    assert not report.locator(".diagram svg").is_visible()
+
+
+def test_faults_are_named_by_their_kind(report):
+    table = report.get_by_role("region", name="Table of the faults")
+    assert table.evaluate("table => table.scrollWidth <= table.clientWidth")
+    rows = table.locator("tbody tr").all_inner_texts()
+    assert [row.split()[:2] for row in rows[:2]] == [["partition", "apart-1"], ["pause", "asleep-1"]]
+    assert report.locator(".close-up text", has_text="partition (apart-1): cuts").is_visible()
+
+
+def test_arrows_have_a_legend_and_labels_are_whole(report):
+    assert report.locator(".violation .legend li:has(.edge)").all_inner_texts() == [
+        "must come before",
+        "must come before, yet began later",
+    ]
+    labels = report.locator(".close-up text").all_text_contents()
+    assert "to or from a client" in labels
+    assert [label for label in labels if label.endswith("…")] == []
+    assert re.search(r"partition: n\d cut off from n\d and n\d\.", report.locator("#reading").inner_text())
+
+
+def test_a_failed_sanity_check_is_named_and_shown_beside_a_violation(visit, detected, tmp_path):
+    run = shutil.copytree(detected, tmp_path / "run")
+    verdict = json.loads((run / "verdict.json").read_text())
+    for gate in verdict["gates"]:
+        gate["held"] = gate is not verdict["gates"][-1]
+    (run / "verdict.json").write_text(json.dumps(verdict))
+    assert main(["report", str(run)]) == 0
+    page, name = visit((run / "report.html").as_uri()), verdict["gates"][-1]["gate"]
+    assert page.locator("#gates-title").inner_text().endswith(f"sanity checks failed: {name}")
+    assert page.get_by_role("rowheader", name=name, exact=True).is_visible()
+
+
+def test_the_coverage_page_counts_the_faults_of_explored_seeds(visit, tmp_path):
+    main(["explore", "kv", "--faults", "pause", "--seeds", "6", "--jobs", "1", "--store", str(tmp_path)])
+    lines = [json.loads(line) for line in (tmp_path / "explored.jsonl").read_text().splitlines()]
+    paused = sum(line.get("runs", 1) for line in lines if "pause" in line.get("faults", ()))
+    assert 0 < paused <= sum(line.get("runs", 1) for line in lines) <= 6
+    with Server(Site(tmp_path), "127.0.0.1", 0) as server:
+        thread = threading.Thread(target=server.serve_forever, daemon=True)
+        thread.start()
+        page = visit(f"{server.address}coverage")
+        server.shutdown()
+        thread.join()
+    never = page.get_by_text("no run had them").inner_text()
+    assert "kill" in never
+    assert "pause" not in never
+    assert page.get_by_role("row", name="pause").locator("td").first.inner_text() == str(paused)
+
+
 def test_the_messages_of_a_simulated_run_are_drawn(report):
+    report.locator("summary", has_text="More messages").click()
     diagram = report.locator(".diagram svg")
     assert diagram.is_visible()
     assert diagram.locator("text", has_text="append_entries").first.is_visible()

@@ -7,14 +7,16 @@ are notes; hovering shows what is in them. It has its own background, in a light
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
 from ..narrative.events import read_events
-from ..svg import SMALL_FONT_PIXELS, element, group, line, text
+from ..svg import MIN_SCALE, SMALL_FONT_PIXELS, element, group, line, text
 from ..text import plural, wrap
 from .marks import (
+    CLIENT_COLOUR,
     CLIENT_WIDTH,
     Sheet,
     draw_arrows,
@@ -31,6 +33,7 @@ if TYPE_CHECKING:
     from ...runner.spec import RunSpec
     from ...simulation.check_case import Assessment
     from ...simulation.simulate import Outcome
+    from ..narrative.events import RunEvents
     from .select import Choice
 
 STYLE = """
@@ -58,6 +61,13 @@ GUTTER, MARGIN = 84.0, 16.0
 NODES_WIDTH, MIN_SPACING, MAX_SPACING = 900.0, 170.0, 280.0
 """The nodes share this many pixels, within these bounds for each."""
 HEADING_LINE_PIXELS = 15.0
+FEW_ARROWS, FEW_CLIENTS = 120, 4
+"""A diagram with no more than these needs no close-up."""
+ARROW_LEGEND = (
+    ("to or from a client", CLIENT_COLOUR, None),
+    ("lost (ends in a cross), repeated or still under way", CLIENT_COLOUR, "4 2"),
+)
+"""The label, colour and dashes of the arrows that the types of messages don't explain."""
 
 
 def render_lamport(case: RunSpec, outcome: Outcome, assessment: Assessment) -> str:
@@ -67,13 +77,34 @@ def render_lamport(case: RunSpec, outcome: Outcome, assessment: Assessment) -> s
         ValueError: the run was made without a trace.
     """
     events = read_events(case, outcome, assessment)
-    choice = choose(events, events.words)
+    return _draw(case, assessment, events, close=False)
+
+
+def render_close_up(case: RunSpec, outcome: Outcome, assessment: Assessment, summary: str) -> str:
+    """Return the messages nearest to the violation with this summary, or "" if the whole diagram is small."""
+    events = read_events(case, outcome, assessment)
+    whole = choose(events, events.words)
+    clients = {operation.client for operation in whole.operations}
+    if len(whole.arrows) <= FEW_ARROWS and len(clients) <= FEW_CLIENTS:
+        return ""
+    alone = [
+        replace(check, violations=(violation,))
+        for check in assessment.checks
+        for violation in check.violations
+        if violation.summary == summary
+    ]
+    assessment = replace(assessment, checks=alone[:1] or assessment.checks)
+    return _draw(case, assessment, read_events(case, outcome, assessment), close=True)
+
+
+def _draw(case: RunSpec, assessment: Assessment, events: RunEvents, *, close: bool) -> str:
+    choice = choose(events, events.words, close=close)
     clients = [each for each in events.clients if any(one.client == each for one in choice.operations)]
     asking = {arrow.message.source for arrow in choice.arrows} | {
         arrow.message.destination for arrow in choice.arrows
     }
     clients += sorted(asking - set(clients) - set(events.nodes))
-    spacing = min(max(NODES_WIDTH / len(events.nodes), MIN_SPACING), MAX_SPACING)
+    spacing = MIN_SPACING if close else min(max(NODES_WIDTH / len(events.nodes), MIN_SPACING), MAX_SPACING)
     columns = {name: GUTTER + 40 + spacing * number for number, name in enumerate(events.nodes)}
     start = GUTTER + 40 + spacing * len(events.nodes)
     columns |= {name: start + CLIENT_WIDTH * number for number, name in enumerate(clients)}
@@ -109,6 +140,7 @@ def render_lamport(case: RunSpec, outcome: Outcome, assessment: Assessment) -> s
         width=round(width),
         height=round(height),
         role="img",
+        style=f"max-width: 100%; min-width: {width * MIN_SCALE:.0f}px; height: auto" if close else None,
     )
 
 
@@ -136,11 +168,11 @@ def _heading(
             parts.append(text(row, MARGIN, y, "bad"))
             y += HEADING_LINE_PIXELS
     x = MARGIN
-    for kind, colour in colours.items():
+    for kind, colour, dashes in [*((kind, colour, None) for kind, colour in colours.items()), *ARROW_LEGEND]:
         wide = SMALL_FONT_PIXELS * len(kind) + 40
         if x + wide > width:
             x, y = MARGIN, y + HEADING_LINE_PIXELS
-        parts.append(line(x, y - 4, x + 18, y - 4, stroke=colour, stroke_width=2))
+        parts.append(line(x, y - 4, x + 18, y - 4, stroke=colour, stroke_width=2, stroke_dasharray=dashes))
         parts.append(text(kind, x + 23, y))
         x += wide
     return parts, y + 10

@@ -31,6 +31,7 @@ BAND_WIDTH = 56.0
 CLIENT_WIDTH = 216.0
 """Pixels for each client with its labels."""
 MAX_BODY_CHARS = 600
+MAX_LABEL_LINES = 6
 LOST_AT, REFUSED_AT = 0.5, 0.95
 """How far along its way a lost message is drawn; one to a node that is down gets farther."""
 NODE_EVENTS = {
@@ -75,9 +76,9 @@ class Sheet(NamedTuple):
 
 
 def label_lines(words: str, pixels: float, *, cited: bool) -> list[str]:
-    """Wrap a label. One that the violation rests on is shown whole, any other in two lines at most."""
+    """Wrap a label. One that the violation rests on is shown whole, any other up to a limit."""
     lines = wrap(words, int(pixels / SMALL_FONT_PIXELS) - 3)
-    return lines if cited or len(lines) <= 2 else [lines[0], f"{lines[1]}…"]
+    return lines if cited or len(lines) <= MAX_LABEL_LINES else [*lines[:MAX_LABEL_LINES], "…"]
 
 
 def room_for_labels(choice: Choice, spacing: float) -> dict[int, float]:
@@ -119,7 +120,7 @@ def draw_bands(sheet: Sheet, spans: Iterable[Span], end: int) -> list[str]:
             for name in span.nodes
             if name in sheet.columns and len(span.nodes) < len(sheet.nodes)
         ]
-        lines = label_lines(f"{span.id}: {words}", right - left, cited=True)
+        lines = label_lines(f"{span.fault} ({span.id}): {words}", right - left, cited=True)
         inner.append(sheet.label(lines, left + 4, top + 8, "fault", must=True))
         parts.append(group(inner, title=f"{span.id}: {words}"))
     return parts

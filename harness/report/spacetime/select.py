@@ -25,6 +25,8 @@ Item = TypeVar("Item")
 MAX_MESSAGES = 320
 MAX_OPERATIONS = 60
 MAX_NOTES = 80
+CLOSE_MESSAGES, CLOSE_OPERATIONS, CLOSE_NOTES = 36, 8, 12
+"""The limits of a close-up, which has no operations but those that the violation rests on."""
 SHOWN_AFTER_NS = SECOND // 50
 """Nanoseconds that are shown after the violation's last evidence."""
 
@@ -61,19 +63,24 @@ class Choice(NamedTuple):
         return [0, *(min(time, self.end) for time in times), self.end]
 
 
-def choose(events: RunEvents, words: Words) -> Choice:
-    """Choose what to draw."""
+def choose(events: RunEvents, words: Words, *, close: bool = False) -> Choice:
+    """Choose what to draw; for a `close` view, only what is nearest to the violation."""
     cited = events.cited_times
     end = min(events.end, cited[-1] + SHOWN_AFTER_NS) if cited else events.end
 
+    most_messages, most_operations, most_notes = MAX_MESSAGES, MAX_OPERATIONS, MAX_NOTES
+    if close:
+        most_messages, most_notes = CLOSE_MESSAGES, CLOSE_NOTES
+        most_operations = min(CLOSE_OPERATIONS, sum(operation.cited for operation in events.operations))
+        cited = cited or [end]
     distance = partial(seconds_to_nearest, times=cited)
     operations = [each for each in events.operations if each.begin <= end]
-    shown = _nearest(operations, MAX_OPERATIONS, lambda each: -1.0 if each.cited else distance(each.begin))
+    shown = _nearest(operations, most_operations, lambda each: -1.0 if each.cited else distance(each.begin))
     node_events = [each for each in events.node_events if each.time <= end]
     spans = [each for each in events.spans if each.begin <= end]
     notes = [each for each in telling_notes(events, words) if each[0].time <= end]
-    told = _nearest(notes, MAX_NOTES, lambda each: -1.0 if each[0].cited else distance(each[0].time))
-    arrows, drawn = _arrows(events, words, shown, end, distance)
+    told = _nearest(notes, most_notes, lambda each: -1.0 if each[0].cited else distance(each[0].time))
+    arrows, drawn = _arrows(events, words, shown, end, distance, most=most_messages)
     among = [each for each in events.messages if each.sent <= end]
     left_out = {
         "message": len(among) - drawn,
@@ -89,6 +96,8 @@ def _arrows(
     operations: Iterable[Operation],
     end: int,
     distance: Callable[[int], float],
+    *,
+    most: int,
 ) -> tuple[list[Arrow], int]:
     """Return the arrows to draw, and how many messages they represent."""
     incidents = sorted(
@@ -106,7 +115,7 @@ def _arrows(
                     cited.update([message.number] if operation.cited else [])
     kept = _nearest(
         [*_once(between, words, incidents), *requests],
-        MAX_MESSAGES,
+        most,
         lambda arrow: -1.0 if arrow.message.number in cited else distance(arrow.message.sent),
     )
     kept.sort(key=lambda arrow: arrow.message.order)

@@ -150,7 +150,7 @@ function drawLanes(pen, x, width) {
   pen.save();
   run.lanes.forEach((lane, number) => {
     pen.fillStyle = colours.soft;
-    pen.fillText(lane.name.length > 15 ? lane.name.slice(0, 14) + "…" : lane.name, 8, lanesTop + number * LANE_HEIGHT + LANE_HEIGHT / 2);
+    pen.fillText(lane.name, 8, lanesTop + number * LANE_HEIGHT + LANE_HEIGHT / 2, GUTTER - 12);
   });
   pen.beginPath(); pen.rect(GUTTER, lanesTop, width - GUTTER - MARGIN, chartsHeight); pen.clip();
   run.lanes.forEach((lane, number) => {
@@ -191,8 +191,11 @@ watchers.push((moment) => {
   if (moment === null || !time) { return; }
   pointed = moment;
   const bin = bins && bins[Math.floor(moment / bins.size)];
+  // A short span has no room for its label, so it is told whole here.
+  const spans = run.lanes.flatMap((lane) => lane.spans
+    .filter(([begin, end]) => begin <= moment && moment <= end).map((span) => lane.name + ": " + span[3] + ". "));
   reading.textContent = (bin ? "At " + seconds(moment) + ": " + perSecond(bin[0]) + " ok per second, " + perSecond(bin[1]) + " fail, " + perSecond(bin[2]) + " info. " : "")
-    + "Drag across the chart to see that time in the history below.";
+    + spans.join("") + "Drag across the chart to see that time in the history below.";
   const next = first(noted.time.length, (each) => noted.time[each] > moment);
   const rows = [];
   for (let each = Math.max(0, next - NOTES_EACH_SIDE); each < Math.min(noted.time.length, next + NOTES_EACH_SIDE); each++) {
