@@ -178,8 +178,8 @@ class Broken(NamedTuple):
     """A violation: its kind, a sentence, and the notes or operations that prove it, each with a remark.
 
     The kind is a short code such as ATOM. LIVE means a lack of progress. In a real run something outside the
-    test may have blocked progress, so there a property's LIVE makes the run inconclusive. Only a system that stays
-    down once everything is healed is convicted (`runner.recovery`).
+    test may have blocked progress, so there a property's LIVE makes the run inconclusive. Only a system that
+    stays down once everything is healed is convicted (`runner.recovery`).
     """
 
     kind: str

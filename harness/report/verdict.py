@@ -96,6 +96,11 @@ def with_witness(
         [] if told else wrap(f"{kind_in_words(witness.kind, witness.summary)}: {witness.summary}", width, GAP)
     )
     head = [*head, *summary, *(wrap(witness.where, width, GAP) if witness.where else [])]
+    remarked = "".join(
+        joined(rest).split()
+    )  # a run's verdict has these among its remarks, a search's has not
+    for lost in (context or {}).get("strike", {}).get("lost", ()):
+        head += [] if "".join(lost.split()) in remarked else wrap(lost, width, GAP)
     room = MAX_LINES - len(joined([head, *rest]).split("\n")) - 1
     return joined([head, indented(render_witness(witness, width - len(GAP), max(room, 1))), *rest])
 

@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from splitbrain.harness.report.verdict import render_verdict, with_witness
+
 from .test_runs import splitbrain
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -66,6 +68,8 @@ def test_the_report_of_a_failed_restart_names_the_file_and_repeats_it_without_sp
     (lost,) = verdict["context"]["strike"]["lost"]
     assert "`node.conf` lost 6 bytes and was left empty" in lost
     assert "auto_da_alloc" in lost
+    in_a_search = with_witness([], verdict["violations"][0], verdict["context"], [], 500)
+    assert (in_a_search.count(lost), render_verdict(verdict, width=500).count(lost)) == (1, 1)
     assert splitbrain("report", verdict["run"], "--issue", "issue", folder=tmp_path).returncode == 0
     text = (tmp_path / "issue/issue.md").read_text()
     assert text.startswith("# store: node.conf is empty, after a power cut leaves `node.conf` empty")

@@ -196,7 +196,7 @@ def _steps(material: Material, witness: Witness) -> Iterator[str]:
     context = material.verdict.get("context") or {}
     faults = fault_steps(outcome.faults if outcome else (), context, until=witness.moment)
     steps = [
-        f"Start {plural(len(spec.members), 'node')} as above, and wait until they serve.",
+        f"Start {plural(len(spec.members), 'node')} as above, and wait until requests are served.",
         (
             f"Let {plural(spec.concurrency, 'client')} send "
             f"{listed([code(f) for f in material.functions])} requests, {rate}, throughout. They never "
@@ -212,8 +212,14 @@ def _steps(material: Material, witness: Witness) -> Iterator[str]:
             f"of {text(node)} exactly as that step left it. This starts the server on a copy of it, "
             "on 127.0.0.1:\n\n" + block([f"sh {node}/start.sh"])
         )
+        if witness.kind == "CRASH":
+            yield "If it does not exit at once as described above, send it the requests of step 2."
+        elif last := [*witness.operations, *witness.cited][-1:]:
+            yield f"Then send it {code(last[0].label)}, and compare the result and its log with those here."
+        else:
+            yield "Then send it any request, and compare the result and its log with those here."
     yield (
         "The test was run with splitbrain, a fault-injection tool. With that, its client library and "
-        "the server "
-        "installed, this repeats it, and exits with 1 if the bug shows:\n\n" + block([material.command])
+        "the server installed, this repeats it, and exits with 1 if the bug shows:\n\n"
+        + block([material.command])
     )
