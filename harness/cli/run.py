@@ -109,8 +109,8 @@ hosts_option = click.option(
     callback=fault_names,
     shell_complete=completing("faults"),
     metavar="NAME,...|none",
-    help="Faults to inject at random times, from `splitbrain faults` [default: those of partition, kill "
-    "and pause that SYSTEM tolerates].",
+    help="Faults to inject at random times, from `splitbrain faults`; NAME@ROLE aims one [default: "
+    "those of partition, kill and pause that SYSTEM tolerates].",
 )
 @click.option(
     "--time-limit",

@@ -39,7 +39,9 @@ def many_errors(history: History) -> list[str]:
     failed = [op for op in history if op.error is not None and not was_served(op.status, op.error)]
     if len(failed) < max(MANY_ERRORS, MANY_SHARE * len(history)) or len(failed) == len(history):
         return []
-    kinds = "; ".join(f"{count:,} times {_short(error)}" for error, count in commonest_errors(failed))
+    kinds = "; ".join(
+        f"{count:,} time{'s' * (count > 1)} {_short(error)}" for error, count in commonest_errors(failed)
+    )
     return [f"{len(failed):,} of {len(history):,} operations ended with an error: {kinds}."]
 
 

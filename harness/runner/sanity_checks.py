@@ -31,6 +31,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any, Protocol
 
+from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
 
 from ..backends.capabilities import STEPS, can
@@ -165,6 +166,10 @@ def _why_not(record: FaultRecord) -> str:
         return record.error
     if record.began is None:
         return "it never began"
+    if record.took_effect is False and record.fault == "partition" and record.nodes:
+        return (
+            f"it had no effect on {listed(record.nodes)}; if they are idle, aim it: --faults partition@ROLE"
+        )
     return "it had no effect" if record.took_effect is False else "its effect could not be observed"
 
 

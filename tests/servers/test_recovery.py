@@ -1,13 +1,14 @@
 """The end of a run of servers, on stores whose answer is known, and the report that a failure becomes."""
 
 import json
+import re
 import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from splitbrain.harness.report.verdict import render_verdict, with_witness
+from splitbrain.report.verdict import render_verdict, with_witness
 
 from .test_runs import splitbrain
 
@@ -75,6 +76,7 @@ def test_the_report_of_a_failed_restart_names_the_file_and_repeats_it_without_sp
     assert text.startswith("# store: node.conf is empty, after a power cut leaves `node.conf` empty")
     assert f"splitbrain run ./adapter/{STORE.name}:Store" in text
     assert str(tmp_path) not in text
+    assert re.search(r"send it `(read|write)` or `(read|write)` as the adapter does", text)
     (tmp_path / STORE.name).unlink()
     started = subprocess.run(
         ["sh", "n1/start.sh"], cwd=tmp_path / "issue", capture_output=True, text=True, timeout=60, check=False

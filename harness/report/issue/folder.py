@@ -112,7 +112,7 @@ def _attach(run: RunDirectory, record: RunRecord, target: Path) -> Iterator[tupl
         Path(plan).write_text(
             _in_the_folder(Path(plan).read_text(encoding="utf-8"), record), encoding="utf-8"
         )
-        yield "plan.json", "the faults and their times"
+        yield "plan.json", "the faults as planned; the steps above are those that struck, at their true times"
     shutil.copy(run.history, target)
     yield "history.jsonl", "every request and reply, a line each"
     if logs := sorted(run.nodes.glob("*/node.log")):
@@ -193,8 +193,8 @@ def _recurrence(directory: RunDirectory, kind: str) -> Iterator[str]:
         for finding in findings(index, datetime.now(UTC).date()):
             if finding.of > 1 and any(row["path"] == name for row in runs_of(index, finding)):
                 yield (
-                    f"It showed in {finding.runs:,} of all {finding.of:,} test runs of this system, with "
-                    "any faults."
+                    f"It showed in {finding.runs:,} of all {finding.of:,} stored test runs of this system, "
+                    "whatever their faults and settings."
                 )
                 return
     if not shrunk.get("of"):

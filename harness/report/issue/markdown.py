@@ -165,7 +165,11 @@ def _happened(material: Material, witness: Witness) -> Iterator[str]:
         )
         rows = ["| position | sent | answered | client | node | operation and result | |", "|---" * 7 + "|"]
         for event in events:
-            answered = clock(event.end_time) if event.complete is not None and event.end_time else "no result"
+            answered = (
+                clock(event.end_time)
+                if event.complete is not None and event.end_time
+                else "failed or timed out"
+            )
             cells = (
                 "" if event.position is None else str(event.position),
                 "" if event.time is None else clock(event.time),
@@ -209,17 +213,18 @@ def _steps(material: Material, witness: Witness) -> Iterator[str]:
     for node in material.struck_nodes:
         yield (
             f"**Without any test tool or timing:** {code(f'{node}/data.tar.gz')} is the data folder "
-            f"of {text(node)} exactly as that step left it. This starts the server on a copy of it, "
-            "on 127.0.0.1:\n\n" + block([f"sh {node}/start.sh"])
+            f"of {text(node)} exactly as the marked fault left it. This starts the server on a copy of it, "
+            f"on 127.0.0.1, port {material.starts[node]['port']}:\n\n" + block([f"sh {node}/start.sh"])
         )
-        if witness.kind == "CRASH":
-            yield "If it does not exit at once as described above, send it the requests of step 2."
-        elif last := [*witness.operations, *witness.cited][-1:]:
-            yield f"Then send it {code(last[0].label)}, and compare the result and its log with those here."
-        else:
-            yield "Then send it any request, and compare the result and its log with those here."
+        last = [event.label for event in (*witness.operations, *witness.cited)][-1:]
+        requests = listed([code(request) for request in last or material.functions], "or")
+        yield (
+            f"If it does not exit at once, send it {requests} as the adapter does, and compare the result "
+            "and its log with those here."
+        )
     yield (
-        "The test was run with splitbrain, a fault-injection tool. With that, its client library and "
-        "the server installed, this repeats it, and exits with 1 if the bug shows:\n\n"
-        + block([material.command])
+        f"The test was run with splitbrain {text(material.record.splitbrain)}, a fault-injection tool for "
+        "Linux that needs root or user namespaces. With that, the client library and the server installed, "
+        "this runs the test again, and exits with 1 if the bug shows. Timing differs from run to run, so "
+        "that may take several tries:\n\n" + block([material.command])
     )
