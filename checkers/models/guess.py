@@ -150,6 +150,8 @@ def poor_fit(history: History, model: Model) -> str:
         else:
             is_pair = operation.f == "cas" and isinstance(operation.value, list)
             written.update(map(_shape, operation.value if is_pair else [operation.value]))
+            if model.name in _OF_ELEMENTS and isinstance(operation.value, list):
+                written.update(map(_shape, operation.value))  # it may be a key and an element
         if (written & read) - {""}:
             return ""
     written, read = written - {""}, read - {""}

@@ -58,7 +58,7 @@ def test_commands_have_the_options_that_pages_give_them(page):
             assert " --" not in rest, f"splitbrain {name}{rest}"
             continue
         commands = [found, *getattr(found, "commands", {}).values()]
-        known = {option for each in commands for one in each.get_params(context) for option in one.opts}
+        known = {"--help", *(option for each in commands for one in each.params for option in one.opts)}
         assert set(re.findall(r" (--[a-z-]+)", rest.partition(" -- ")[0])) <= known, (
             f"splitbrain {name}{rest}"
         )

@@ -145,13 +145,15 @@ def test_a_clock_jump_too_small_to_matter_is_not_a_pass(tmp_path):
 
 @pytest.mark.slow
 def test_a_partition_that_hits_no_packet_of_a_server_is_not_a_pass(tmp_path, namespaces):
-    body = "nodes = 2\n    def start(self, node): return super().start(node)[:5]"
+    # The nodes don't replicate, so clients may use only one: the final reads would show the difference.
+    body = "nodes = {'used': 1, 'idle': 1}\n    def start(self, node): return super().start(node)[:5]"
     cut = plan(tmp_path, {"fault": "partition", "at": 0.2, "for": 1}, duration=1.5)
     done = splitbrain(
         "run", variant(tmp_path, body), "--plan", cut, "--concurrency=1", "--json", folder=tmp_path
     )
     gate = next(each for each in json.loads(done.stdout)["gates"] if each["gate"] == "faults-took-effect")
     assert (done.returncode, gate["held"]) == (2, False)
+    assert "if they are idle, aim it" in str(gate["observed"])
 
 
 @pytest.mark.slow

@@ -62,9 +62,8 @@ def test_a_deliberate_stop_on_a_disk_error_is_excused_and_reported(tmp_path):
 @pytest.mark.slow
 def test_a_segmentation_fault_on_a_disk_error_is_a_crash(tmp_path):
     verdict = planned(tmp_path, "faults-on-error", "disk-error", {"effect": "write log"}, lasts=3, duration=4)
-    assert [each["summary"] for each in verdict["violations"]] == [
-        "n1 exited unexpectedly: signal 11 (SIGSEGV)."
-    ]
+    (violation,) = verdict["violations"]
+    assert violation["summary"].startswith("n1 exited unexpectedly: signal 11 (SIGSEGV)")  # and its top frame
 
 
 @pytest.mark.nightly
