@@ -52,6 +52,8 @@ if TYPE_CHECKING:
 
 LONG_WINDOW = SECOND
 """A fault that lasts this long has to see every kind of operation, in nanoseconds."""
+IN_FLIGHT = SECOND // 2
+"""An operation that is sent less than this before a fault begins may be lost to it."""
 MAX_REMARKS = 3
 
 
@@ -308,6 +310,15 @@ class _Claims:
         spans = [(each.start + self._recovery, each.end) for each in quiet if each in self._stretches]
         if not spans and len(quiet) == len(self._every):
             spans = [(0, FOREVER)]
+        gate = self._mostly_served(spans)
+        if gate.held:
+            return gate
+        # What is sent just before a fault is hit by it, and may be all that a short span has.
+        faults = {each.start for each in self._every if each.active}
+        clear = [(start, end - IN_FLIGHT if end in faults else end) for start, end in spans]
+        return self._mostly_served([(start, end) for start, end in clear if start < end])
+
+    def _mostly_served(self, spans: Sequence[tuple[int, int]]) -> Gate:
         counts = [each.outcomes(*span) for each in self._kinds.values() for span in spans]
         invoked, ok, aborted = (sum(each[place] for each in counts) for place in range(3))
         held = invoked == 0 or (ok > 0 and 2 * (ok + aborted) > invoked)

@@ -159,6 +159,17 @@ def test_what_happens_under_a_fault_or_within_the_claim_to_recover_is_not_called
     assert gates(history=history)["served-while-healthy"].observed["of"] < len(history)
 
 
+def test_operations_that_a_fault_hits_in_flight_are_not_held_against_the_calm_before_it():
+    def calm_fails(since):
+        history = operations(until=6.0, outcome=silent_between(since, 6.0))
+        return "served-while-healthy" in failed(history=history, records=[record(began=began, ended=5.0)])
+
+    began = 2.3
+    assert not calm_fails(since=2.05)
+    began = 4.0
+    assert calm_fails(since=2.05)
+
+
 def test_a_kind_that_was_attempted_too_rarely_to_judge_by_is_excused_from_completing():
     history = operations(until=1.0, outcome=lambda f, at: "fail" if f == "write" and at < 0.2 else "ok")
     few = operations(until=0.6, outcome=lambda f, _at: "fail" if f == "write" else "ok")
