@@ -18,6 +18,8 @@ def code_digest(files: Iterable[Path]) -> str:
     known = sha256()
     for root in [Path(__file__).parents[1], *sorted({root for file in files for root in roots_of(file)})]:
         for file in code_files(root):
+            if file.parent.name == "__pycache__":
+                continue  # pytest leaves its own files there, on one machine and not on another
             known.update(
                 f"{file.relative_to(root.parent)} {digest(file) if file.is_file() else ''}\n".encode()
             )
