@@ -43,6 +43,8 @@ RARE_SHARE = 0.1
 UNTRIED_SHARE = 0.9
 """While there are rare points that were never tried, this share of the strikes waits for one of them."""
 TRUNCATION_TRIES = 3
+RENAME_TRIES = 2
+"""How many strikes wait for a rare rename that has not been hit."""
 RANDOM_NAMES = 4
 """This many different names of one length in one folder are assumed to be random."""
 
@@ -153,6 +155,7 @@ class CrashPoints:
         self._with_unsynced_data: set[Point] = set()
         self._after_truncation: set[Point] = set()
         self._tries: Counter[tuple[Point, tuple[bool, str]]] = Counter()
+        self._renames_hit: set[tuple[str, tuple[bool, str]]] = set()
         self._serving_since: float | None = None
         """When the server's recovery ended or will end; None until its port is open."""
         self._first_start = True
@@ -221,11 +224,16 @@ class CrashPoints:
             untried = [point for point in untried if counts[point] > 1]
             # The same call after another one is less likely to be another place in the code.
             points = [point for point in untried if self._is_new_call(point, trigger)] or untried
-        if points:
+        renames = [
+            point
+            for point in counts
+            if self._is_new_rename(point, trigger) and self._tries[point, trigger.sort] < RENAME_TRIES
+        ]
+        if points := renames or points:
             trigger.wanted = random.choices(points, [self._weight(point, trigger) for point in points])[0]
             is_new = self._is_rare(trigger.wanted) and self._is_new_call(trigger.wanted, trigger)
             recurs = counts[trigger.wanted] > 1 and not recovery
-            trigger.insists = is_new and recurs and not trigger.where.get("prefer")
+            trigger.insists = (is_new or bool(renames)) and recurs and not trigger.where.get("prefer")
             self._tries[trigger.wanted, trigger.sort] += 1  # also if it never comes
         if recovery:
             trigger.latest = float("inf")
@@ -247,6 +255,11 @@ class CrashPoints:
     def _is_new_call(self, point: Point, trigger: Trigger) -> bool:
         return not any(tried.effect == point.effect and sort == trigger.sort for tried, sort in self._tries)
 
+    def _is_new_rename(self, point: Point, trigger: Trigger) -> bool:
+        """Rare renames come first: there even a kill, which loses no data, can leave a file misnamed."""
+        is_new = point.kind == "rename" and (point.effect, trigger.sort) not in self._renames_hit
+        return is_new and self._is_rare(point)
+
     def _is_rare(self, point: Point) -> bool:
         return self._seen_serving[point] < RARE_SHARE * max(self._seen_serving.values(), default=0)
 
@@ -267,6 +280,10 @@ class CrashPoints:
     def _strikes_at(self, trigger: Trigger, point: Point, now: float) -> bool:
         """Return whether a trigger that leaves the choice to the disk fires at this point."""
         recovery = trigger.where.get("recovery", False)
+        if self._is_new_rename(point, trigger):
+            self._renames_hit.add((point.effect, trigger.sort))
+            self._tries[point, trigger.sort] += 1
+            return True
         if trigger.insists and trigger.wanted is not None and now < trigger.latest:
             return point.effect == trigger.wanted.effect
         if point == trigger.wanted and now >= trigger.earliest:

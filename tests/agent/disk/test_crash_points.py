@@ -95,3 +95,22 @@ def test_a_named_point_counts_only_the_calls_that_match_all_its_conditions():
     trigger.restarted = True
     calls = [("fsync", "a.log"), ("write", "a.log"), ("write", "b"), ("write", "a.log"), ("write", "a.log")]
     assert [fires(*each) for each in calls] == [False, False, False, False, True]
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_each_rare_rename_is_hit_before_any_other_point(seed):
+    compaction = [Call(kind, "new") for kind in ("create", "write", "fsync")]
+    compaction += [Call("rename", "old", "log"), Call("rename", "log", "new")]
+    calls = [*[Call("write", "log")] * 20, *compaction]
+    points = CrashPoints(Random(seed))
+    points.ready(0.0)
+    for call in calls * 3:
+        points.observe(call, 1.0, unsynced_data=False)
+
+    def hit():
+        trigger = Trigger("t", ANY_POINT, {}, 0)
+        points.aim(trigger, 1.0)
+        seen = ((call, points.observe(call, 1.0, unsynced_data=False)) for call in calls)
+        return next(point.effect for call, point in seen if points.fires(trigger, call, point, 1.0))
+
+    assert [hit(), hit()] == ["rename old", "rename log"]
