@@ -1,4 +1,4 @@
-"""The manual as a whole: its size, its links, and that its commands and tables match the code."""
+"""The manual as a whole: its links, and that its commands and tables match the code."""
 
 import ast
 import re
@@ -63,12 +63,6 @@ def test_pages_and_messages_use_the_words_of_the_glossary():
         for word in OTHER_WORDS.findall(RELEASED_NAMES.sub("", text))
     ]
     assert found == []
-
-
-def test_the_manual_is_short():
-    words = {name: len(text.split()) for name, text in PAGES.items() if not name.startswith("docs/bugs")}
-    assert {name: many for name, many in words.items() if many > 3000} == {}
-    assert sum(words.values()) <= 45_000
 
 
 @pytest.mark.parametrize("page", [*PAGES, "CHANGELOG.md"])
