@@ -34,7 +34,8 @@ def install(commit, work):
     output("git", "archive", "--output", work / "source.tar", commit)
     shutil.unpack_archive(work / "source.tar", work / "source")
     output(sys.executable, "-m", "venv", work / "venv")
-    output(work / "venv/bin/python", "-m", "pip", "install", "--quiet", work / "source")
+    # The examples import adapters, which import their client libraries.
+    output(work / "venv/bin/python", "-m", "pip", "install", "--quiet", f"{work / 'source'}[servers]")
     return work / "source", work / "venv/bin"
 
 
@@ -44,10 +45,14 @@ def make_samples(source, splitbrain, samples):
     for plans in source.glob("systems/*/plans"):
         shutil.copytree(plans, samples / "plans" / plans.parent.name)
     for name, text in usage.FILES.items():
+        (samples / name).parent.mkdir(exist_ok=True)
         (samples / name).write_text(text, encoding="utf-8")
     (samples / "certificates").mkdir()
+    busybox = shutil.which("busybox") or sys.exit("The sample of a compose project needs busybox-static.")
+    shutil.copy(busybox, samples / "project")
     for command in usage.MAKING:
         print(usage.carry_out(splitbrain, command, samples).returncode, command)
+    (samples / "project/busybox").unlink()
 
 
 def packed(entry):

@@ -17,6 +17,7 @@ STALE = "histories/register-stale-read.jsonl"
 CRASHED = "histories/register-crashed-write-seen.jsonl"
 COUNTERS = ("examples/counter.py:CounterSystem", "examples/counter.py:Counters")
 ADAPTERS = ("adapters/stored.toml", "adapters/stored.py")
+QUEUE = "examples/tiny_queue/adapter.py:TinyQueue"
 
 FILES = {
     "night.toml": """\
@@ -33,6 +34,8 @@ bug = "ack-before-sync"
 runs = 8
 """,
     "guided.toml": 'seed = 1\nguided = true\nruns = 6\n\n[[tests]]\nsystem = "kv"\n',
+    "project/Dockerfile": "FROM scratch\nCOPY busybox /busybox\n",
+    "project/compose.yaml": "services: {web: {build: ., command: [/busybox, httpd, -f]}}\n",
 }
 
 MAKING = (
@@ -52,6 +55,10 @@ MAKING = (
     *(f"init {each}" for each in ADAPTERS),
     f"run ./{ADAPTERS[0]} --faults kill --time-limit 6 --seed 1011 {LOCAL}",
     f"run ./{ADAPTERS[1]}:Stored --faults power-cut --time-limit 6 --seed 1012 {LOCAL}",
+    f"run {QUEUE} --seed 1013 {LOCAL}",
+    f"run {QUEUE} --setting bug=forgets-delivered-job --seed 1014 {LOCAL}",
+    f"run project/compose.yaml --faults kill --time-limit 6 --seed 1015 {LOCAL}",
+    f"explore ./{ADAPTERS[1]}:Stored --faults kill --time 15 --seed 1 --jobs 1 --store searched",
     "campaign night.toml --store store --jobs 1",
     "campaign guided.toml --store guided --jobs 1",
     "findings known {finding} --until 2099-01-01 --why sample --store store",
@@ -59,7 +66,7 @@ MAKING = (
 
 USING = (
     *(f"{each} --json" for each in ("systems", "workloads", "models", "faults", "promises", "bugs")),
-    *(f"check store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, *range(1005, 1013))),
+    *(f"check store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, *range(1005, 1016))),
     *(f"explain store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, 1007)),
     f"check {STALE} --model register --json",
     f"check {CRASHED} --model register --method zones --vacuity --json",
@@ -81,6 +88,7 @@ USING = (
     "runs --store store --format json",
     "runs compare store/*/*-1001 store/*/*-1002 --json",
     "findings --store store --json",
+    "findings --store searched --json",
     "findings show {finding} --store store --json",
     "serve --store store --export site",
     "init starter.toml",
@@ -147,7 +155,8 @@ def _trusting(folder):
     state = folder.with_name(f"{folder.name}-state")
     (state / "splitbrain").mkdir(parents=True, exist_ok=True)
     lines = [
-        f"{hashlib.sha256(each.read_bytes()).hexdigest()} {each}\n" for each in folder.glob("examples/*.py")
+        f"{hashlib.sha256(each.read_bytes()).hexdigest()} {each}\n"
+        for each in folder.glob("examples/**/*.py")
     ]
     (state / "splitbrain/allowed-code").write_text("".join(lines), encoding="utf-8")
     return state
