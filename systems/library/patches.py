@@ -16,6 +16,9 @@ TEST_TOOLS = ("_pytest", "coverage", "execnet", "hypothesis", "pluggy", "pytest_
 
 _INHERITED: Any = object()
 
+_Attributes = tuple[dict[ModuleType, dict[str, Any]], list[tuple[type, str, Any]]]
+"""Attributes of modules, and of classes."""
+
 
 class Patches:
     """Stand-ins, each given as (module or class, name, stand-in).
@@ -40,8 +43,8 @@ class Patches:
         ]
         """Keeps their IDs from being reused."""
         self._stdlib = stdlib
-        self._replaced: dict[ModuleType, dict[str, Any]] = {}
-        self._replaced_in_classes: list[tuple[type, str, Any]] = []
+        self._replaced: _Attributes | None = None
+        """What has to be put back. It is saved before the first change, and kept until all is back."""
         self._users = 0
         self._lock = threading.Lock()
         self._adopted: dict[str, ModuleType] = {}
@@ -50,42 +53,54 @@ class Patches:
         return self._in_modules[module][name]
 
     def install(self) -> None:
-        """Put the stand-ins in place, until `uninstall` has been called as often as this."""
+        """Put all stand-ins in place, or none, until `uninstall` has been called as often as this."""
         with self._lock:
+            if not self._users:
+                if self._replaced is None:
+                    self._replaced = self._present_attributes()
+                try:
+                    _set_attributes((self._in_modules, self._in_classes))
+                except BaseException:
+                    self._restore()
+                    raise
             self._users += 1
-            if self._users > 1:
-                return
-            for module, names in self._in_modules.items():
-                held = vars(module)
-                self._replaced[module] = {name: held[name] for name in names}
-                held.update(names)
-            self._replaced_in_classes = [
-                (owner, name, vars(owner).get(name, _INHERITED)) for owner, name, _ in self._in_classes
-            ]
-            for owner, name, stand_in in self._in_classes:
-                setattr(owner, name, stand_in)
 
     def uninstall(self) -> None:
         """Put back what was there: the originals, or a test's own patches."""
         with self._lock:
             self._users -= 1
-            if self._users:
-                return
-            for module, names in self._replaced.items():
-                vars(module).update(names)
-            for owner, name, original in self._replaced_in_classes:
-                if original is _INHERITED:
-                    delattr(owner, name)
-                else:
-                    setattr(owner, name, original)
+            if not self._users:
+                self._restore()
+
+    def missing(self) -> list[str]:
+        """Return the functions of modules that are the originals, and not their stand-ins."""
+        return [
+            f"{module.__name__}.{name}"
+            for module, names in self._in_modules.items()
+            for name, stand_in in names.items()
+            if vars(module)[name] is not stand_in and id(vars(module)[name]) in self._by_original
+        ]
+
+    def _present_attributes(self) -> _Attributes:
+        in_modules = {}
+        for module, names in self._in_modules.items():
+            namespace = vars(module)
+            in_modules[module] = {name: namespace[name] for name in names}
+        in_classes = [(owner, name, vars(owner).get(name, _INHERITED)) for owner, name, _ in self._in_classes]
+        return in_modules, in_classes
+
+    def _restore(self) -> None:
+        if self._replaced is not None:
+            _set_attributes(self._replaced)
+            self._replaced = None
 
     def adopt(self) -> None:
         """Replace, for good, the copies of originals in the modules that were loaded since the last call."""
         for name, module in list(sys.modules.items()):
             if self._adopted.get(name) is not module:
-                self._adopted[name] = module
                 if type(module) is ModuleType and (name in self._stdlib or is_third_party(name)):
                     self._adopt_attributes(module, name)
+                self._adopted[name] = module  # only now, so that an interrupted module is done again
 
     def _adopt_attributes(self, owner: Any, module: str) -> None:
         for name, value in list(vars(owner).items()):
@@ -108,6 +123,17 @@ class Patches:
         for cell in function.__closure__ or ():
             with suppress(ValueError):  # an empty cell
                 cell.cell_contents = stand_in(id(cell.cell_contents), cell.cell_contents)
+
+
+def _set_attributes(attributes: _Attributes) -> None:
+    in_modules, in_classes = attributes
+    for module, values in in_modules.items():
+        vars(module).update(values)
+    for owner, name, value in in_classes:
+        if value is not _INHERITED:
+            setattr(owner, name, value)
+        elif name in vars(owner):
+            delattr(owner, name)
 
 
 def is_third_party(module: str) -> bool:

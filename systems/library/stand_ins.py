@@ -25,6 +25,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, Protocol
 
 from ..contract import SECOND, Now
+from ..interruptions import uninterrupted
 from .current import current as current  # noqa: PLC0414  exported
 from .patches import Patches
 
@@ -265,18 +266,21 @@ def _install_permanently() -> None:
     )
 
 
+@uninterrupted
 def prepare() -> None:
     """Install the permanent patches, and patch copies of originals, as after `from os import fsync`."""
     _install_permanently()
     PATCHES.adopt()
 
 
+@uninterrupted
 def enter(node: SimulatedMachine) -> None:
     """Route this thread's clocks, randomness and file calls to a node, until `leave`."""
     PATCHES.install()
     current.node = node
 
 
+@uninterrupted
 def leave() -> None:
     current.node = None
     PATCHES.uninstall()

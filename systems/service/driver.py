@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..contract import SECOND, Body, Effect, Event, Json, Member, Now, TimerFired
 from ..crash import describe_crash
+from ..interruptions import uninterrupted
 from ..library import Library, stand_ins
 from ..node import NEWEST, Node, Request
 from .output import ProgramLog
@@ -115,6 +116,7 @@ class ProgramNode(Library):
         assert self.__process is not None
         return self.__process
 
+    @uninterrupted
     def started(self) -> None:
         if self.__child is not None:
             return

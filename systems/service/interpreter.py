@@ -11,8 +11,10 @@ from contextlib import ExitStack
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from ..interruptions import uninterrupted
 from ..library import stand_ins as of_libraries
 from . import refusals, stand_ins
+from .errors import Unsupported
 from .threads import call_outside, suspended
 
 if TYPE_CHECKING:
@@ -25,10 +27,33 @@ _processes: list[object] = []
 _undo = ExitStack()
 
 
+@uninterrupted
 def acquire(process: object) -> None:
-    _processes.append(process)
-    if len(_processes) > 1:
-        return
+    """Set the interpreter up for a process, until `release`. If that fails, nothing has changed.
+
+    Raises:
+        Unsupported: something else has removed the patches that an earlier process installed.
+    """
+    try:
+        if not _processes:
+            _set_up()
+        _check_patches()
+        _processes.append(process)
+    except BaseException:
+        release(process)
+        raise
+
+
+def _check_patches() -> None:
+    missing = of_libraries.PATCHES.missing() + stand_ins.PATCHES.missing()
+    if missing:
+        raise Unsupported(
+            f"The program would use the real {missing[0]}, because something put it back during the "
+            "simulation. Start and stop mocks of it outside the simulation"
+        )
+
+
+def _set_up() -> None:
     refusals.install_audit_hook()
     for patches in (of_libraries.PATCHES, stand_ins.PATCHES):
         patches.adopt()
@@ -36,8 +61,8 @@ def acquire(process: object) -> None:
         _undo.callback(patches.uninstall)
     # A finalizer must not run at a moment that depends on earlier runs.
     if gc.isenabled():
-        gc.disable()
         _undo.callback(gc.enable)
+        gc.disable()
     # Whether a warning is an error, or was given before, differs between processes.
     _undo.enter_context(warnings.catch_warnings())
     warnings.simplefilter("ignore")
@@ -52,8 +77,10 @@ def is_last(process: object) -> bool:
     return _processes == [process]
 
 
+@uninterrupted
 def release(process: object) -> None:
-    _processes.remove(process)
+    if process in _processes:
+        _processes.remove(process)
     if not _processes:
         _undo.close()
 
@@ -71,8 +98,8 @@ def _handle_outside(number: int) -> None:
         if signal.getsignal(number) is forward:
             signal.signal(number, handler)
 
-    signal.signal(number, forward)
     _undo.callback(restore)
+    signal.signal(number, forward)
 
 
 def _call_with_frame(handler: Callable[..., object], number: int) -> None:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 from weakref import WeakValueDictionary
 
 from ..contract import SECOND, Json, Reply, Send
+from ..interruptions import uninterrupted
 from ..library import stand_ins as of_libraries
 from ..library.connections import HEADER
 from ..library.node import BYTES
@@ -96,8 +97,8 @@ class Process:
         scheduler = self.scheduler
         scheduler.advance_clock(now)
         if ready := scheduler.ready_threads(now):
-            home = self._swap_in(self._directory)
             WATCHED.before_step()
+            home = self._swap_in(self._directory)
             try:
                 scheduler.run(ready, now)
             finally:
@@ -123,11 +124,13 @@ class Process:
                 _collect_young(0)
 
         of_libraries.enter(self.node)
-        home = self._swap_in(str(self.node.folder))
         try:
-            self.scheduler.kill(drop_objects)
+            home = self._swap_in(str(self.node.folder))
+            try:
+                self.scheduler.kill(drop_objects)
+            finally:
+                self._swap_out(home)
         finally:
-            self._swap_out(home)
             of_libraries.leave()
             interpreter.release(self)
 
@@ -144,6 +147,7 @@ class Process:
             with suppress(Exception, Killed):
                 loop.close()
 
+    @uninterrupted
     def _swap_in(self, directory: str) -> str:
         """Install this process's directory, globals and modules. Return the former directory."""
         home = os.getcwd()  # noqa: PTH109  thousands of times a run
@@ -152,6 +156,7 @@ class Process:
         self.modules.swap_in()
         return home
 
+    @uninterrupted
     def _swap_out(self, home: str) -> None:
         self.modules.swap_out()
         self._swap_globals()
@@ -173,12 +178,12 @@ class Process:
             with suspended():
                 yield
         finally:
-            self.node.launching = False
             vars(sys).update(own)
             if len(sys.modules) != loaded:
                 of_libraries.PATCHES.adopt()
                 stand_ins.PATCHES.adopt()
                 WATCHED.discover(self.modules.is_shared)
+            self.node.launching = False
 
     def change_directory(self, path: Any, change: Callable[[Any], None]) -> None:
         change(path)

@@ -36,9 +36,9 @@ class SharedState:
     def discover(self, is_shared: Callable[[str], bool]) -> None:
         """Watch the modules that were loaded since the last call. What changed meanwhile, imports changed."""
         for name in sorted(sys.modules.keys() - self._modules):
-            self._modules.add(name)
             if type(sys.modules[name]) is ModuleType and is_third_party(name) and is_shared(name):
                 self._containers.update(_containers(sys.modules[name], name))
+            self._modules.add(name)
         self.before_step()
 
     def before_step(self) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack
 from functools import partial
 from random import Random
 from typing import TYPE_CHECKING
@@ -177,7 +178,9 @@ class SimulatedCluster:
 
     def close(self) -> None:
         """End the programs, and delete the folders, of nodes that have some."""
-        self._clients.close()
-        for host in self.processes.hosts.values():
-            if isinstance(host.node, External):
-                host.node.release_resources()
+        # Each is ended even if another fails to: a program that is left keeps the interpreter patched.
+        with ExitStack() as ending:
+            for host in reversed(list(self.processes.hosts.values())):
+                if isinstance(host.node, External):
+                    ending.callback(host.node.release_resources)
+            self._clients.close()

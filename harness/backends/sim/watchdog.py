@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.contract import BaseNode, Client
 from splitbrain.systems.crash import is_authors
 from splitbrain.systems.external import External
+from splitbrain.systems.interruptions import may_interrupt
 
 from ...errors import UNKNOWN, HarnessError, UsageError
 
@@ -183,14 +184,12 @@ def _ticking() -> Iterator[None]:
 
     def tick(number: int, frame: FrameType | None) -> None:
         nonlocal due
+        stack = _stack_of(frame)
+        if not may_interrupt(stack):
+            return
         if due is not None and monotonic() >= due and callable(previous):
             due = monotonic() + interval if interval else None
             previous(number, frame)
-        stack: list[FrameType] = []
-        while frame is not None:
-            stack.append(frame)
-            frame = frame.f_back
-        stack.reverse()
         for watcher in _watchers:
             watcher(stack)
 
@@ -255,6 +254,15 @@ def _available_time() -> float:
             return monotonic() - int(file.readall().split()[1]) / 1e9
     except (OSError, ValueError, IndexError):
         return monotonic()
+
+
+def _stack_of(frame: FrameType | None) -> list[FrameType]:
+    """Return a frame and its callers, the outermost first."""
+    stack = []
+    while frame is not None:
+        stack.append(frame)
+        frame = frame.f_back
+    return stack[::-1]
 
 
 def _machine(stack: list[FrameType]) -> tuple[int, Any]:
