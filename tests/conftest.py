@@ -6,6 +6,7 @@ this repository.
 
 import gc
 import os
+import shutil
 import signal
 import threading
 import time
@@ -15,6 +16,19 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 CORPUS = "corpus"
+
+DEBIAN_PACKAGES = {
+    "busybox": "busybox-static",
+    "etcd": "etcd-server",
+    "ip": "iproute2",
+    "modprobe": "kmod",
+    "nft": "nftables",
+    "ps": "procps",
+    "qemu-system-x86_64": "qemu-system-x86",
+    "ssh": "openssh-client",
+    "sshd": "openssh-server",
+}
+"""The programs whose package has another name."""
 
 TRIES = 3
 STALL_SECONDS = 0.2
@@ -38,6 +52,24 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     # A script started pytest in the background. What tests start would inherit the ignored signal; a handler
     # becomes the default action there, and one that does nothing leaves pytest itself as it was.
     signal.signal(signal.SIGINT, lambda _signal, _frame: None)
+
+
+def _skip_without(*programs):
+    path = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
+    for program in programs:
+        if shutil.which(program, path=path) is None:
+            pytest.skip(f"needs {program}: install the package {DEBIAN_PACKAGES.get(program, program)}")
+
+
+@pytest.fixture(scope="session")
+def require():
+    """Return a function that skips unless some programs are installed: the mark `needs`, for fixtures."""
+    return _skip_without
+
+
+def pytest_runtest_setup(item):
+    for mark in item.iter_markers("needs"):
+        _skip_without(*mark.args)
 
 
 @pytest.fixture

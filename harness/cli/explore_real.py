@@ -12,6 +12,7 @@ import click
 from ..backends.capabilities import LOCAL, NETNS, SIM, STEPS, can
 from ..backends.netns.network import become_root
 from ..errors import UsageError
+from ..faults.kinds.connections import strikes_left_out
 from ..maelstrom.system import executable_of
 from ..plugins import registry
 from ..plugins.allowed_code import allow
@@ -55,6 +56,8 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
     given = ("system", "on", "nodes", "settings", "workload", "faults", "bugs", "promises")
     space = open_space(RunOptions(**{name: options[name] for name in given}))
     become_root(space.fixed.on or "")
+    if options["faults"] is None and (left_out := strikes_left_out(system, space.fixed.on or "")):
+        click.echo(left_out, err=True)
     seconds = options["seconds"] or (None if options["seeds"] else DEFAULT_SECONDS)
     search = Search(space, store, Budget(seconds, options["seeds"], options["jobs"]), options["first"])
     with LiveLine() as line:

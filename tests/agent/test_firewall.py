@@ -1,6 +1,5 @@
 """Rules of a real firewall, between hosts of a network that the test makes for itself."""
 
-import shutil
 import socket
 import subprocess
 import time
@@ -19,10 +18,8 @@ OPEN_SECONDS = 5.0
 
 
 @pytest.fixture(scope="module")
-def network():
-    missing = [tool for tool in ("nft", "iptables") if shutil.which(tool) is None]
-    if missing:
-        pytest.skip(f"needs {' and '.join(missing)}")
+def network(require):
+    require("nft", "iptables")
     try:
         with Network(["a", "b", "c"]) as made:
             with made.inside("b"):  # whose owner lets everything in

@@ -147,6 +147,7 @@ def test_an_interrupted_run_that_already_proves_a_violation_exits_1(started, wai
     assert json.loads(out)["valid"] is False
 
 
+@pytest.mark.needs("ps")
 def test_after_a_killed_controller_no_process_is_left_and_its_run_can_be_judged(
     started, wait_until, tmp_path, splitbrain
 ):
@@ -222,6 +223,7 @@ def broken(tmp_path):
     return path
 
 
+@pytest.mark.needs("ps")
 def test_a_node_that_does_not_start_exits_70_with_the_end_of_its_log(splitbrain, broken, tmp_path):
     ended = splitbrain("run", f"{broken}:StartSystem", "--faults", "none", "--time-limit", 1)
     assert ended.code == 70

@@ -13,7 +13,7 @@ from splitbrain.backends.base import ClearLinks, LinkPolicy, Probe, SetLinks
 from splitbrain.backends.hosts.inventory import NamedHost
 from splitbrain.backends.hosts.ssh import reach
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.needs("nft")]
 
 CUT = {("n1", "n2"): LinkPolicy(cut=True)}
 

@@ -19,7 +19,7 @@ from splitbrain.backends.hosts.inventory import NamedHost
 from splitbrain.backends.hosts.ssh import OpenSsh, find
 
 SSHD = shutil.which("sshd", path="/usr/sbin:/usr/bin")
-pytestmark = [pytest.mark.cluster, pytest.mark.skipif(SSHD is None, reason="there is no sshd")]
+pytestmark = [pytest.mark.cluster, pytest.mark.needs("sshd")]
 
 SERVER = """
 HostKey {dir}/host

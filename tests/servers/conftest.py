@@ -58,11 +58,12 @@ class Driven:
 
 
 @pytest.fixture(scope="session")
-def namespaces():
+def namespaces(require):
+    require("ip", "nft", "iptables")
     if subprocess.run(
         ["unshare", "--net", "nft", "list", "ruleset"], capture_output=True, check=False
     ).returncode:
-        pytest.skip("this needs root, network namespaces and nftables")
+        pytest.skip("this needs root and network namespaces")
 
 
 @pytest.fixture(scope="session")

@@ -46,6 +46,7 @@ def test_every_case_and_every_mutant_can_be_run(system):
             assert prepare_again(structs.replace(spec, plan=case.plan(space))).spec.faults
 
 
+@pytest.mark.needs("iptables")
 def test_sixty_cases_try_each_choice(etcd):
     made = cases(etcd, 60)
     faults = [fault for case in made for fault in case.plan(etcd).faults]
@@ -75,6 +76,7 @@ def test_a_fault_that_has_to_be_the_last_does_not_shorten_its_case(etcd):
         assert not any(episode.is_last for episode in case.episodes[:-1])
 
 
+@pytest.mark.needs("iptables")
 def test_only_a_silent_connection_is_struck_for_long(etcd):
     mains = [episode.faults[0] for case in cases(etcd, 100) for episode in case.episodes]
     long = [main for main in mains if main.fault in ("lost-reply", "connection-reset") and main.lasts > 5]

@@ -2,12 +2,15 @@
 
 from datetime import UTC, datetime
 
+import pytest
+
 from splitbrain.main import main
 from splitbrain.store.directory import create_run, without_latest
 
 NOWHERE = ("run", "kv", "--host", "no-such-host.invalid", "--time-limit", "8", "--faults", "none")
 
 
+@pytest.mark.needs("ssh")
 def test_of_a_run_that_a_host_refused_nothing_is_kept(tmp_path, capsys):
     earlier = create_run(tmp_path, "kv", 1, datetime(2026, 1, 1, tzinfo=UTC))
     earlier.write("run.json", {})

@@ -101,6 +101,7 @@ def test_a_fixed_finding_returns_if_it_is_seen_again(store):
     assert store.findings()[0].state == "returned"
 
 
+@pytest.mark.needs("git")
 def test_a_run_of_code_without_the_fix_brings_nothing_back(store):
     def git(*words):
         identity = ("-c", "user.name=n", "-c", "user.email=e")
@@ -121,6 +122,7 @@ def test_a_run_of_code_without_the_fix_brings_nothing_back(store):
     assert commit_of("HEAD", store.path) == commits[1][:12]
 
 
+@pytest.mark.needs("git")
 def test_the_revision_of_an_executable_is_its_own_and_not_ours(tmp_path):
     for name in ("tracked", "loose"):
         (tmp_path / name).touch(0o755)

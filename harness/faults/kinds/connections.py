@@ -126,7 +126,19 @@ def strikes_for(system: type[System], backend: str) -> tuple[str, ...]:
     They need more of a host than a partition does, and their absence must not keep a search from running. So
     over ssh, where the hosts are not known yet, they have to be named.
     """
-    is_missing = has(backend, REMOTE) or (
-        has(backend, NAMESPACES) and not shutil.which("iptables-restore", path=WHERE)
+    if "partition" not in system.tolerated() or has(backend, REMOTE) or _lacks_iptables(backend):
+        return ()
+    return IMPLIED_BY_PARTITION
+
+
+def strikes_left_out(system: type[System], backend: str) -> str:
+    """Return a sentence if a search does without these faults only because a program is missing, or ""."""
+    if "partition" not in system.tolerated() or not _lacks_iptables(backend):
+        return ""
+    return (
+        f"The search leaves out {' and '.join(IMPLIED_BY_PARTITION)}: install the package iptables for them."
     )
-    return () if is_missing or "partition" not in system.tolerated() else IMPLIED_BY_PARTITION
+
+
+def _lacks_iptables(backend: str) -> bool:
+    return has(backend, NAMESPACES) and not shutil.which("iptables-restore", path=WHERE)

@@ -22,7 +22,7 @@ from splitbrain.errors import HarnessError
 from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.needs("ps")]
 
 RELAY = Path(__file__).parent / "relay_system.py"
 

@@ -24,7 +24,8 @@ def devices():
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
+def cluster(tmp_path_factory, require):
+    require("ip", "nft")
     before = devices()
     members = [Member(f"n{number}", "server", "", {}) for number in (1, 2, 3)]
     try:
