@@ -56,7 +56,12 @@ demo: $(VENV)/linked
 	@echo "Now the same Raft with one rule removed (a leader answers reads without confirming that it still leads):"
 	$(BIN)/splitbrain run raft --bug unconfirmed-read; test $$? -eq 1
 
-test: $(VENV)/installed
+# Otherwise each worker compiles all tests, and all that they import, at the same time.
+$(VENV)/compiled: $(VENV)/installed
+	-$(BIN)/pytest --collect-only >/dev/null
+	touch $@
+
+test: $(VENV)/compiled
 	$(BIN)/pytest -m 'not slow and not nightly' -n $(WORKERS) --dist worksteal
 
 test-all: test

@@ -42,6 +42,9 @@ TIMING_CHECKS = {
 RETRIES = []
 """Why runs were repeated since the last report of a test."""
 
+# Collecting and simulating make millions of objects. By default, Python looks for cycles after every 700.
+gc.set_threshold(50_000)
+
 # By default Hypothesis fails an example that takes 200 ms, and draws other examples each time.
 UNTIMED = {"deadline": None, "suppress_health_check": [HealthCheck.too_slow]}
 settings.register_profile("fresh", derandomize=False, **UNTIMED)

@@ -263,6 +263,7 @@ MISTAKES = [
 @pytest.mark.parametrize(
     ("used_as", "reference", "told"), MISTAKES, ids=[f"{use} {name}" for use, name, _ in MISTAKES]
 )
+@pytest.mark.slow
 def test_a_mistake_is_one_sentence_and_exit_64_before_anything_starts(
     used_as, reference, told, splitbrain, mine
 ):
@@ -312,6 +313,7 @@ class TestDuringARun:
         assert "harness-sound" in ended.failed_gates
         assert "LookupError" in json.dumps(ended.verdict["gates"])
 
+    @pytest.mark.slow
     def test_a_fault_that_raises_when_it_begins_never_bit_and_the_run_goes_on(
         self, splitbrain, mine, tmp_path
     ):
@@ -328,6 +330,7 @@ class TestDuringARun:
         assert ended.failed_gates == {"faults-took-effect"}
         assert "LookupError: no such thing" in json.dumps(ended.verdict["gates"])
 
+    @pytest.mark.slow
     def test_a_promise_that_raises_takes_no_proof_of_another_along(self, judged, mine):
         system = mine.with_name("nodes.py")
         ended = judged("run", f"{system}:Lying", "--faults", "none", "--time-limit", 0.5, "--seed", 1)

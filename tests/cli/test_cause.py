@@ -20,6 +20,7 @@ def test_the_event_that_decided_a_failure_is_named_and_drawn(splitbrain, tmp_pat
     assert "n1 loses power" in drawn
 
 
+@pytest.mark.slow
 def test_curves_and_events_come_as_json(splitbrain):
     ended = splitbrain("explain", LOST_WRITE, "--cause", "--timeout", "1e3")
     assert ended.code == 1

@@ -62,6 +62,7 @@ def test_a_system_that_keeps_state_outside_its_nodes_is_not_searched(explore):
     ("words", "guided"),
     [((), False), (("--guided",), True)],
 )
+@pytest.mark.slow
 def test_the_search_is_guided_only_on_request(explore, words, guided):
     ended = explore("kv", "--bug", "ack-before-sync", "--jobs", 1, *words)
     assert (ended.code, ended.kinds, ended.verdict["guided"]) == (1, {"LIN"}, guided)
@@ -98,6 +99,7 @@ def test_a_milestone_that_only_uncounted_runs_saw_is_not_called_unreached(explor
         (["kv", "--every-crash", "--case", KV_CASE, "--nodes", "1"], "has its own nodes"),
     ],
 )
+@pytest.mark.slow
 def test_a_mistake_is_one_sentence(explore, arguments, said):
     ended = explore(*arguments)
     assert ended.code == 64

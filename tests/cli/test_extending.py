@@ -108,6 +108,7 @@ class TestOnProcesses:
         assert ended.code == 1
         assert ended.kinds == {"LIN"}
 
+    @pytest.mark.slow
     def test_the_bug_with_a_plan_beside_it_is_detected_under_that_plan(self, typed, conclusive, examples):
         ended = conclusive(lambda: typed(EARLY, "--seed", 1))
         assert ended.code == 1

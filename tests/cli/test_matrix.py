@@ -46,6 +46,7 @@ def test_options_of_a_matrix_are_refused_without_one(splitbrain):
         ("--html", "nowhere/matrix.html", "there is no folder"),
     ],
 )
+@pytest.mark.slow
 def test_a_mistake_is_refused_before_the_first_search(splitbrain, tmp_path, option, value, told):
     results = tmp_path / "results.jsonl"
     arguments = ["--on", "sim", "--seeds", 1, "--results", results, "--store", tmp_path]

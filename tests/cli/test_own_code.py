@@ -84,6 +84,7 @@ def test_a_subclass_of_a_reference_system_keeps_its_phrases():
 
 
 @pytest.mark.cluster
+@pytest.mark.slow
 def test_a_node_on_processes_imports_installed_packages_and_those_on_the_path(judged, tmp_path, monkeypatch):
     (tmp_path / "elsewhere").mkdir()
     (tmp_path / "elsewhere" / "on_the_path.py").write_text("")

@@ -283,6 +283,7 @@ def test_a_run_is_judged_and_replayed_on_another_machine_by_the_code_that_it_hol
     assert "The trace is identical" in again.err
 
 
+@pytest.mark.slow
 def test_a_run_is_judged_by_the_code_that_it_ran_with_and_repeated_with_that_of_today(
     own, own_run, judged, splitbrain
 ):
@@ -342,6 +343,7 @@ def test_a_run_from_elsewhere_loads_no_file_that_its_user_did_not_name(field, ev
 
 
 @pytest.mark.parametrize("allowed", ["now", "before"])
+@pytest.mark.slow
 def test_a_compiled_file_beside_allowed_code_is_not_read(allowed, own, own_run, tmp_path, judged):
     """Nobody has looked at it, and Python would take it for the source."""
     shutil.rmtree(own)

@@ -84,6 +84,7 @@ def test_the_story_and_its_picture_come_with_a_replay(splitbrain, replay_file, t
     assert picture.read_text().startswith(("<svg", "<?xml"))
 
 
+@pytest.mark.slow
 def test_shrink_writes_a_smaller_replay_with_its_story_beside_it(splitbrain, replay_file, tmp_path):
     ended = splitbrain("shrink", replay_file, "--runs", 200)
     assert ended.code == 1

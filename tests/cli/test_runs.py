@@ -263,6 +263,7 @@ def test_a_full_disk_is_said_before_anything_starts(tmp_path):
     assert not list(tmp_path.rglob("node.log"))
 
 
+@pytest.mark.slow
 def test_fail_fast_stops_a_run_at_the_first_violation_with_the_verdict_of_a_check_afterwards(
     judged, splitbrain
 ):
@@ -298,6 +299,7 @@ class Hasty(Promise):
 """
 
 
+@pytest.mark.slow
 def test_a_promise_sees_the_times_of_the_run_and_a_stop_that_is_not_confirmed_is_told(splitbrain, tmp_path):
     (tmp_path / "hasty.py").write_text(HASTY)
     ended = splitbrain(

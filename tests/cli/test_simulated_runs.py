@@ -24,6 +24,7 @@ def planned(tmp_path_factory):
     return ("raft", "--on", "sim", "--plan", str(path), "--rate", "50")
 
 
+@pytest.mark.slow
 def test_a_healthy_raft_is_valid_in_simulation_and_every_gate_holds(splitbrain):
     ended = splitbrain("run", "raft", "--on", "sim", "--time-limit", 20, "--seed", 1, "--rate", 60)
     assert ended.code == 0, ended.verdict.get("reason")
@@ -99,6 +100,7 @@ def test_another_seed_gives_another_trace(shared_run, splitbrain, planned):
     assert other.verdict["trace"] != shared_run(*planned, "--seed", 9).verdict["trace"]
 
 
+@pytest.mark.slow
 def test_a_system_of_ones_own_runs_in_simulation_too(splitbrain, examples):
     ended = splitbrain(
         "run",

@@ -37,6 +37,7 @@ ENDLESS = {
 
 
 @pytest.mark.parametrize("model", ENDLESS)
+@pytest.mark.slow
 def test_a_certificate_of_two_operations_does_not_take_all_memory(model, tmp_path):
     (grow, value), (see, never) = ENDLESS[model]
     history = write(

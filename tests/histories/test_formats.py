@@ -133,6 +133,7 @@ def test_a_damaged_file_in_utf_16_is_named_as_such(refusal):
     assert "the file is UTF-16, and damaged" in refusal(JSON_LINES.encode("utf-16")[:-1]).message
 
 
+@pytest.mark.slow
 def test_a_history_longer_than_any_buffer_is_read_whole(write):
     entries = [
         f'{{"process": {n}, "type": "invoke", "f": "write", "value": "{"é" * (n % 50)}{n}"}}'

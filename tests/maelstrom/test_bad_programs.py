@@ -52,6 +52,7 @@ def after_five(action):
     ],
     ids=["chatter", "ends at once", "no message", "ends at a request", "refuses"],
 )
+@pytest.mark.slow
 def test_a_program_that_breaks_the_protocol_or_refuses_the_workload_is_undecided(
     run, program, source, code, words
 ):
@@ -197,6 +198,7 @@ UNAVAILABLE = '{"type": "error", "code": 11}'
         ("txn-list-append", "txn", "null", "expected lists or null"),
     ],
 )
+@pytest.mark.slow
 def test_no_run_passes_with_a_malformed_reply_or_a_request_that_never_succeeds(
     run, program, workload, broken, answer, words
 ):

@@ -37,6 +37,7 @@ def verdicts(path, workload, seeds, *settings):
 
 
 @pytest.mark.parametrize("workload", WORKLOADS)
+@pytest.mark.slow
 def test_each_workload_passes_a_correct_program_and_fails_a_broken_one(program, workload):
     node = program("all_workloads.py")
     arguments = ["sum"] if "counter" in workload else []

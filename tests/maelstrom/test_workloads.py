@@ -15,6 +15,7 @@ def arguments(workload, *more):
 
 
 @pytest.mark.parametrize("workload", ["echo", *WORKLOADS])
+@pytest.mark.slow
 def test_a_correct_program_is_valid(run, program, workload):
     ended = run(program("all_workloads.py"), workload, *arguments(workload))
     assert ended.code == 0, ended.reason
@@ -59,6 +60,7 @@ def test_weaker_isolation_levels_can_be_asked_for_by_elles_names(run, program):
     assert (refused.code, "the nearest is read-atomic" in refused.reason) == (64, True)
 
 
+@pytest.mark.slow
 def test_a_cas_need_not_create_a_key_in_the_workload_kv(run, program):
     store = """
         values = {}

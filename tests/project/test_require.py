@@ -35,11 +35,13 @@ NOTHING_FAILED = {0, 5}
 
 
 @pytest.mark.parametrize("where", ["test", "module"])
+@pytest.mark.slow
 def test_a_missing_component_fails_where_it_is_required_and_skips_elsewhere(outcome, where):
     assert outcome("needs /dev/full", require=False, where=where) in NOTHING_FAILED
     assert outcome("needs /dev/full", require=True, where=where) not in NOTHING_FAILED
 
 
 @pytest.mark.parametrize("where", ["test", "module"])
+@pytest.mark.slow
 def test_the_public_corpus_may_be_absent_even_then(outcome, where):
     assert outcome("there is no corpus", require=True, where=where) in NOTHING_FAILED

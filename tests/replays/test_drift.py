@@ -46,6 +46,7 @@ def test_the_run_that_reproduces_a_failure_can_be_recorded_in_place(one_more_dra
 
 
 @pytest.mark.parametrize("name", ["kv-ack-before-sync", "kv-dies-of-garbage"])
+@pytest.mark.slow
 def test_a_failure_is_gone_only_with_runs_that_reached_its_scenario(name):
     found = retest(read_replay(HERE / f"{name}.json"), bugs=(), seconds=PATIENT)
     assert (found.result, found.verdict.exit_code) == ("gone", 0)

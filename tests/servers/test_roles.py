@@ -151,6 +151,7 @@ def test_a_fault_is_undone_when_the_controller_is_killed(tmp_path, namespaces):
 
 
 @pytest.mark.cluster
+@pytest.mark.slow
 def test_a_failed_start_keeps_its_whole_log_and_its_files(tmp_path):
     body = "def start(self, node): return ['sh', '-c', 'seq 500; echo bad port >own.log; exit 1']"
     ended = splitbrain("run", adapter(tmp_path, body), "--on", "local", "--faults", "none", folder=tmp_path)

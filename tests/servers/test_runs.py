@@ -92,6 +92,7 @@ def test_an_asyncio_client_on_loopback_gets_a_verdict_and_the_report_has_the_log
         ),
     ],
 )
+@pytest.mark.slow
 def test_a_cluster_that_does_not_come_up_says_why_and_leaves_no_run(tmp_path, body, error, said):
     with pytest.raises(error, match=said):
         deploy(variant(tmp_path, body), on="local", directory=tmp_path / "store")

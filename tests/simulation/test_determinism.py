@@ -89,6 +89,7 @@ def test_a_node_that_uses_global_randomness_is_named_with_its_line():
     assert "random.getrandbits() is called at unfaithful.py line" in divergence.hint
 
 
+@pytest.mark.slow
 def test_a_node_that_iterates_over_a_set_is_told_of_its_hash_seed():
     divergence = found_in("set")
     assert "note n1" in divergence.here
@@ -106,6 +107,7 @@ def test_a_node_that_iterates_over_a_set_is_told_of_its_hash_seed():
         ("default", "Defaulting.amount()", "seen.append(1)"),
     ],
 )
+@pytest.mark.slow
 def test_state_outside_a_node_is_named_with_the_line_that_changes_it(bug, name, line):
     hint = found_in(bug, hash_seeds=("1",)).hint
     assert f"`{name}` is changed at unfaithful.py line {line_of(line)}" in hint

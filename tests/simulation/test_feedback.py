@@ -52,6 +52,7 @@ def test_the_entry_that_a_message_names_is_read():
     assert entry_fields(node, ["c"]) == {}
 
 
+@pytest.mark.slow
 def test_watching_a_run_does_not_change_it():
     space, recorder = surveyed("paxos", (), Limits()), FeatureRecorder(lambda *_: None, {}, 0)
     case = draw(space, 2)
@@ -100,6 +101,7 @@ def lineages(system, limits, count):
 
 
 @pytest.mark.parametrize(("system", "count"), [("paxos", 3), pytest.param("raft", 5, marks=pytest.mark.slow)])
+@pytest.mark.slow
 def test_the_final_case_repeats_its_run_and_the_run_that_it_continues(system, count):
     outcome, added = None, set()
     for space, trial, summary in lineages(system, Limits(), count):
@@ -118,6 +120,7 @@ def test_the_final_case_repeats_its_run_and_the_run_that_it_continues(system, co
 
 
 @pytest.mark.parametrize("faults", [(), ("pause",), ("kill",), ("partition",)])
+@pytest.mark.slow
 def test_only_the_allowed_faults_are_added(faults):
     used = set()
     for space, _, summary in lineages("paxos", Limits(faults=faults), 2):

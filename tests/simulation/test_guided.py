@@ -26,6 +26,7 @@ def raft():
 @settings(
     max_examples=40, deadline=None, database=None, derandomize=True, suppress_health_check=list(HealthCheck)
 )
+@pytest.mark.slow
 def test_every_case_can_be_carried_out(case):
     assert from_json(RunSpec, to_json(case), "the case") == case
     space = raft()

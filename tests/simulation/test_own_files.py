@@ -93,6 +93,7 @@ def test_a_replay_file_with_anything_wrong_in_it_is_a_sentence(cases, tmp_path):
     assert refused > 60
 
 
+@pytest.mark.slow
 def test_clients_that_never_let_time_pass_are_told(cases):
     case = replace(cases["keyless"], settings={"attempt_timeout": -1.0})
     with pytest.raises(HarnessError, match="No time passes"):

@@ -55,12 +55,14 @@ def test_without_a_way_to_take_a_node_out_there_is_no_scenario():
     assert not list(scenarios(space_of("raft", faults=("lossy",))))
 
 
+@pytest.mark.slow
 def test_a_node_is_held_up_at_something_that_its_role_does():
     cases = scenarios(space_of("two-phase-commit"))
     awaited = [each.when for case in cases for each in case.plan.faults if each.when]
     assert {each.node for each in awaited if each.effect == "send prepare"} == {"coordinator"}
 
 
+@pytest.mark.slow
 def test_a_crowd_finds_the_stale_reads_of_a_deposed_leader():
     space = space_of("raft", ("unconfirmed-read",))
     crowded = [case for case in scenarios(space) if case.operation_timeout == min(TIMEOUTS)]

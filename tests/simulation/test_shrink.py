@@ -200,6 +200,7 @@ def test_an_interrupt_ends_it_with_what_there_is(stormy_write):
     assert "LIN" in kinds_of(shrunk.case)
 
 
+@pytest.mark.slow
 def test_what_is_as_small_as_it_gets_stays_as_it_is(small_read):
     again = shrink(small_read.case, seconds=None, runs=700)
     assert again.after.operations <= small_read.after.operations

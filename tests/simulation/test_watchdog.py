@@ -90,6 +90,7 @@ def test_the_time_limit_holds_when_every_step_is_slow(system, monkeypatch):
     assert "No run finished in time" in judge(campaign)[1]
 
 
+@pytest.mark.slow
 def test_the_pilot_run_of_a_program_obeys_a_short_time(tmp_path, monkeypatch):
     monkeypatch.setenv(watchdog.VARIABLE, "600")
     (tmp_path / "busy.py").write_text(BUSY_PROGRAM)

@@ -66,6 +66,7 @@ def test_a_store_in_another_language_is_judged(run, how, code, words):
     ("program", "words"),
     [(("no-such-program",), "no-such-program"), (("false",), "status 1"), (("echo", "hi"), "standard error")],
 )
+@pytest.mark.slow
 def test_a_program_that_is_no_node_is_told_why(run, program, words):
     code, reason = run(program)
     assert code not in (0, 1)

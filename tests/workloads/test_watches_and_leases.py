@@ -125,6 +125,7 @@ def judged(workload, model, store, seed, concurrency=6):
         ("hides a compaction", "missed-event"),
     ],
 )
+@pytest.mark.slow
 def test_the_watch_workload_exposes_each_bug_and_no_other(bug, verdict):
     assert {judged(WatchWorkload(), Watches, Revisions(bug), seed) for seed in range(2)} == {verdict}
 

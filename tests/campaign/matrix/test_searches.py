@@ -15,6 +15,7 @@ def searched(system, tmp_path, **more):
     return carry_out(search, tmp_path, 1)
 
 
+@pytest.mark.slow
 def test_a_system_that_raises_has_a_crash(tmp_path):
     assert "CRASH" in searched("RaisingSystem", tmp_path).kinds
 

@@ -54,6 +54,7 @@ def test_what_each_algorithm_says_is_true(name):
 
 
 @pytest.mark.parametrize("algorithm", OF_ITS_OWN)
+@pytest.mark.slow
 def test_the_algorithm_of_a_data_type_leaves_hardly_a_history_undecided(algorithm):
     valid, invalid, left = compare(OF_ITS_OWN[algorithm], SAMPLE).algorithms[algorithm]
     assert left < SAMPLE // 20
@@ -126,6 +127,7 @@ BROKEN = {
 
 
 @pytest.mark.parametrize("algorithm", BROKEN)
+@pytest.mark.slow
 def test_an_algorithm_without_one_of_its_rules_is_found_out_with_a_small_history(algorithm, monkeypatch):
     name, owner, rule, replacement = BROKEN[algorithm]
     monkeypatch.setattr(owner, rule, replacement)

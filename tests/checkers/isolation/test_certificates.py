@@ -87,6 +87,7 @@ def compare(model, seeds):
 
 
 @pytest.mark.parametrize("model", HISTORIES)
+@pytest.mark.slow
 def test_every_certificate_holds(model):
     told = compare(model, range(30))
     assert min(told[True], told[False]) >= 3, told

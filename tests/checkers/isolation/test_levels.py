@@ -16,6 +16,7 @@ def test_every_level_is_decided_as_by_trying_every_order(lists):
 
 
 @pytest.mark.parametrize("assume", [None, "wfr-keys"])
+@pytest.mark.slow
 def test_so_it_is_by_the_methods_for_hard_histories(monkeypatch, assume):
     monkeypatch.setattr("splitbrain.checkers.isolation.check.QUICK_CORRECTIONS", 0)
     compare(range(HISTORIES, HISTORIES + 60), lists=False, assume=assume)

@@ -89,6 +89,7 @@ FUNCTIONS = sorted({f for each in TYPES.values() for f, _ in each.operations})
 
 
 @pytest.mark.parametrize("model", TWINS)
+@pytest.mark.slow
 def test_whatever_a_history_or_a_certificate_holds_is_answered_with_a_sentence(model):
     """Neither the checker nor the verifier ends in a traceback."""
     rng = random.Random(model)

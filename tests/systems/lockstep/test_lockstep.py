@@ -118,6 +118,7 @@ def test_the_example_passes_and_has_one_trace_in_new_and_reused_processes(progra
         ("import os; os.kill(os.getpid(), 9)", "was killed by signal 9"),
     ],
 )
+@pytest.mark.slow
 def test_a_program_that_prints_no_answer_or_ends_has_crashed(program, code, told):
     crash = assess(*run(program(at_a_request(code)))).violations[0]
     assert crash.kind == "CRASH"
@@ -183,6 +184,7 @@ def test_a_program_that_is_not_deterministic_is_told_so_with_the_first_step_that
         ),
     ],
 )
+@pytest.mark.slow
 def test_conformance_names_the_rule_that_a_program_breaks(program, edits, failed, monkeypatch):
     if failed == [conformance.EXITS]:
         monkeypatch.setattr(process, "EXIT_SECONDS", 0.2)

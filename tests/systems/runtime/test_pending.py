@@ -143,6 +143,7 @@ JSON = st.recursive(
 
 @settings(max_examples=60, deadline=None)
 @given(records=st.lists(JSON, max_size=5), keep=st.integers(0, 10_000))
+@pytest.mark.slow
 def test_any_prefix_of_a_log_recovers_to_a_prefix_of_its_records(tmp_path_factory, records, keep):
     path = tmp_path_factory.mktemp("prefix") / "log"
     data = lines(records)[:keep]

@@ -36,6 +36,7 @@ def _own_folders(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("style", [*QUICK, *(pytest.param(each, marks=pytest.mark.slow) for each in SLOW)])
+@pytest.mark.slow
 def test_a_correct_service_serves_and_repeats_its_trace(style):
     space = open_space(f"{STYLES}:{style}", (), Limits())
     case = draw(space, 0)

@@ -98,6 +98,7 @@ def test_values_that_repeat_force_nothing(small):
 
 
 @pytest.mark.parametrize("profile", [0, 1, 2, 3, 4, 9])
+@pytest.mark.slow
 def test_no_history_with_a_linearization_is_forced_into_a_cycle(small, profile):
     found = valid = 0
     for seed in range(profile, 6000, 10):

@@ -75,6 +75,7 @@ def test_without_crashed_removals_an_algorithm_always_answers(drawn, model):
 
 
 @pytest.mark.parametrize("model", MODELS)
+@pytest.mark.slow
 def test_every_verdict_has_a_certificate_that_the_verifier_accepts_and_a_story(drawn, model):
     for seed in range(6000, 6250):
         operations, initial = drawn.draw(model, seed)
