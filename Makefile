@@ -15,6 +15,9 @@ export SPLITBRAIN_BUILD_CACHE ?= $(abspath $(VENV))/kernels
 # Tests of real clusters wait more than they compute, so there are two workers more than there are cores.
 WORKERS ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 
+# More arguments for pytest, such as a folder or --shuffle=1.
+TESTS =
+
 # Tests start some hundred interpreters; each would compile the linked source again.
 unexport PYTHONDONTWRITEBYTECODE
 
@@ -22,10 +25,10 @@ unexport PYTHONDONTWRITEBYTECODE
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
-	@echo "make test     set up, then run the tests but the slow ones (5 to 6 minutes on two cores)"
-	@echo "make test-all the slow ones too, as CI does (20 to 25 minutes)"
+	@echo "make test     set up, then run the tests but the slow ones (a few minutes)"
+	@echo "make test-all the slow ones too, as CI does"
 	@echo "make lint     ruff, strict mypy, the layer contract"
-	@echo "make nightly  the long tests"
+	@echo "make nightly  the long tests, as root: installs their servers and takes hours. TESTS=tests/hosts runs a part"
 	@echo "make bench    the benchmarks; results are in docs/benchmarks.md"
 	@echo "make site     the documentation as a web site, in build/site"
 	@echo "make matrix   which seeded bugs are found, one try each"
@@ -62,15 +65,17 @@ $(VENV)/compiled: $(VENV)/installed
 	touch $@
 
 test: $(VENV)/compiled
-	$(BIN)/pytest -m 'not slow and not nightly' -n $(WORKERS) --dist worksteal
+	$(BIN)/pytest -m 'not slow and not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
 
-test-all: test
-	$(BIN)/pytest -m 'slow and not nightly' -n $(WORKERS) --dist worksteal
+test-all: $(VENV)/compiled
+	$(BIN)/pytest -m 'not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
 
 nightly: $(VENV)/installed
-	$(PIP) 'splitbrain[docs]'
-	$(BIN)/pytest -m nightly --timeout 3600
-	$(BIN)/pytest -m 'hypothesis and not nightly' --hypothesis-profile fresh
+	.ci/install nightly
+	$(PIP) 'splitbrain[docs,nightly]'
+	. .ci/environment && $(BIN)/pytest -m nightly --timeout 3600 $(TESTS)
+	@# Exit code 5 means that TESTS has none of these.
+	. .ci/environment && $(BIN)/pytest -m 'hypothesis and not nightly' --hypothesis-profile fresh $(TESTS) || test $$? -eq 5
 
 lint: $(VENV)/installed
 	$(BIN)/ruff check .

@@ -11,6 +11,8 @@ import signal
 import threading
 import time
 from contextlib import contextmanager
+from pathlib import Path
+from random import Random
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -145,7 +147,15 @@ def _reason_to_retry(verdict, stall):
     return "the seeded bug did not show" if failed == {"seeded-bug-found"} else ""
 
 
-def pytest_terminal_summary(terminalreporter):
+def pytest_addoption(parser):
+    parser.addoption("--record-passed", type=Path, metavar="FILE", help="list the tests that passed there")
+    parser.addoption("--leave-out", type=Path, metavar="FILE", help="deselect the tests that it lists")
+    parser.addoption("--shuffle", type=int, metavar="SEED", help="run files and their tests in random order")
+
+
+def pytest_terminal_summary(terminalreporter, config):
+    if record := config.getoption("--record-passed"):
+        record.write_text("\n".join(report.nodeid for report in terminalreporter.stats.get("passed", ())))
     retries = [
         f"{report.nodeid}: {reason}"
         for reports in terminalreporter.stats.values()
@@ -157,9 +167,19 @@ def pytest_terminal_summary(terminalreporter):
         terminalreporter.write_line(line)
 
 
-def pytest_collection_modifyitems(items):
-    """Put the tests that mostly wait first, so that others compute meanwhile (one worker gets them)."""
-    items.sort(key=lambda item: item.get_closest_marker("cluster") is None)
+def pytest_collection_modifyitems(config, items):
+    if record := config.getoption("--leave-out"):
+        listed = set(record.read_text().split("\n"))
+        config.hook.pytest_deselected(items=[item for item in items if item.nodeid in listed])
+        items[:] = [item for item in items if item.nodeid not in listed]
+    seed = config.getoption("--shuffle")
+    if seed is None:
+        # The tests that mostly wait come first, so that others compute meanwhile (one worker gets them).
+        items.sort(key=lambda item: item.get_closest_marker("cluster") is None)
+    else:
+        # A file's tests stay together, since they share fixtures.
+        Random(seed).shuffle(items)
+        items.sort(key=lambda item: Random(f"{seed} {item.location[0]}").random())
 
 
 def pytest_collection_finish():
