@@ -8,6 +8,7 @@ It reads commands as JSON lines from its standard input and writes events to its
     {"start": node}                     starts a node whose launch waits for other roles
     {"do": {ticket, action, fields...}} -> {"done": {ticket, outcome, error}}
     {"probe": {id, source, dest}}       -> {"probed": {node, id, src}} from the agent where it arrives
+    {"tap": {fields...}}                answers {"tapped": {fields...}} (`servers/tap.py`)
     {"close": true}                     nodes are asked to stop, then killed
     end of file                         the controller is gone: everything is killed at once
 
@@ -100,6 +101,8 @@ class Supervisor:
             self._actions.begin(message["do"])
         elif "probe" in message:
             self.nodes[message["probe"].pop("source")].tell(message)
+        elif "tap" in message:
+            self.links.answer_tap(message["tap"])
         elif "open" in message:
             self._open(message["open"])
         elif "start" in message and not self._closing:

@@ -30,7 +30,7 @@ class Hosts:
         self.links = ServerLinks(addresses, "db", folder, self.loop)
         self.links.prepare(["strike"])
         stack.callback(self.links._queue._socket.close)
-        stack.callback(self.links._strikes._socket.close)
+        stack.callback(self.links._strikes._raw._socket.close)
         self.listener = stack.enter_context(socket.create_server((network.addresses["db"], PORT)))
         self.listener.setblocking(False)
 

@@ -19,7 +19,9 @@ from ..links import Links
 from ..real_links import EVERYWHERE
 from ..strikes import evidence_of
 from .delay import DelayedLink
-from .packet_queue import Packet, PacketQueue
+from .packet_queue import WHOLE_PACKET, Packet, PacketQueue
+from .tap import Tap
+from .tcp import RawSocket
 from .tcp_strikes import TcpStrikes
 
 if TYPE_CHECKING:
@@ -28,6 +30,7 @@ if TYPE_CHECKING:
 
     from ..event_loop import Loop
 
+NEEDS = "that needs root, iptables and a kernel with NFQUEUE"
 TCP_HEADER_WORDS = range(5, 16)
 
 
@@ -49,6 +52,7 @@ class ServerLinks(Links):
         self._firewall: Firewall | None = None
         self._queue: PacketQueue | None = None
         self._strikes: TcpStrikes | None = None
+        self._tap: Tap | None = None
         self._delayed = {peer: DelayedLink() for peer in addresses}
         self._ssh_port = os.environ.get("SSH_CONNECTION", "").rpartition(" ")[2]
         """The controller may log in from, or through, the host of another node."""
@@ -70,8 +74,27 @@ class ServerLinks(Links):
                 self._strikes = TcpStrikes(self._node)
         except OSError as error:
             raise OSError(
-                f"Packets can't be delayed or struck here ({str(error).removesuffix('.')}): that needs root, "
-                "iptables and a kernel with NFQUEUE."
+                f"Packets can't be delayed or struck here ({str(error).removesuffix('.')}): {NEEDS}."
+            ) from None
+
+    def open_tap(self, tell: Callable[[dict[str, Any]], None]) -> None:
+        """Show the controller all that is said to our node, and its replies. Raises OSError if it can't."""
+
+        def receive(packet: Packet) -> None:
+            assert self._tap is not None
+            self._tap.receive(packet, self._peers.get(packet.peer, CLIENTS))
+
+        def queueing(link: tuple[str, str], match: Rule) -> Iterator[Rule]:
+            if link != (self._node, self._node):
+                yield match._replace(action="queue")
+
+        try:
+            queue = PacketQueue(self._name, self._journal, self._loop.selector, receive, WHOLE_PACKET)
+            self._tap = Tap(self._node, queue, RawSocket(), tell)
+            queue.firewall.replace(list(self._rules(queueing)))
+        except OSError as error:
+            raise OSError(
+                f"Messages can't be watched here ({str(error).removesuffix('.')}): {NEEDS}."
             ) from None
 
     def need_root(self) -> bool:
@@ -108,6 +131,10 @@ class ServerLinks(Links):
         lifted = [] if self._strikes is None else self._strikes.strikers.lift(fault)
         return hit | evidence_of(lifted, self._loop.clock())
 
+    def answer_tap(self, answer: Mapping[str, Any]) -> None:
+        assert self._tap is not None
+        self._tap.answer(**answer)
+
     def counts(self) -> dict[str, int]:
         """Return how many of the server's packets were `dropped` by cuts and `lost` by chance."""
         counted = {} if self._firewall is None else self._firewall.counts()
@@ -115,6 +142,8 @@ class ServerLinks(Links):
 
     def pump(self, now: int) -> int | None:
         """Let delayed packets through when they are due."""
+        if self._tap is not None:
+            self._tap.pump()
         if self._queue is None:
             return None
         for link in self._delayed.values():

@@ -1,6 +1,6 @@
 """A netfilter queue: the kernel holds each packet that a rule sends there, until we accept or drop it.
 
-Only packet numbers and headers come to this process. The messages are those of
+Only the first bytes of each packet come to this process, unless all are asked for. The messages are those of
 linux/netfilter/nfnetlink_queue.h.
 """
 
@@ -32,6 +32,9 @@ HEADER = struct.Struct("=IHHII")
 ATTRIBUTE = struct.Struct("=HH")
 COPIED_BYTES = 60 + 20
 """The longest IP header, and the fixed part of TCP's."""
+WHOLE_PACKET = 0xFFFF
+ENVELOPE_BYTES = 4096
+"""More than the kernel says about a packet."""
 MAX_QUEUED_PACKETS = 100_000
 """Packets that may wait on this host."""
 
@@ -59,7 +62,9 @@ class PacketQueue:
         journal: UndoJournal,
         selector: selectors.BaseSelector,
         receive: Callable[[Packet], None],
+        copied_bytes: int = COPIED_BYTES,
     ) -> None:
+        self._copied_bytes = copied_bytes
         self._receive = receive
         self._number = random.SystemRandom().randrange(1024, 1 << 16)
         self.firewall = Iptables(name, journal, queue=self._number)
@@ -80,7 +85,7 @@ class PacketQueue:
         self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 8 << 20)
         settings = {
             COMMAND: struct.pack(">BxH", BIND, socket.AF_INET),
-            PARAMETERS: struct.pack(">IB", COPIED_BYTES, COPY_PACKET),
+            PARAMETERS: struct.pack(">IB", self._copied_bytes, COPY_PACKET),
             LENGTH: struct.pack(">I", MAX_QUEUED_PACKETS),
         }
         self._send(CONFIG, REQUEST | ACKNOWLEDGE, settings)
@@ -97,7 +102,7 @@ class PacketQueue:
     def _read(self, _mask: int) -> None:
         with suppress(BlockingIOError):
             for _ in range(1000):  # then the agent's other work gets its turn
-                message = self._socket.recv(4096)
+                message = self._socket.recv(ENVELOPE_BYTES + self._copied_bytes)
                 if HEADER.unpack_from(message)[1] == PACKET:
                     found = dict(_attributes(message[HEADER.size + 4 :]))
                     number, hook = struct.unpack_from(">I2xB", found[PACKET_HEADER])

@@ -62,6 +62,8 @@ def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
     process_tree.adopt_orphans()  # to reap them: PostgreSQL won't start while a zombie has its old pid
     devices = site.equip({name: folder}, links, folder.parent, ServerDevices)[name]
     assert isinstance(devices, ServerDevices)
+    if "messages" in site.needs:
+        links.open_tap(site.tell)
     for path in folder.parent.glob("clock*"):
         account.give(path)
     configs = [{**build, **links.config(name)} for build in builds]
