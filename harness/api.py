@@ -129,9 +129,11 @@ def describe(prepared: Prepared) -> str:
     planned = {entry.fault for entry in spec.plan.faults}
     asked = {name: plain for name in prepared.asked_faults if (plain := name.partition("@")[0]) in planned}
     faults = ", ".join(sorted({*asked, *planned.difference(asked.values())})) or "no faults"
+    load = f"{spec.concurrency} clients, {faults}, {spec.plan.duration:g} s"
+    if spec.plan.trials:
+        load = f"the plan's trials ({len(spec.plan.trials)})"
     system = spec.system.replace(".toml:Servers", ".toml")
     nodes = "1 node" if len(spec.members) == 1 else f"{len(spec.members)} nodes"
     return (
-        f"{system}{bugs}{settings}: {nodes} on {spec.on}, workload {spec.workload}, "
-        f"{spec.concurrency} clients, {faults}, {spec.plan.duration:g} s, seed {spec.seed}"
+        f"{system}{bugs}{settings}: {nodes} on {spec.on}, workload {spec.workload}, {load}, seed {spec.seed}"
     )

@@ -66,6 +66,7 @@ GATES = {
     "faults-took-effect": "each fault began, and was seen to take effect",
     "faults-ended": "each fault was seen to end",
     "triggers-fired": "the trigger of each triggered fault fired",
+    "trials-ran": "each trial of the plan reached its steps, and the system answered afterwards",
     "attempted-during-faults": "each kind of operation was tried during each fault",
     "served-during-faults": "operations succeeded during the faults that the system claims to tolerate",
     "served-after-faults": "the system served again in time after each fault",

@@ -22,6 +22,7 @@ WHERE: Mapping[str, tuple[str, ...]] = {
     "hold": BACKENDS,
     "duplicate": BACKENDS,
     "strike": BACKENDS,
+    "messages": (NETNS,),  # the controller sees each one before it goes on
     "reorder": (SIM,),  # TCP keeps the order
     "clocks": BACKENDS,
     "disks": BACKENDS,

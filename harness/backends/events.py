@@ -136,6 +136,10 @@ class DiskPoint:
     follows: str
     seen: int
     hit: int = 0
+    serving: int = 0
+    """How often it was seen while the server was up."""
+    recovering: int = 0
+    """How often in a restart. The rest were in its first start."""
 
 
 @dataclass(frozen=True)

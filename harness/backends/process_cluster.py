@@ -109,6 +109,8 @@ class ProcessCluster:
         self._laid: dict[str, Collection[tuple[str, str]]] = {}
         self.on_note: Callable[[str, str, Mapping[str, Any]], None] = lambda _node, _kind, _fields: None
         """Gets each watched note as it comes."""
+        self.on_tap: Callable[[Mapping[str, Any]], None] = lambda _tapped: None
+        """Gets what the taps report (`agent/servers/tap.py`). Data waits until `answer_tap`."""
         self._notes: dict[str, list[tuple[int, Note]]] = defaultdict(list)
         self.send, self.retire = self.clients.send, self.clients.retire
         placement.cluster = self
@@ -277,6 +279,11 @@ class ProcessCluster:
             self._order(ticket, action, {self.placement.homes[action.node]: asdict(action)})
         return ticket
 
+    def answer_tap(self, node: str, connection: int, *, is_reply: bool, passes: bool) -> None:
+        """Let tapped data go on, or else drop it and reset its connection."""
+        if agent := self.placement.agents.get(self.placement.homes[node]):
+            agent.write({"tap": {"connection": connection, "is_reply": is_reply, "passes": passes}})
+
     def _order(
         self,
         ticket: int,
@@ -349,6 +356,8 @@ class ProcessCluster:
             case "noted":
                 self.events.append(NodeNoted(what["node"], what["kind"], what["fields"]))
                 self.on_note(what["node"], what["kind"], what["fields"])
+            case "tapped" | "untapped":
+                self.on_tap(what)
             case "probed":
                 self.probes.arrived(what["id"], (what["src"], what["node"]))
             case "triggered":
@@ -356,7 +365,7 @@ class ProcessCluster:
                     Triggered(what["node"], what["trigger"], what["effect"], what.get("where"))
                 )
             case "points":
-                self._points[what["node"]] = [DiskPoint(*point) for point in what["seen"]]
+                self._points[what["node"]] = [DiskPoint(**point) for point in what["seen"]]
             case "program" if ServerProgram(**what) not in self.programs:
                 self.programs.append(ServerProgram(**what))
             case "refused" | "aborted":

@@ -21,7 +21,7 @@ from ..backends.netns.network import become_root
 from ..errors import INVALID, UNKNOWN, UndecidedError, UsageError
 from ..faults.crash_points import at_one_point
 from ..faults.kinds.process import PowerCut
-from ..findings.fingerprint import SIGNATURE, fingerprint
+from ..findings.fingerprint import SIGNATURE, blamed_in, fingerprint
 from ..report.real_search import render_shrunk, size_in_words
 from ..runner.judge import judge_and_keep
 from ..runner.lost_replies import Strike, aimed_strikes, suspect_strikes
@@ -29,7 +29,7 @@ from ..runner.prepare import prepare_again
 from ..runner.record import read_record
 from ..runner.resolve import resolve
 from ..runner.run import execute
-from ..runner.signatures import HEADLINE, SHRUNK, blamed_in, read_shrunk
+from ..runner.signatures import HEADLINE, SHRUNK, read_shrunk
 from ..runner.strikes import point_of, suspects
 from ..search.real.runs import write_plan
 from ..search.reproduce_run import violated
@@ -122,6 +122,11 @@ def shrink_run(
 ) -> dict[str, Any]:
     """Shrink the plan of a run with a violation of a kind. Write the plan, and keep a failing run of it."""
     spec, folder = read_record(directory).spec, directory.path.resolve()
+    if spec.plan.trials:
+        raise UsageError(
+            f"{directory.path} is a run of trials, which has no load or timing to shrink. The run that "
+            "`explore --sweep` names for a finding has just one trial with faults."
+        )
     system = prepare_again(spec).resolved.system
     output = output or folder / f"shrunk-{kind}.plan.json"
     write_plan(output, spec.plan)  # fail now if the folder can't be written

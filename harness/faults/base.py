@@ -26,6 +26,7 @@ from ..errors import UsageError
 from ..plugins import registry
 from ..support.typed_json import from_json
 from .evidence import Evidence, actions_succeeded
+from .targets import split_aim
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -169,6 +170,8 @@ def capabilities_for(plan: Plan, faults: Mapping[str, Fault]) -> frozenset[str]:
     """Return the backend capabilities that a plan requires."""
     asked = [faults[entry.fault].with_parameters(entry).capabilities() for entry in plan.faults]
     asked += [("disks",) for entry in plan.faults if entry.when is not None and entry.when.on_disk]
+    if plan.trials:
+        asked.append(("messages",))
     return frozenset().union(*asked)
 
 
@@ -181,7 +184,8 @@ IMPLIED_BY_PARTITION = ("lost-reply", "connection-reset")
 
 def not_promised(system: type[System], faults: Collection[str]) -> str:
     """Return a sentence on the faults that a system's `tolerates` doesn't list, "" if there are none."""
-    beyond = sorted(set(faults).difference(registry.references(system, system.tolerated()), ALWAYS_TOLERATED))
+    unaimed = {split_aim(name)[0] for name in faults}
+    beyond = sorted(unaimed.difference(registry.references(system, system.tolerated()), ALWAYS_TOLERATED))
     if "power-cut" in system.tolerates:
         beyond = [name for name in beyond if name not in ("blackout", "strict-power-cut")]
     if "partition" in system.tolerated():

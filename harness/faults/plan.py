@@ -13,6 +13,7 @@ write`, `persist commit`. The node stops right after the effect, so a power cut 
 wide. `target` is one of the forms in `targets.py`, or null to let the fault choose.
 
 A server's triggers wait for calls on its disk instead, such as `fsync wal/*.log` (`crash_points.py`).
+Faults at its messages stand in `trials` (`trials.py`).
 
 The same plan runs on every backend. Real backends replay the plan, not the schedule.
 """
@@ -32,6 +33,7 @@ from ..errors import UsageError
 from ..limits import FAULTS
 from ..support.typed_json import Count, Seconds, check_values, from_json, load_json
 from .targets import Cluster, check_target, links_between, read_aim
+from .trials import KILL, Trial
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -108,6 +110,8 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     The main phase lasts `duration`; then every fault ends, and operations go on for `recovery`. If the
     plan is `paced`, a real run goes on when clients are served again (`runner/pacing.py`). That delays its
     faults, and those that would then end after `limit` are left out.
+
+    A plan with `trials` runs those one after another, in place of the workload's load.
     """
 
     seed: Count
@@ -117,8 +121,11 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     version: Literal[2] = 2
     paced: bool | UnsetType = UNSET
     limit: Seconds | UnsetType = UNSET
+    trials: tuple[Trial, ...] | UnsetType = UNSET
 
     def __post_init__(self) -> None:
+        if self.trials and self.faults:
+            raise ValueError("trials need a quiet cluster, so a plan has either `trials` or `faults`")
         if len(self.faults) > FAULTS.most:
             raise ValueError(FAULTS.exceeded(len(self.faults)))
         uses = Counter(fault.id for fault in self.faults)
@@ -126,6 +133,12 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
         if doubled:
             raise ValueError(f"the fault id {doubled[0]!r} is used twice")
         force_setattr(self, "faults", tuple(sorted(self.faults, key=lambda fault: fault.instant)))
+
+    @property
+    def fault_names(self) -> set[str]:
+        """The faults that the nemesis carries out. Of those at messages, that is the kill."""
+        at_messages = {fault.fault for trial in self.trials or () for fault in trial.faults}
+        return {entry.fault for entry in self.faults} | (at_messages & {KILL})
 
 
 def read_plan(path: Path, system: str = "") -> Plan:

@@ -43,13 +43,23 @@ MOVED = (
         revision, started, operations, cause, shape, sentence
     FROM runs LEFT JOIN moved run ON run.what = path LEFT JOIN moved shape ON shape.what = runs.finding
     WHERE runs.finding <> ''
+    UNION ALL
+    SELECT coalesce(moved.finding, json_extract(other.value, '$.id')), runs.path, system, backend, bugs,
+        revision, started, operations, json_extract(other.value, '$.kind'),
+        json_extract(other.value, '$.shape'), json_extract(other.value, '$.sentence')
+    FROM runs JOIN json_each(other_findings) other
+        LEFT JOIN moved ON what = json_extract(other.value, '$.id')
+    WHERE runs.finding <> ''
     """,
     "CREATE INDEX temp.found_by_path ON found (path)",
 )
 """`found` has the failures, each with the finding to which it belongs after merges and splits."""
-NAMES = "SELECT DISTINCT finding FROM runs WHERE finding <> ''"
+NAMES = """
+SELECT finding FROM runs WHERE finding <> ''
+UNION SELECT json_extract(value, '$.id') FROM runs JOIN json_each(other_findings) WHERE finding <> ''
+"""
 COUNT = """
-SELECT finding, bugs, revision, count(*) AS runs, min(started) AS first, max(started) AS last
+SELECT finding, bugs, revision, count(DISTINCT path) AS runs, min(started) AS first, max(started) AS last
 FROM found GROUP BY finding, bugs, revision
 UNION ALL
 SELECT coalesce(moved.finding, others.finding), bugs, revision, runs, first, last
@@ -66,7 +76,7 @@ FROM found GROUP BY finding
 """
 """The run of each finding that is repeated first: a simulated one, and the shortest."""
 ALIKE = """
-SELECT found.finding
+SELECT other.path, found.finding
 FROM runs one JOIN runs other INDEXED BY by_seed USING (system, backend, workload, seed, bugs, nodes, clients)
 LEFT JOIN found ON found.path = other.path WHERE one.path = ?
 """
@@ -205,7 +215,7 @@ def look_up(store: Path, name: str, now: dt.datetime) -> Finding:
 def runs_of(index: Index, finding: Finding, limit: int = -1) -> list[dict[str, Any]]:
     """Return the newest runs that show a finding. Call `findings` on the index first."""
     return index.ask(
-        "SELECT runs.* FROM found JOIN runs USING (path) "
+        "SELECT DISTINCT runs.* FROM found JOIN runs USING (path) "
         "WHERE found.finding IN (SELECT value FROM json_each(?)) "
         "ORDER BY runs.started DESC, path DESC LIMIT ?",
         [json.dumps([finding.id, *finding.also]), limit],
@@ -300,4 +310,5 @@ def _replay(store: Path, names: Sequence[str], easiest: Mapping[str, Any], index
         kept = run / REPLAY
         return {"replay": kept if kept.is_file() else run, "repeated": None}
     alike = index.ask(ALIKE, [easiest["path"]])
-    return {"replay": run, "repeated": (sum(each["finding"] == names[0] for each in alike), len(alike))}
+    showed = {row["path"] for row in alike if row["finding"] == names[0]}
+    return {"replay": run, "repeated": (len(showed), len({row["path"] for row in alike}))}

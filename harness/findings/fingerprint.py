@@ -17,7 +17,8 @@ fail, so their violations carry a *signature* (`runner/signatures.py`), which ex
 A mark on a shorter ID holds for the longer ones, unless they have their own.
 
 One bug may violate several properties in a run: a lost vote elects two leaders, which lose a write, which a
-client misses. The run belongs to the finding of the violation that is nearest to the cause.
+client misses. A simulated run belongs to the finding of the violation that is nearest to the cause. Of a real
+server nobody knows which violation follows from which, so each distinct one is a finding.
 """
 
 from __future__ import annotations
@@ -75,6 +76,29 @@ def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerp
         faults = re.sub(r"[^a-z0-9+]+", "-", "+".join(needs).lower())
         name += f"{UNDER}{faults}" if needs else "-no-faults"
     return Fingerprint(name, kind, signature["shape"], sentence)
+
+
+def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
+    """Return a finding for each distinct violation of a run, that of `fingerprint` first."""
+    distinct: dict[tuple[str, str], Fingerprint] = {}
+    has_crashed = any(violation["kind"] == "CRASH" for violation in violations)
+    for violation in sorted(violations, key=_distance):
+        kind, signature = violation["kind"], violation.get("evidence", {}).get(SIGNATURE)
+        if distinct and (not signature or (has_crashed and kind in ("LIVE", "UNREADABLE"))):
+            continue
+        finding = fingerprint(system, [violation])
+        # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
+        distinction = finding.shape if kind == "CRASH" else blamed_in(finding.shape)
+        distinct.setdefault((kind, distinction), finding)
+    return list(distinct.values())
+
+
+def blamed_in(shape: str) -> str:
+    """Return what the operation did that a witness of this shape blames: `get nothing`, or `read`."""
+    words = shape.split()
+    if words[1:2] in (["nothing"], ["applied"], ["refused"]):
+        return " ".join(words[:2])
+    return " ".join(words[:1])
 
 
 def broader_ids(finding: str) -> list[str]:

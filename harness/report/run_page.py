@@ -31,6 +31,7 @@ from .logs import log_excerpts
 from .measurements import measured_rows, sensitivity_lines
 from .output_files import write_text
 from .pages import render
+from .race import race_of
 from .run_timeline import lanes, notes_data
 from .sanity_checks import observed_text
 from .text import clock, plural, printable
@@ -140,6 +141,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         "run.html",
         **parts,
         run=run,
+        race=race_of(verdict.get("context")),
         facts=list(_facts(record)),
         commands=list(
             _commands(directory, spec, verdict, real_only=not resolved or can(resolved.system, FOREIGN))

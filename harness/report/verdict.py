@@ -102,7 +102,25 @@ def with_witness(
     for lost in (context or {}).get("strike", {}).get("lost", ()):
         head += [] if "".join(lost.split()) in remarked else wrap(lost, width, GAP)
     room = MAX_LINES - len(joined([head, *rest]).split("\n")) - 1
-    return joined([head, indented(render_witness(witness, width - len(GAP), max(room, 1))), *rest])
+    return joined(
+        [
+            head,
+            indented(render_witness(witness, width - len(GAP), max(room, 1))),
+            *_trial(context, width),
+            *rest,
+        ]
+    )
+
+
+def _trial(context: Mapping[str, Any] | None, width: int) -> list[list[str]]:
+    """Return sections with the fault and the messages of a run's trial, if it had one."""
+    if "trial" not in (context or {}):
+        return []
+    from .race import race_of, render_race  # noqa: PLC0415  as above
+
+    race = race_of(context)
+    assert race is not None
+    return [wrap(race.sentence, width), indented(render_race(race, width - len(GAP)))]
 
 
 def joined(sections: Iterable[Sequence[str]]) -> str:

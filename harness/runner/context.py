@@ -67,6 +67,18 @@ def context_of(
     }
 
 
+def first_seen(violation: Mapping[str, Any], context: Mapping[str, Any]) -> float | None:
+    """Return the second of the run by which all of a violation's evidence was there, if that is known."""
+    evidence = violation.get("evidence", {})
+    positions = {
+        op["position"] for name in ("operations", "cited_operations") for op in evidence.get(name, ())
+    }
+    places = {(note.get("node"), note.get("line")) for note in evidence.get("notes", ())}
+    times = [op["time"] for op in context.get("operations", ()) if op["position"] in positions]
+    times += [note["time"] for note in context.get("notes", ()) if (note["node"], note["line"]) in places]
+    return max(filter(None, times), default=_seconds(evidence.get("time")))
+
+
 def injection_times(faults: Sequence[FaultRecord], history: History) -> dict[str, int]:
     """Return when the injection of each fault began, by id: the time of its `begin` line in faults.jsonl.
 

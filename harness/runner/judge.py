@@ -52,6 +52,7 @@ from .signatures import signed
 from .spec import is_quick, settled_at
 from .strikes import likeliest_strike, remarks_on_exits, remarks_on_strikes
 from .timeline import disturbances
+from .trials.verdict import context_of_trials, gates_for_trials
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -146,6 +147,7 @@ def judge(
         Gate("ran-to-its-end", held=not outcome.interrupted, observed=ended or "to its end"),
         _complete(directory, record),
     ]
+    gates = gates_for_trials(gates, spec.plan, directory)
     points = to_json(outcome.crash_points)
     violations = [each for result in results for each in result.violations]
     strike = likeliest_strike(outcome.faults, violations, history) if outcome.ending else None
@@ -186,7 +188,7 @@ def judge(
             *remarks_on_faults(gates),
             *_on_errors(history, resolved, gates, violations),
         ],
-        context=context | ({"strike": strike} if strike else {}),
+        context=context | context_of_trials(spec.plan, directory) | ({"strike": strike} if strike else {}),
         trace=outcome.trace,
         replay=f"splitbrain replay {shlex.quote(str(directory.path))}",
     )

@@ -50,6 +50,7 @@ from .record import read_record
 from .resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
 from .service import claims_to_serve
 from .spec import RunSpec, check_limits, places
+from .trials.prepare import fit_for_trials
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -177,6 +178,7 @@ def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:
     check_limits(spec)
     spec = with_project(spec)
     resolved = resolve(spec)
+    spec = fit_for_trials(spec, resolved)
     spec, programs = source_of_launches(resolved, spec).check()
     _usable(resolved.faults, spec.on, resolved.system)
     with _own(resolved.faults):

@@ -89,7 +89,7 @@ def resolve(spec: RunSpec) -> Resolved:
     # A run may name any workload; only the system's own come with it.
     own = spec.workload in registry.references(system, system.workloads)
     workload = registry.find("workloads", spec.workload, beside=system if own else None).value
-    faults = {name: find_fault(system, name).make() for name in {each.fault for each in spec.plan.faults}}
+    faults = {name: find_fault(system, name).make() for name in spec.plan.fault_names}
     system = system.for_run(workload, spec.settings)
     resolved = resolve_parts(system, spec.bugs, workload, faults, spec.promises, settings=spec.settings)
     return at_time_scale(resolved, spec)

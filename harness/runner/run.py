@@ -26,6 +26,7 @@ from .run_code import copy_code
 from .saved_folders import keep_what_matters, write_starts
 from .service import Service
 from .strikes import with_hits
+from .trials.driver import TrialDriver
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -111,6 +112,7 @@ def _perform(
     """Drive the cluster; return how it went."""
     spec, resolved = prepared.spec, prepared.resolved
     backend = cluster_for(resolved, spec, directory.nodes)
+    trials = TrialDriver(prepared, backend)
     history = Journal(directory.history)
     faults = Journal(directory.faults)
     stack = contextlib.ExitStack()
@@ -127,7 +129,9 @@ def _perform(
         workload = resolved.workload()  # one for both phases: its last operations may depend on the others
         backend.on_note = workload.take_note
         service = Service(history, workload.functions)
-        interpreter = interpreter_for(spec, resolved, paced_operations(spec, workload), service)
+        interpreter = interpreter_for(
+            spec, resolved, paced_operations(spec, workload), trials.recording(service)
+        )
         at_first = replace(spec, plan=first_slot(spec.plan))
         nemesis = nemesis_for(
             at_first, resolved, backend, interpreter, faults.append, served=lambda: interpreter.ok
@@ -135,6 +139,7 @@ def _perform(
         phases = Phases(
             backend, interpreter, nemesis, lambda: interrupted() or found() is not None, watch, fail_fast
         )
+        trials.drive(phases, workload)
         ending = RealRun(phases, service, spec, resolved.system, workload).drive(
             lambda: live_check().violation()
         )
@@ -151,12 +156,13 @@ def _perform(
         backend.close()
         history.close()
         faults.close()
+    trials.write(directory)
     return Outcome(
         ended=course.ended,
         interrupted=course.interrupted,
         lost=course.lost,
         stopped=stopped or (first_crash(course.exits) if fail_fast else None),
-        faults=tuple(nemesis.records),
+        faults=(*nemesis.records, *trials.faults),
         exits=tuple(course.exits),
         ending=ending,
         excused=tuple(backend.gave_up),

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.result import CheckResult, Violation
 
 from ..findings.crashes import cause_of
-from ..findings.fingerprint import SIGNATURE, nearest
+from ..findings.fingerprint import SIGNATURE, blamed_in, nearest
 from ..support.log_lines import kind_of
 from .context import injection_times
 
@@ -48,12 +48,6 @@ def hidden_shape(violations: Sequence[Mapping[str, Any]], known: Collection[str]
     # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
     blamed = {"", *map(blamed_in, known)}
     return min((shape for shape in shapes if blamed_in(shape) not in blamed), key=len, default=None)
-
-
-def blamed_in(shape: str) -> str:
-    """Return what the operation did that a witness of this shape blames: the part that `_outcome` made."""
-    words = shape.split()
-    return " ".join(words[: 2 if words[1:2] in (["nothing"], ["applied"], ["refused"]) else 1])
 
 
 def signed(

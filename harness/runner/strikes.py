@@ -26,11 +26,20 @@ MAX_LOSSES = 2
 
 def with_hits(seen: Iterable[DiskPoint], records: Iterable[FaultRecord]) -> tuple[DiskPoint, ...]:
     """Add up the points of all nodes, and count the faults that struck at each."""
-    counts: Counter[tuple[str, str]] = Counter()
+    alike: dict[tuple[str, str], list[DiskPoint]] = {}
     for point in seen:
-        counts[point.effect, point.follows] += point.seen
+        alike.setdefault((point.effect, point.follows), []).append(point)
     hits = Counter((by["effect"], by["where"]["follows"]) for each in records if (by := point_of(each)))
-    return tuple(DiskPoint(*key, count, hits[key]) for key, count in sorted(counts.items()))
+    return tuple(
+        DiskPoint(
+            *key,
+            seen=sum(point.seen for point in points),
+            hit=hits[key],
+            serving=sum(point.serving for point in points),
+            recovering=sum(point.recovering for point in points),
+        )
+        for key, points in sorted(alike.items())
+    )
 
 
 def point_of(record: FaultRecord) -> Mapping[str, Any] | None:

@@ -57,7 +57,7 @@ CREATE TABLE runs (
     id INTEGER PRIMARY KEY, path TEXT UNIQUE, system TEXT, started TEXT, backend TEXT, workload TEXT,
     nodes INTEGER,
     clients INTEGER, seed INTEGER, bugs TEXT, verdict TEXT, kinds TEXT, reason TEXT, operations INTEGER,
-    bytes INTEGER, revision TEXT, finding TEXT, cause TEXT, shape TEXT, sentence TEXT,
+    bytes INTEGER, revision TEXT, finding TEXT, cause TEXT, shape TEXT, sentence TEXT, other_findings TEXT,
     {", ".join(f"{name} REAL" for name in MEASURED)}
 );
 CREATE INDEX by_start ON runs (started);

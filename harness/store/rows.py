@@ -12,7 +12,7 @@ from msgspec.json import Decoder, encode
 
 from ..compat.runs import is_old_run
 from ..errors import UsageError
-from ..findings.fingerprint import NOTHING, fingerprint
+from ..findings.fingerprint import NOTHING, fingerprints
 from ..support.adversary_actions import FAULTS_OF_ACTION
 
 if TYPE_CHECKING:
@@ -143,13 +143,14 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
     figures = {name: verdict.measurements.get(name) for name in MEASURED}
     measured = {name: value if isinstance(value, int | float) else None for name, value in figures.items()}
     violations = to_builtins(verdict.violations)
-    found = fingerprint(directory.path.parent.name, violations) if violations else NOTHING
+    found, *others = fingerprints(directory.path.parent.name, violations) or [NOTHING]
     return {
         **row,
         "finding": found.id,
         "cause": found.kind,
         "shape": found.shape,
         "sentence": found.sentence,
+        "other_findings": encode(others).decode(),
         "verdict": word,
         "kinds": " ".join(dict.fromkeys(each.kind for each in verdict.violations)),
         "reason": verdict.reason,

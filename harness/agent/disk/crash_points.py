@@ -152,6 +152,7 @@ class CrashPoints:
         self._last_call: dict[str, str] = {}
         self._unsynced_change: dict[str, str] = {}
         self._seen_serving: Counter[Point] = Counter()
+        self._seen_recovering: Counter[Point] = Counter()
         self._with_unsynced_data: set[Point] = set()
         self._after_truncation: set[Point] = set()
         self._tries: Counter[tuple[Point, tuple[bool, str]]] = Counter()
@@ -190,11 +191,26 @@ class CrashPoints:
             self.seen[point] += 1
             if self._serving_since is not None and self._serving_since <= now:
                 self._seen_serving[point] += 1
+            elif not self._first_start and (self.is_down or not self._seen_serving[point]):
+                self._seen_recovering[point] += 1
             if unsynced_data:
                 self._with_unsynced_data.add(point)
             if truncated:
                 self._after_truncation.add(point)
         return point
+
+    def report(self) -> list[dict[str, Any]]:
+        """Return each point with the fields of a `DiskPoint` (`backends/events.py`)."""
+        return [
+            {
+                "effect": point.effect,
+                "follows": point.follows,
+                "seen": count,
+                "serving": self._seen_serving[point],
+                "recovering": self._seen_recovering[point],
+            }
+            for point, count in self.seen.items()
+        ]
 
     def _follows(self, call: Call, pattern: str) -> str:
         if call.kind == "fsyncdir":

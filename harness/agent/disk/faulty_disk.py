@@ -6,7 +6,7 @@ Each line of standard input is an order, `[name, {arguments}]`, for the method o
 Its result is a line of standard output. Events are lines on the descriptor EVENTS:
 
     {"triggered": {trigger, effect, where}}   the disk is frozen at a crash point
-    {"points": [[effect, follows, count]]}    all points seen so far
+    {"points": [{effect, follows, seen...}]} all points seen so far
 
 A frozen disk still serves reads, but every call that would change it waits. It freezes by itself, because a
 server could repair its files in the time that an order takes to arrive.
@@ -279,7 +279,7 @@ class FaultyDisk:
         seen = self._points.seen
         if seen.total() != self._reported:
             self._reported = seen.total()
-            self._emit({"points": [[point.effect, point.follows, count] for point, count in seen.items()]})
+            self._emit({"points": self._points.report()})
 
     def _report_regularly(self) -> None:
         self._report()

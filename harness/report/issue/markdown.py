@@ -14,9 +14,10 @@ from splitbrain.checkers.values import listed
 
 from ...servers.builds import COMPOSE
 from ...verdict import KINDS
+from ..race import race_of, render_race
 from ..text import clock, plural, printable, shorten
 from ..witness.view import Witness, witness_of
-from .steps import fault_steps
+from .steps import fault_steps, trial_steps
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
 MAX_TITLE_CHARACTERS = 140
 MAX_OPERATIONS = 12
+WIDTH = 110
 EXPECTED = {
     "LIN": "Each operation takes effect at one instant between its request and its reply (linearizability). "
     "So a read that starts after a write was acknowledged sees that write, or a later one.",
@@ -182,6 +184,9 @@ def _happened(material: Material, witness: Witness) -> Iterator[str]:
         yield "\n".join(f"{number}. {text(step)}" for number, step in enumerate(witness.story, 1))
     if witness.where:
         yield text(witness.where)
+    if race := race_of(material.verdict.get("context")):
+        yield "The messages, without their values, in the order in which they ran:"
+        yield block(render_race(race, WIDTH))
     yield from map(text, (material.verdict.get("context") or {}).get("strike", {}).get("lost", ()))
     for name, content in witness.details:
         if not name.startswith("log of "):  # those have a section of their own
@@ -205,13 +210,19 @@ def _steps(material: Material, witness: Witness) -> Iterator[str]:
         first += " as above"
     finals = [code(f) for f in material.functions if f.startswith("final-")]
     usual = [code(f) for f in material.functions if not f.startswith("final-")]
+    load = [
+        (
+            f"Let {plural(spec.concurrency, 'client')} send {listed(usual)} requests, {rate}, throughout. "
+            "They never retry. The adapter has a short method for each request."
+        )
+    ]
+    if race := race_of(context):
+        load, faults = [], [text(step) for step in trial_steps(race.trial)]
+    elif spec.plan.trials:
+        load, faults = [], ["Carry out the trials of `plan.json`, one after another."]
     steps = [
         f"{first}, and wait until requests are served.",
-        (
-            f"Let {plural(spec.concurrency, 'client')} send "
-            f"{listed(usual)} requests, {rate}, throughout. They never "
-            "retry. The adapter has a short method for each request."
-        ),
+        *load,
         *faults,
         *([f"End with {listed(finals)} requests."] if finals else []),
         "Look for the result above." if faults else "No fault is needed: look for the result above.",

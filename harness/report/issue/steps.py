@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
 
+from ...faults.trials import MESSAGE_FAULTS, Call, Trial
 from ...runner.strikes import point_of
+from ..race import call_in_words
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -71,6 +73,26 @@ def fault_steps(
     if len(steps) > MAX_STEPS:
         steps[: -MAX_STEPS + 1] = [f"Inject the first {len(steps) - MAX_STEPS + 1} faults of `plan.json`."]
     return steps
+
+
+def trial_steps(trial: Trial) -> Iterator[str]:
+    """Yield a sentence for each step of a trial."""
+
+    def sent(calls: Sequence[Call]) -> str:
+        return listed([f"`{call_in_words(call)}`" for call in calls])
+
+    if trial.before:
+        yield f"Send {sent(trial.before)}, as the adapter does."
+    yield f"Send {sent([trial.operation])}, while nothing else goes on."
+    for fault in trial.faults:
+        lasting = ""
+        if fault.seconds:
+            lasting = f" The stall lasts {fault.seconds:g} s."
+        yield f"At `{fault.at}`, see to it that {MESSAGE_FAULTS[fault.fault]}.{lasting}"
+    if trial.rival is not None:
+        yield f"The rival operation is {sent([trial.rival])}, from another client."
+    if afterwards := (*trial.reads, *trial.then, *trial.reads):
+        yield f"Then send {sent(afterwards)}."
 
 
 def _steps(records: Sequence[FaultRecord], told: Mapping[str, Any], blamed: str | None) -> Iterator[str]:

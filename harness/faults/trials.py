@@ -1,0 +1,132 @@
+"""The trials of a plan: a few operations on a quiet cluster, with a fault at one of their messages.
+
+    {"seed": 0, "duration": 0, "trials": [
+      {"operation": {"f": "restock", "key": "k1"},
+       "rival": {"f": "restock", "key": "k1"},
+       "faults": [{"fault": "hold-request", "at": {"asker": "app", "asked": "db", "label": "COMMIT"}}]}]}
+
+A *message point* names a step by roles, a label (`splitbrain.labels`) and an occurrence. So it is the same
+step in every run, whichever node and pooled connection carry it. `runner/trials` carries trials out, and
+`explore --sweep` makes one for each fault at each step.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final, Literal, TypeAlias
+
+from msgspec import Meta, Struct
+
+from ..backends.base import CLIENTS
+from ..support.typed_json import Positive
+
+FaultName: TypeAlias = Literal["hold-request", "hold-reply", "lose-request", "lose-reply", "kill", "stall"]
+HOLD_REQUEST: Final = "hold-request"
+HOLD_REPLY: Final = "hold-reply"
+LOSE_REQUEST: Final = "lose-request"
+LOSE_REPLY: Final = "lose-reply"
+KILL: Final = "kill"
+STALL: Final = "stall"
+MESSAGE_FAULTS: dict[FaultName, str] = {
+    HOLD_REQUEST: "the request waits while a rival operation runs",
+    HOLD_REPLY: "the request takes effect, and its reply waits while a rival operation runs",
+    LOSE_REQUEST: "the request is lost, and its connection is reset",
+    LOSE_REPLY: "the request takes effect; its reply is lost, and its connection is reset",
+    KILL: "the request takes effect; the asker is killed before it hears so, and started again",
+    STALL: "the request waits until a lease has run out, and then while a rival operation runs",
+}
+HOLDS = (HOLD_REQUEST, HOLD_REPLY, STALL)
+MAX_STALL_SECONDS = 3600
+RIVAL_SECONDS = 5.0
+"""A rival that says nothing may be slow, or wait for a lock within a process. It gets this long."""
+
+Mark: TypeAlias = Literal["request-names-key", "reply-names-key", "reply-has-data"]
+"""What tells a message of an operation from a poll with the same label."""
+REQUEST_NAMES_KEY: Final = "request-names-key"
+REPLY_NAMES_KEY: Final = "reply-names-key"
+REPLY_HAS_DATA: Final = "reply-has-data"
+
+
+class MessagePoint(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+    """A request from the role `asker`, or from "clients", to the role `asked`.
+
+    `occurrence` counts from the start of the operation, or from the previous fault of the trial. With `only`,
+    just the messages with that mark count.
+    """
+
+    asker: str
+    asked: str
+    label: str
+    occurrence: Positive = 1
+    only: Mark | None = None
+
+    @property
+    def is_known_by_reply(self) -> bool:
+        """Whether it is a poll that found work. Its request has passed by the time that is known."""
+        return self.only in (REPLY_NAMES_KEY, REPLY_HAS_DATA)
+
+    def __str__(self) -> str:
+        text = f"{self.asker} > {self.asked}: {self.label}"
+        if self.occurrence > 1:
+            text += f" #{self.occurrence}"
+        return text
+
+
+class MessageFault(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+    """A fault at a message point. `seconds` is the length of a stall."""
+
+    fault: FaultName
+    at: MessagePoint
+    seconds: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
+
+    def __post_init__(self) -> None:
+        if self.fault in (HOLD_REQUEST, LOSE_REQUEST) and self.at.is_known_by_reply:
+            raise ValueError(f"{self.fault} comes too late at a point with `only` {self.at.only}")
+        if self.fault == KILL and self.at.asker == CLIENTS:
+            raise ValueError("the clients can't be killed")
+        if (self.fault == STALL) != bool(self.seconds):
+            raise ValueError("a stall needs `seconds`, and no other fault takes them")
+
+    @property
+    def strikes_reply(self) -> bool:
+        return self.fault in (HOLD_REPLY, LOSE_REPLY, KILL) or self.at.is_known_by_reply
+
+    def __str__(self) -> str:
+        return f"{self.fault} at `{self.at}`"
+
+
+class Call(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+    """An operation, as a workload's generator would yield it."""
+
+    f: str
+    key: Any = None
+    value: Any = None
+
+
+class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
+    """One experiment. Its calls run in the order `before`, `operation`, `reads`, `then`, and `reads` again.
+
+    The `rival` runs while a message is held, or else after the operation. `reads` have to succeed for the
+    trial to count. A trial that `listens` waits until the work that it caused in the background has ended.
+    """
+
+    before: tuple[Call, ...] = ()
+    operation: Call
+    rival: Call | None = None
+    faults: tuple[MessageFault, ...] = ()
+    reads: tuple[Call, ...] = ()
+    then: tuple[Call, ...] = ()
+    listens: bool = False
+
+    def __post_init__(self) -> None:
+        if any(fault.fault in HOLDS for fault in self.faults[1:]):
+            raise ValueError("only the first fault of a trial can hold a message")
+
+    @property
+    def patience(self) -> float:
+        """Seconds that clients must wait. One that gave up on a held operation would hide what it did."""
+        return sum(fault.seconds for fault in self.faults) + 2 * RIVAL_SECONDS
+
+    @property
+    def calls(self) -> list[Call]:
+        calls = (*self.before, self.operation, self.rival, *self.reads, *self.then)
+        return [call for call in calls if call is not None]

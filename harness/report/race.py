@@ -1,0 +1,130 @@
+"""A trial as two columns: the messages of an operation and of its rival, in the order in which they ran."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from itertools import zip_longest
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..faults import trials
+from ..faults.trials import MESSAGE_FAULTS, Call, MessageFault, Trial
+from ..runner.trials.idle import unasked_roles
+from ..runner.trials.record import Message, TrialRecord
+from ..support.typed_json import from_json
+from .text import GAP, as_json, shorten, wrap
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+MAX_LINES = 40
+WAITED_NS = 100_000_000
+MAX_LABEL_CHARACTERS = 160
+STRUCK = {
+    trials.LOSE_REQUEST: "request lost",
+    trials.LOSE_REPLY: "reply lost",
+    trials.KILL: "killed before it got the reply",
+}
+
+
+class Line(NamedTuple):
+    """One event. `note` says what the fault did to it, if anything."""
+
+    time: int
+    is_rival: bool
+    text: str
+    note: str = ""
+
+
+@dataclass(frozen=True)
+class Race:
+    """A trial to draw. `titles` has the heading of each column: one if no rival ran meanwhile."""
+
+    trial: Trial
+    titles: list[str]
+    lines: list[Line]
+    sentence: str
+
+
+def race_of(context: Mapping[str, Any] | None) -> Race | None:
+    """Return the trial in the context of a verdict, if it has one."""
+    if not context or "trial" not in context:
+        return None
+    trial = from_json(Trial, context["trial"]["planned"], "The verdict's trial")
+    record = from_json(TrialRecord, context["trial"]["recorded"], "The verdict's trial")
+    struck = trial.faults[: record.struck]
+    lines = sorted(line for message in _worth_showing(record) for line in _lines(message, record, struck[0]))
+    first_fault = next((number for number, line in enumerate(lines) if line.note), 0)
+    start = max(0, first_fault - MAX_LINES // 3)
+    titles = [call_in_words(trial.operation)]
+    if trial.rival is not None and struck[0].fault in trials.HOLDS:
+        titles.append(f"its rival, {call_in_words(trial.rival)}")
+    faults = "; then ".join(f"{fault}: {MESSAGE_FAULTS[fault.fault]}" for fault in struck)
+    return Race(trial, titles, lines[start : start + MAX_LINES], f"The trial had {faults}.")
+
+
+def call_in_words(call: Call) -> str:
+    return " ".join([call.f, *(as_json(part) for part in (call.key, call.value) if part is not None)])
+
+
+def _worth_showing(record: TrialRecord) -> Iterator[Message]:
+    """Leave out polls, and what was run afterwards to look at the result."""
+    keyed = {trials.REQUEST_NAMES_KEY, trials.REPLY_NAMES_KEY}
+    follows_a_key = any(keyed.intersection(message.marks) for message in record.messages)
+    workers = unasked_roles(record.messages)
+    for message in record.messages:
+        if message.fault:
+            yield message
+        elif follows_a_key and message.asker in workers:
+            if keyed.intersection(message.marks):
+                yield message
+        elif message.side != "later":
+            yield message
+
+
+def _lines(message: Message, record: TrialRecord, first_fault: MessageFault) -> Iterator[Line]:
+    is_rival = message.side == "rival"
+    asked = f"{message.node} > {message.asked}: {shorten(message.label, MAX_LABEL_CHARACTERS)}"
+    if message.side == "either":
+        asked = f"(either of the two) {asked}"
+    answered = asked
+    if message.reply and message.reply != message.label:
+        answered += f" -> {message.reply}"
+    # A statement that waits for a lock runs when it is answered. A service starts work when it is asked.
+    time = message.sent
+    is_to_service = any(other.asker == message.asked for other in record.messages)
+    if message.answered and not is_to_service and _has_waited(message):
+        time = message.answered
+    if message.released is None:
+        yield Line(time, is_rival, answered, STRUCK.get(message.fault or "", ""))
+        return
+    held = "held"
+    if first_fault.seconds:
+        held += f" for {first_fault.seconds:g} s"
+    if first_fault.strikes_reply:
+        yield Line(time, is_rival, answered, f"reply {held}")
+        yield Line(message.released, is_rival, f"{message.node} gets that reply", "let go")
+    else:
+        yield Line(message.sent, is_rival, asked, held)
+        yield Line(max(time, message.released), is_rival, answered, "let go")
+
+
+def _has_waited(message: Message) -> bool:
+    return trials.REPLY_NAMES_KEY in message.marks or (message.answered or 0) - message.sent > WAITED_NS
+
+
+def render_race(race: Race, width: int) -> list[str]:
+    """Return the columns as lines of text."""
+    separator = " | "
+    column = (width - len(separator) * (len(race.titles) - 1)) // len(race.titles)
+    rows = [race.titles, ["-" * column] * len(race.titles)]
+    for line in race.lines:
+        cells = [""] * len(race.titles)
+        cells[line.is_rival] = line.text
+        if line.note:
+            cells[line.is_rival] += f" [{line.note.upper()}]"
+        rows.append(cells)
+    return [
+        separator.join(part.ljust(column) for part in parts).rstrip()
+        for row in rows
+        for parts in zip_longest(*(wrap(cell, column, rest=GAP) for cell in row), fillvalue="")
+    ]

@@ -1,0 +1,1 @@
+"""Carries out the trials of a plan (`faults/trials.py`) on a cluster whose messages are tapped."""

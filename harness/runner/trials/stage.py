@@ -1,0 +1,161 @@
+"""What trials can do to a running cluster: call an operation, wait, and strike at a stopped message.
+
+Each method runs the main loop until it is done, so that a trial reads from top to bottom. Every wait has a
+bound, and returns at once when the run is cut short.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
+from ...backends.base import CLIENTS
+from ...faults.actions import restart_allowance
+from ...faults.occurrence import FaultRecord
+from ...faults.plan import PlannedFault
+from ...faults.trials import HOLDS, KILL, Call
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ...backends.process_cluster import ProcessCluster
+    from ..loop import Phases
+    from .script import Ordered, Script
+    from .traffic import Stopped, Traffic
+
+TURN_NS = SECOND // 100
+"""Tapped messages don't end a poll, so this is how late a fault may strike."""
+DOWN_SECONDS = 0.05
+KILL_SECONDS = 10.0
+FIRST_WORD_SECONDS = 15.0
+"""A worker has no port. It counts as started when it asks something, or else after this long."""
+
+
+class Stage:
+    """A tapped cluster with its clients. `faults` records each strike; the nemesis records kills."""
+
+    def __init__(self, phases: Phases, cluster: ProcessCluster, traffic: Traffic, script: Script) -> None:
+        self.faults: list[FaultRecord] = []
+        self.now = cluster.now
+        self._phases, self._cluster, self._traffic, self._script = phases, cluster, traffic, script
+        self._kills = 0
+        self._killed: dict[str, int] = {}
+        """The nodes that have not been seen back, and when each was killed."""
+        phases.longest_sleep = TURN_NS
+
+    def begin(self, call: Call, thread: int) -> Ordered:
+        """Begin an operation."""
+        self._phases.interpreter.go_on(self._script)
+        return self._script.order(call, thread)
+
+    def finish(self, ordered: Ordered) -> str:
+        """Wait for an operation, and return its outcome."""
+        self.wait(lambda: ordered.done is not None, 2 * self._phases.interpreter.timeout / SECOND)
+        return ordered.outcome
+
+    def call(self, call: Call, thread: int) -> str:
+        """Carry an operation out, and return its outcome."""
+        return self.finish(self.begin(call, thread))
+
+    def wait(self, is_over: Callable[[], object], seconds: float) -> bool:
+        """Wait for a condition, and return whether it came. Messages that are to be lost meanwhile are."""
+        deadline = self.now() + round(seconds * SECOND)
+        while True:
+            self._run_until(lambda: self._doomed() is not None or is_over(), deadline)
+            doomed = self._doomed()
+            if doomed is None:
+                return bool(is_over())
+            self._lose(doomed)
+
+    def pause(self, seconds: float) -> None:
+        self.wait(lambda: False, seconds)
+
+    def stall(self, seconds: float) -> None:
+        """Let this much of the nodes' time pass, while a message is held. Every stall is spent here."""
+        self.pause(seconds)
+
+    def release(self, held: Stopped) -> None:
+        """Let a held message go on."""
+        held.message.released = self.now()
+        self._traffic.stopped = None
+        held.decide(passes=True)
+        self._record(held)
+
+    def await_workers(self) -> None:
+        """Wait until each program without a port has asked something. Many containers never do."""
+        workers = [
+            node
+            for node, launch in self._cluster.launches.items()
+            if not launch.get("port") and "container" not in launch
+        ]
+        self.wait(lambda: self._traffic.last_spoke.keys() >= set(workers), FIRST_WORD_SECONDS)
+
+    def await_restarts(self, pollers: set[str]) -> bool:
+        """Wait until the killed nodes are back, and return whether they are. No operation may be open.
+
+        The roles in `pollers` ask by themselves, so their nodes are back only when they do so again.
+        """
+        if not self._killed:
+            return True
+        phases, launches, spoke = self._phases, self._cluster.launches, self._traffic.last_spoke
+
+        def all_poll_again() -> bool:
+            killed = self._killed.items()
+            return all(spoke[node] > time for node, time in killed if launches[node]["role"] in pollers)
+
+        self.wait(all_poll_again, FIRST_WORD_SECONDS)
+        self.wait(lambda: phases.nemesis.is_done, KILL_SECONDS + restart_allowance(self._cluster) / SECOND)
+        if not phases.cut_short and any(launches[node].get("port") for node in self._killed):
+            phases.act(phases.interpreter.move_clients())  # their connections to the old process are dead
+        self._killed.clear()
+        return phases.nemesis.is_done and all(record.has_ended for record in phases.nemesis.records)
+
+    def _run_until(self, is_over: Callable[[], object], deadline: int) -> None:
+        self._phases.phase("trials", lambda now: bool(is_over()) or now >= deadline, by=(deadline,))
+
+    def _doomed(self) -> Stopped | None:
+        stopped = self._traffic.stopped
+        if stopped is None or stopped.fault.fault in HOLDS:
+            return None
+        return stopped
+
+    def _lose(self, stopped: Stopped) -> None:
+        if stopped.fault.fault == KILL:
+            self._kill(stopped.message.node)
+        else:
+            self._record(stopped)
+        self._traffic.stopped = None
+        stopped.decide(passes=False)
+
+    def _kill(self, node: str) -> None:
+        """Kill a node, and wait until it is dead. The nemesis starts it again."""
+        nemesis = self._phases.nemesis
+        self._kills += 1
+        nemesis.add(
+            PlannedFault(f"{KILL}-{self._kills}", KILL, DOWN_SECONDS, self.now() / SECOND, target=(node,))
+        )
+        self._run_until(
+            lambda: nemesis.records[-1].began is not None, self.now() + round(KILL_SECONDS * SECOND)
+        )
+        self._killed[node] = self.now()
+
+    def _record(self, stopped: Stopped) -> None:
+        fault, message, now = stopped.fault, stopped.message, self.now()
+        began = message.sent
+        if fault.strikes_reply and message.answered is not None:
+            began = message.answered
+        self.faults.append(
+            FaultRecord(
+                id=f"{fault.fault}-{len(self.faults) + 1}",
+                fault=fault.fault,
+                nodes=tuple({message.node} - {CLIENTS}),
+                triggered=True,
+                triggered_by={"node": message.node, "effect": str(fault.at)},
+                began=began,
+                ended=now,
+                cleared=now,
+                took_effect=True,
+                has_ended=True,
+            )
+        )
