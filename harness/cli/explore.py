@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from ..backends.capabilities import REPEATS, has
 from ..errors import HarnessError, UsageError
+from ..faults.trials import MAX_STALL_SECONDS
 from ..plugins import registry
 from ..plugins.revisions import revision_of
 from ..replay.file import read_replay
@@ -34,6 +35,7 @@ from ..support.workers import cores
 from ..verdict import exit_code
 from .builds import build_options
 from .explore_real import explore_real, usual_backend
+from .explore_sweep import DISK, MESSAGES, SWEEP_ONLY, explore_sweep
 from .help import OptionsByTopic
 from .options import (
     JOBS,
@@ -88,6 +90,19 @@ MAX_UNDECIDED_KEPT = 3
     help="Faults to choose from [default: those that the system claims to tolerate].",
 )
 @promise_option
+@click.option("--sweep", is_flag=True, help="Learn the steps of servers, and try each fault at each step.")
+@click.option(
+    "--steps",
+    type=click.Choice([MESSAGES, DISK]),
+    help="What to sweep [default: messages if SYSTEM has several roles, else calls on the disk].",
+)
+@click.option(
+    "--lease",
+    type=click.FloatRange(min=0, max=MAX_STALL_SECONDS, max_open=True),
+    metavar="S",
+    help="Seconds that a sweep's stall has to outlast [default: those of a Redis lock, or 1].",
+)
+@click.option("--resume", is_flag=True, help="Go on with the sweep that was last cut short.")
 @click.option("--every-crash", is_flag=True, help="Repeat one case, with a crash at each step in turn.")
 @click.option("--case", metavar="FILE|SEED", help="The case for --every-crash [default: a small one].")
 @click.option("--guided", is_flag=True, help="Place faults by feedback, right after rare steps.")
@@ -114,8 +129,13 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
     violation, the search is valid only if it reached the system's milestones, such as an election.
 
     A server or an executable runs for real instead, in short runs that vary its settings, load and faults.
-    A finding is then repeated and shrunk to a small fault plan.
+    A finding is then repeated and shrunk to a small fault plan. With --sweep nothing is random: each fault is
+    tried at each message of each operation, or at each kind of call on the disk, until all are done.
     """
+    if options["sweep"]:
+        return explore_sweep(store, options, json_output=json_output)
+    for name in filter(options.get, SWEEP_ONLY):
+        raise UsageError(f"--{name} needs --sweep.")
     system = registry.find("systems", options["system"]).value
     if not has(options["on"] or usual_backend(system), REPEATS):
         return explore_real(store, options, json_output=json_output)

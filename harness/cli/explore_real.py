@@ -30,7 +30,7 @@ from .options import emit
 from .shrink_real import shrink_run
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from splitbrain.systems.system import System
 
@@ -46,17 +46,35 @@ def usual_backend(system: type[System]) -> str:
     return LOCAL if executable_of(system) and not has_python_programs(system) else SIM
 
 
-def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) -> int:
-    """Search, shrink each finding and print the verdict; return the exit code."""
+def run_options(options: Mapping[str, Any]) -> RunOptions:
+    """Return what the user has fixed for every run of a search.
+
+    Raises:
+        UsageError: an option is for simulation.
+    """
     system = registry.find("systems", options["system"]).value
     for name in filter(options.get, SIMULATION_ONLY):
         raise UsageError(f"--{name.replace('_', '-')} works only in simulation; leave it out.")
     if executable := executable_of(system):
         allow(executable)  # the user named it, and its arguments, on the command line
     given = ("system", "on", "nodes", "settings", "workload", "faults", "bugs", "promises")
-    space = open_space(RunOptions(**{name: options[name] for name in given}))
+    return RunOptions(**{name: options[name] for name in given})
+
+
+def until_enough(search: Search, is_enough: Callable[[Progress], bool]) -> Progress:
+    """Run a search. SIGTERM ends it as Ctrl-C does, so that its clusters are stopped."""
+    before = signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        return search.run(is_enough)
+    finally:
+        signal.signal(signal.SIGTERM, before)
+
+
+def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) -> int:
+    """Search, shrink what was found and print the verdict; return the exit code."""
+    space = open_space(run_options(options))
     become_root(space.fixed.on or "")
-    if options["faults"] is None and (left_out := strikes_left_out(system, space.fixed.on or "")):
+    if options["faults"] is None and (left_out := strikes_left_out(space.system, space.fixed.on or "")):
         click.echo(left_out, err=True)
     seconds = options["seconds"] or (None if options["seeds"] else DEFAULT_SECONDS)
     search = Search(space, store, Budget(seconds, options["seeds"], options["jobs"]), options["first"])
@@ -67,11 +85,7 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
             line.say(progress_line(seconds=now.seconds, running=now.running, **counts), now.seconds)
             return bool(now.findings) and not options["keep_going"]
 
-        before = signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the clusters are stopped
-        try:
-            progress = search.run(is_enough)
-        finally:
-            signal.signal(signal.SIGTERM, before)
+        progress = until_enough(search, is_enough)
     verdict = verdict_of(space, progress, options["first"])
     shrink_seconds = DEFAULT_TIME if options["shrink"] is None else options["shrink"]
     for found in verdict["violations"] if shrink_seconds and not progress.interrupted else ():
@@ -80,7 +94,7 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
         )
         found["shrunk"] = shrink_run(RunDirectory(Path(found["run"])), found["kind"], seconds=shrink_seconds)
         found["finding"] = found["shrunk"]["finding"] or found["finding"]
-        if found["shrunk"]["interrupted"]:
+        if found["shrunk"]["interrupted"] or not options["keep_going"]:
             break
     runs = [RunDirectory(Path(each["run"])) for each in verdict["violations"][:1]]
     first = runs[0].read("verdict.json") if runs else None

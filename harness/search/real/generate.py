@@ -51,6 +51,7 @@ SHORT_FAULTS_UNIT_SECONDS = 5.0
 CASE_LENGTH = 4.0
 """Target length of a case, in recovery times. A cluster's start is paid once for all its episodes."""
 MOST_EPISODES = 10
+OPENING_SECONDS = 10.0
 AIMED_SHARE, AIMED_SECONDS = 0.6, 4.0
 """This share of the cases begins with a series at crash points that were never hit, while there are any."""
 CANDIDATES = 20
@@ -77,6 +78,22 @@ class CaseGenerator:
         self._seeds = count(seed)
         self._tasks = space.tasks
         self._others = [name for name in space.faults if name not in self._tasks]
+
+    def opening(self, seconds: float) -> Case | None:
+        """Return the case with which a search of an application begins: dense load, and many lost messages.
+
+        Races and careless retries need no more than that, and show within seconds.
+        """
+        space = self._space
+        strikes = [name for name, fault in space.faults.items() if fault.name in IMPLIED_BY_PARTITION]
+        if len(space.system.roles) == 1 or not strikes:
+            return None
+        case = Case(next(self._seeds), space.workloads[0], next(iter(space.rooms)), {}, space.varies_load)
+        lasts = max(SHORTEST_SECONDS, min(OPENING_SECONDS, seconds) / len(strikes))
+        episodes = [Episode((self._fault(case, name, 0.0, lasts, turn=0),), "short") for name in strikes]
+        for episode in episodes:
+            self._tried.update(combinations(case, episode))
+        return _arranged(case, episodes)
 
     def fresh(self, seconds: float = float("inf"), *, may_be_heavy: bool = True) -> Case:
         """Return a new case. It avoids episodes of more than `seconds`."""
@@ -240,7 +257,9 @@ class CaseGenerator:
                 lasts += recovery / 2  # it can take effect only when the node has started again
             has_leader = not any(str(each.target).startswith(("all", "majority")) for each in faults)
             name = random.choice(self._addable(case))
-            faults.append(self._fault(case, name, at, lasts, has_leader=has_leader))
+            further = self._fault(case, name, at, lasts, has_leader=has_leader)
+            if not any(self._pauses_the_dead(further, earlier) for earlier in faults):
+                faults.append(further)
         is_last = not self._overlaps(faults[-1])
         at_crash_points = len(faults) == 1 and self._can_strike(main.fault) and main.lasts >= 1.0
         # A kill that lasts tests catching up, which is all that tells it from a power cut.
@@ -252,6 +271,14 @@ class CaseGenerator:
             at = random.uniform(0, min(main.lasts / 2, ALONE_SECONDS))
             faults.append(self._fault(case, name, at, max(ends - at, 0.6 * recovery)))
         return Episode(tuple(faults), length, is_last, at_crash_points)
+
+    def _pauses_the_dead(self, later: PlannedFault, earlier: PlannedFault) -> bool:
+        """Return whether a pause may fall on a node that is down, where it would test nothing."""
+        faults = self._space.faults
+        kills = faults[earlier.fault].stops_nodes and not isinstance(faults[earlier.fault], Pause)
+        if not kills or not isinstance(faults[later.fault], Pause):
+            return False
+        return _role_of(later) == _role_of(earlier) or "" in (_role_of(later), _role_of(earlier))
 
     def _can_strike(self, name: str) -> bool:
         fault = self._space.faults[name]
@@ -270,6 +297,7 @@ class CaseGenerator:
         *,
         may_be_wild: bool = True,
         has_leader: bool = True,
+        turn: int | None = None,
     ) -> PlannedFault:
         """Let a fault draw its target and parameters, and push them further than a routine run would."""
         random, fault = self._random, self._space.faults[name]
@@ -279,7 +307,8 @@ class CaseGenerator:
         # On a majority, a fault that the system doesn't claim to survive would prove nothing.
         wild = may_be_wild and random.random() < 0.2 and name in self._space.system.tolerated()
         spare = len(room.nodes) if wild else max(1, room.spare)
-        turn = random.randrange(2 * len(room.cluster.members))
+        if turn is None:
+            turn = random.randrange(2 * len(room.cluster.members))
         target, drawn = fault.draw(random, room._replace(spare=spare, turn=turn, wild=wild))
         parameters = dict(drawn)
         if isinstance(fault, Maintenance):
@@ -316,7 +345,13 @@ def combinations(case: Case, episode: Episode) -> Iterator[tuple[object, ...]]:
 
 def _on_role(episode: Episode) -> tuple[object, ...]:
     main = episode.faults[0]
-    return "role", main.fault, main.target.partition(" of ")[2] if isinstance(main.target, str) else ""
+    return "role", main.fault, _role_of(main)
+
+
+def _role_of(entry: PlannedFault) -> str:
+    if isinstance(entry.target, str):
+        return entry.target.partition(" of ")[2]
+    return ""
 
 
 def _series(episode: Episode) -> list[tuple[object, ...]]:

@@ -1,4 +1,4 @@
-"""The search loop: starts cases while there is time and CPU, and mutates those that showed something new."""
+"""The search loop: runs the cases of a source while there is time and CPU."""
 
 from __future__ import annotations
 
@@ -8,16 +8,15 @@ from collections import Counter
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
-from random import Random
 from time import monotonic, sleep
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 from msgspec import structs
 
 from splitbrain.systems.contract import SECOND
 
-from ...errors import HarnessError, UsageError, writing
-from ...findings.fingerprint import Fingerprint, fingerprint
+from ...errors import HarnessError, UndecidedError, UsageError, writing
+from ...findings.fingerprint import Fingerprint, fingerprints
 from ...plugins.revisions import revision_of
 from ...runner.judge import judge_and_keep
 from ...runner.run import FAILED_START
@@ -28,10 +27,9 @@ from ...store.run_journals import Run, record_runs
 from ...support.subcommand import Subcommand
 from ...support.typed_json import to_json
 from ...support.workers import cores
-from ..passing import by_reason
-from .coverage import Feature, features_of, leader_changes
-from .generate import CaseGenerator
+from .coverage import Feature, leader_changes
 from .points import Points
+from .random_cases import RandomCases
 from .runs import Capacity, run_words, write_plan
 
 if TYPE_CHECKING:
@@ -44,11 +42,6 @@ if TYPE_CHECKING:
 POLL_SECONDS = 0.05
 START_SECONDS = 3.0
 """Approximate overhead of a run beyond its plan."""
-MUTATED_SHARE = 0.3
-WARM_UP_RUNS = 6
-"""In the first runs everything is new, so none is mutated before this many have ended."""
-RUNS_KEPT = 3
-"""How many runs are kept of each finding, and of each reason for which runs were undecided."""
 MOST_FAILURES = 5
 
 
@@ -66,6 +59,14 @@ class Trial:
     leader_changes: int = 0
     occurrences: Sequence[Mapping[str, Any]] = ()
     """The faults that struck, as in the `context` of its verdict."""
+    other_findings: Sequence[Fingerprint] = ()
+
+    @property
+    def findings(self) -> list[Fingerprint]:
+        """A finding for each distinct violation, that of its headline first."""
+        if self.finding is None:
+            return []
+        return [self.finding, *self.other_findings]
 
 
 @dataclass
@@ -86,9 +87,9 @@ class Progress:
     def findings(self) -> dict[str, list[Trial]]:
         """The failed runs, by the id of their finding."""
         found: dict[str, list[Trial]] = {}
-        for each in self.trials:
-            if each.finding is not None:
-                found.setdefault(each.finding.id, []).append(each)
+        for trial in self.trials:
+            for finding in trial.findings:
+                found.setdefault(finding.id, []).append(trial)
         return found
 
     @property
@@ -107,15 +108,28 @@ class Budget:
     jobs: int | None = None
 
 
+class CaseSource(Protocol):
+    """Where the cases of a search come from: `random_cases.py`, or a sweep."""
+
+    def next_case(self, seconds: float, *, may_be_heavy: bool) -> Case | None:
+        """Return a case whose faults should fit into `seconds`, or None if there is none until a run ends."""
+
+    def keeps(self, trial: Trial) -> bool:
+        """Return whether the run of a case stays in the store."""
+
+    def learn(self, trial: Trial, verdict: Mapping[str, Any], run: Path | None) -> None:
+        """Take the result of a case. `run` is its directory, if it has one; it may be gone afterwards."""
+
+
 class Search:
     """One search. Each run gets a line in the journal of `store`, and those worth reading are kept there."""
 
-    def __init__(self, space: Space, store: Path, budget: Budget, seed: int) -> None:
+    def __init__(
+        self, space: Space, store: Path, budget: Budget, seed: int, source: CaseSource | None = None
+    ) -> None:
         self.progress = Progress()
         self._space, self._store, self._budget = space, store, budget
-        self._generator = CaseGenerator(space, seed, self.progress.points)
-        self._random = Random(seed)
-        self._corpus: list[tuple[Case, frozenset[Feature]]] = []
+        self._source = source or RandomCases(space, seed, self.progress)
         self._running: dict[Subcommand, Trial] = {}
         self._revision = revision_of(space.system)
         self._began = monotonic()
@@ -126,6 +140,7 @@ class Search:
 
         Raises:
             UsageError: the store can't be written, or the system can't be run as asked.
+            UndecidedError: the first cluster did not come up.
             HarnessError: run after run fails for a reason of the harness.
         """
         progress, capacity = self.progress, Capacity(self._budget.jobs)
@@ -138,8 +153,11 @@ class Search:
                 clusters = sum(not _is_torn_down(process.store) for process in self._running)
                 keeps_up = len(self._running) <= 2 * clusters + 1
                 if self._wants_more() and keeps_up and capacity.has_room(clusters):
-                    progress.most_at_once = max(progress.most_at_once, clusters + 1)
-                    self._start(work)
+                    if (case := self._next_case()) is not None:
+                        progress.most_at_once = max(progress.most_at_once, clusters + 1)
+                        self._start(case, work)
+                    elif not self._running:
+                        break
                 sleep(POLL_SECONDS)
                 self._collect()
         except KeyboardInterrupt:
@@ -165,20 +183,15 @@ class Search:
             return False
         return not started or self._seconds_for_faults() > min(self._space.system.recovery, START_SECONDS)
 
-    def _start(self, work: Path) -> None:
-        seconds, progress = self._seconds_for_faults(), self.progress
+    def _next_case(self) -> Case | None:
         # Two heavy loads would take the CPU from each other, unless there is plenty.
         is_free = sum(
             trial.case.is_heavy and not _is_torn_down(process.store)
             for process, trial in self._running.items()
         ) < max(1, cores() // 2)
-        if self._corpus and len(progress.trials) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
-            # Weight cases by the rarity of their features. The weight falls as mutants show them too.
-            weights = [sum(1 / progress.seen[each] ** 2 for each in found) for _, found in self._corpus]
-            parent, _ = self._random.choices(self._corpus, weights)[0]
-            case = self._generator.mutate(parent, seconds, may_be_heavy=is_free)
-        else:
-            case = self._generator.fresh(seconds, may_be_heavy=is_free)
+        return self._source.next_case(self._seconds_for_faults(), may_be_heavy=is_free)
+
+    def _start(self, case: Case, work: Path) -> None:
         plan, folder = case.plan(self._space), work / str(case.seed)
         options, system = case.options(self._space), self._space.system
         result = Run(
@@ -195,6 +208,7 @@ class Search:
         )
         words = run_words(replace(options, plan=write_plan(folder / "plan.json", plan)))
         longest = plan.duration + plan.recovery + len(case.episodes) * patience(system) / SECOND
+        longest += sum(trial.patience for trial in plan.trials or ())
         self._running[Subcommand(words, folder, longest)] = Trial(
             case, plan, result, monotonic() - self._began
         )
@@ -208,29 +222,29 @@ class Search:
         self.progress.running = len(self._running)
 
     def _add(self, begun: Trial, verdict: Mapping[str, Any], work: Path) -> None:
-        progress, case = self.progress, begun.case
+        progress = self.progress
         self._raise_if_hopeless(verdict, work)
         verdict = self._with_news_first(verdict)
-        violations = verdict.get("violations")
-        finding = fingerprint(self._space.system.name, violations) if violations else None
-        result = begun.result.with_verdict(verdict, finding.id if finding else "")
+        findings = fingerprints(self._space.system.name, verdict.get("violations") or ())
+        result = structs.replace(
+            begun.result.with_verdict(verdict), findings=tuple(finding.id for finding in findings)
+        )
         trial = replace(
             begun,
             result=structs.replace(result, seconds=round(progress.seconds - begun.ended, 3)),
             ended=progress.seconds,
-            finding=finding,
+            finding=next(iter(findings), None),
+            other_findings=findings[1:],
             leader_changes=leader_changes(verdict),
             occurrences=(verdict.get("context") or {}).get("faults", ()),
         )
         progress.trials.append(trial)
-        if case.is_heavy and result.verdict == "valid":
-            self._generator.throughput = verdict["measurements"].get("throughput")
-        if case.seed in progress.undecided:
-            self._generator.try_again(case)
-        if verdict.get("run"):
-            self._learn(trial, Path(verdict["run"]), verdict)
-        if self._is_worth_keeping(trial):
+        if self._source.keeps(trial):
             trial = progress.trials[-1] = self._keep(trial, verdict, work)
+        run = None
+        if verdict.get("run"):
+            run = trial.run or Path(verdict["run"])
+        self._source.learn(trial, verdict, run)
         record_runs(self._store, [trial.result])
 
     def _with_news_first(self, verdict: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -247,28 +261,13 @@ class Search:
         # After a run has worked, a usage error is a slow start or the like.
         if verdict.get("error") == "usage" and len(progress.undecided) == len(progress.trials):
             raise UsageError(self._keep_failed_start(verdict["reason"], work, FAILED_START)[0])
+        if verdict.get("error") == "undecided" and not progress.trials:  # the first cluster never served
+            raise UndecidedError(self._keep_failed_start(verdict["reason"], work, FAILED_START)[0])
         self._failures = self._failures + 1 if verdict.get("error") == "harness" else 0
         if self._failures >= MOST_FAILURES and not progress.findings:
             raise HarnessError(
                 f"{self._failures} runs in a row could not be carried out: {verdict['reason']}"
             )
-
-    def _learn(self, trial: Trial, run: Path, verdict: Mapping[str, Any]) -> None:
-        progress, case = self.progress, trial.case
-        features = features_of(run, verdict)
-        if not features <= progress.seen.keys():
-            progress.last_new = len(progress.trials)
-            if trial.result.verdict == "valid":  # mutants of other runs would mostly fail in the same way
-                self._corpus.append((case, features))
-        progress.seen.update(features)
-        faults = {fault.fault for episode in case.episodes for fault in episode.faults}
-        points = verdict.get("coverage", {}).get("crash_points", ())
-        progress.points.add(points, faults.intersection(self._space.tasks), case.settings)
-
-    def _is_worth_keeping(self, trial: Trial) -> bool:
-        if trial.finding is not None:
-            return len(self.progress.findings[trial.finding.id]) <= RUNS_KEPT
-        return any(trial.case.seed in seeds[:RUNS_KEPT] for seeds in by_reason(self.progress.undecided))
 
     def _keep(self, trial: Trial, verdict: Mapping[str, Any], work: Path) -> Trial:
         result = trial.result

@@ -39,7 +39,7 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
         "runs": len(progress.trials),
         "seconds": round(progress.seconds, 1),
         "jobs": progress.most_at_once,
-        "violations": [_violation(trials) for trials in progress.findings.values()],
+        "violations": [_violation(name, trials) for name, trials in progress.findings.items()],
         "undecided": {
             "runs": len(undecided),
             "seeds": [{"seed": seed, "reason": why, "run": run_of(seed)} for seed, why in undecided.items()],
@@ -62,7 +62,7 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
 def _judge(space: Space, progress: Progress) -> tuple[bool | str, str]:
     count, undecided = len(progress.trials), progress.undecided
     runs = f"{count:,} run{'' if count == 1 else 's'}"
-    if failed := sum(map(len, progress.findings.values())):
+    if failed := sum(bool(trial.findings) for trial in progress.trials):
         return False, f"{failed} of {runs} of {space.system.name} had a violation."
     doubts = doubts_about_runs(
         count, undecided, interrupted=progress.interrupted, missed_bugs=space.fixed.bugs
@@ -76,16 +76,17 @@ def _judge(space: Space, progress: Progress) -> tuple[bool | str, str]:
     return True, f"No violation in {runs} of {space.system.name}{unknown}."
 
 
-def _violation(trials: list[Trial]) -> dict[str, Any]:
-    first = trials[0]
-    assert first.finding is not None
+def _violation(name: str, trials: list[Trial]) -> dict[str, Any]:
+    # A kept run that has it in its headline shows it best.
+    first = min(trials, key=lambda trial: (trial.run is None, trial.findings[0].id != name))
+    finding = next(finding for finding in first.findings if finding.id == name)
     return {
-        "kind": first.finding.kind,
-        "finding": first.finding.id,
-        "summary": first.finding.sentence,
+        "kind": finding.kind,
+        "finding": finding.id,
+        "summary": finding.sentence,
         "runs": len(trials),
         "seeds": [each.case.seed for each in trials],
-        "found_after": round(first.ended, 1),
+        "found_after": round(trials[0].ended, 1),
         "workload": first.case.workload,
         "settings": dict(first.case.settings),
         "run": str(first.run),

@@ -1,0 +1,104 @@
+"""`splitbrain explore SYSTEM --sweep`: each fault at each step."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ..backends.capabilities import OWN_CLIENT, OWN_FILES, VIRTUAL_TIME, can, has
+from ..backends.netns.network import become_root
+from ..errors import UsageError
+from ..plugins import registry
+from ..plugins.source_files import source_of
+from ..report.output_files import write_text
+from ..report.progress import LiveLine
+from ..report.sweep import render_sweep, render_sweep_page
+from ..search.real.search import Budget, Search
+from ..search.real.space import Space, open_space
+from ..search.sweep.crash_points import DiskSteps
+from ..search.sweep.grid import Grid, Result, resumed
+from ..search.sweep.messages import MessageSteps
+from ..search.sweep.sweep import Sweep
+from ..search.sweep.verdict import verdict_of_sweep
+from ..verdict import exit_code
+from .explore_real import run_options, until_enough
+from .options import emit
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ..search.real.search import Progress
+    from ..search.sweep.steps import Steps
+
+SWEEP_ONLY = ("steps", "lease", "resume")
+MESSAGES, DISK = "messages", "disk"
+STATE, PAGE = "sweep.json", "sweep.html"
+
+
+def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool) -> int:
+    """Sweep, write the page and print the verdict; return the exit code."""
+    space, steps = _open(options)
+    folder, digest = store / space.system.name, _digest(space, steps, options["lease"])
+    grid = Grid(digest=digest)
+    if options["resume"]:
+        grid = resumed(folder / STATE, digest)
+    become_root(space.fixed.on or "")
+    sweep = Sweep(space, steps, grid, folder / STATE, options["first"])
+    budget = Budget(options["seconds"], options["seeds"], options["jobs"])
+    with LiveLine() as line:
+
+        def is_enough(now: Progress) -> bool:
+            line.say(f"{now.seconds:5.0f} s  {_progress(sweep)}", now.seconds)
+            return budget.seconds is not None and now.seconds > budget.seconds
+
+        progress = until_enough(Search(space, store, budget, options["first"], sweep), is_enough)
+    verdict = {**verdict_of_sweep(space, sweep, progress), "page": str(folder / PAGE)}
+    grid.save(folder / STATE)
+    write_text(folder / PAGE, render_sweep_page(verdict))
+    emit(json.dumps(verdict) if json_output else render_sweep(verdict))
+    return exit_code(verdict)
+
+
+def _open(options: Mapping[str, Any]) -> tuple[Space, Steps]:
+    """Choose the steps. An application has several roles that ask each other, and a store has one."""
+    system = registry.find("systems", options["system"]).value
+    if not can(system, OWN_FILES) or has(options["on"] or "", VIRTUAL_TIME):
+        raise UsageError("--sweep is for servers and compose projects. In simulation, use --every-crash.")
+    if options["shrink"]:
+        raise UsageError("A sweep's findings are single trials already; leave out --shrink.")
+    given = run_options(options)
+    space = open_space(replace(given, faults=()))
+    if options["steps"] == DISK or (options["steps"] is None and len(space.system.roles) == 1):
+        if options["lease"] is not None:
+            raise UsageError("--lease is for the stalls of messages; add --steps messages.")
+        space = open_space(given)
+        return space, DiskSteps(space)
+    if not can(system, OWN_CLIENT):
+        raise UsageError(
+            f"The messages of {system.name} can't be swept: it has no adapter. Use --steps disk."
+        )
+    return space, MessageSteps(space.usual[space.workloads[0]], options["faults"], options["lease"])
+
+
+def _digest(space: Space, steps: Steps, lease: float | None) -> str:
+    """Return a digest of the options, and of the user's files that are known to take part."""
+    usual = space.usual[space.workloads[0]]
+    resolved = usual.resolved
+    digest = hashlib.sha256(repr((usual.spec, type(steps), list(steps.faults), space.tasks, lease)).encode())
+    classes = (resolved.system, resolved.workload, *map(type, resolved.promises))
+    for path in (*usual.programs, *(Path(source_of(kind)) for kind in classes)):
+        if path.is_file():
+            digest.update(path.read_bytes())
+    return digest.hexdigest()
+
+
+def _progress(sweep: Sweep) -> str:
+    if sweep.is_learning:
+        return "learning the steps"
+    experiments = sweep.grid.experiments
+    done = sum(experiment.result is not Result.NOT_TRIED for experiment in experiments)
+    kinds = dict.fromkeys(found.kind for experiment in experiments for found in experiment.found)
+    return f"{done:,} of {len(experiments):,} trials  found: {', '.join(kinds) or 'nothing'}"

@@ -1,0 +1,72 @@
+"""The usual source of a search's cases: generated ones, and mutants of those that showed something new."""
+
+from __future__ import annotations
+
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from ..passing import by_reason
+from .coverage import Feature, features_of
+from .generate import CaseGenerator
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from pathlib import Path
+
+    from .cases import Case
+    from .search import Progress, Trial
+    from .space import Space
+
+MUTATED_SHARE = 0.3
+WARM_UP_RUNS = 6
+"""In the first runs everything is new, so none is mutated before this many have ended."""
+RUNS_KEPT = 3
+"""How many runs are kept of each finding, and of each reason for which runs were undecided."""
+
+
+class RandomCases:
+    """Never runs out of cases. It records in `progress` what their runs showed."""
+
+    def __init__(self, space: Space, seed: int, progress: Progress) -> None:
+        self._space, self._progress = space, progress
+        self._generator = CaseGenerator(space, seed, progress.points)
+        self._random = Random(seed)
+        self._corpus: list[tuple[Case, frozenset[Feature]]] = []
+        self._has_opened = False
+
+    def next_case(self, seconds: float, *, may_be_heavy: bool) -> Case:
+        progress = self._progress
+        if not self._has_opened:
+            self._has_opened = True
+            if (opening := self._generator.opening(seconds)) is not None:
+                return opening
+        if self._corpus and len(progress.trials) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
+            # Weight cases by the rarity of their features. The weight falls as mutants show them too.
+            weights = [sum(1 / progress.seen[feature] ** 2 for feature in found) for _, found in self._corpus]
+            parent, _ = self._random.choices(self._corpus, weights)[0]
+            return self._generator.mutate(parent, seconds, may_be_heavy=may_be_heavy)
+        return self._generator.fresh(seconds, may_be_heavy=may_be_heavy)
+
+    def keeps(self, trial: Trial) -> bool:
+        progress = self._progress
+        if trial.findings:
+            return any(len(progress.findings[finding.id]) <= RUNS_KEPT for finding in trial.findings)
+        return any(trial.case.seed in seeds[:RUNS_KEPT] for seeds in by_reason(progress.undecided))
+
+    def learn(self, trial: Trial, verdict: Mapping[str, Any], run: Path | None) -> None:
+        progress, case = self._progress, trial.case
+        if case.is_heavy and trial.result.verdict == "valid":
+            self._generator.throughput = verdict["measurements"].get("throughput")
+        if case.seed in progress.undecided:
+            self._generator.try_again(case)
+        if run is None:
+            return
+        features = features_of(run, verdict)
+        if not features <= progress.seen.keys():
+            progress.last_new = len(progress.trials)
+            if trial.result.verdict == "valid":  # mutants of other runs would mostly fail in the same way
+                self._corpus.append((case, features))
+        progress.seen.update(features)
+        faults = {fault.fault for episode in case.episodes for fault in episode.faults}
+        points = verdict.get("coverage", {}).get("crash_points", ())
+        progress.points.add(points, faults.intersection(self._space.tasks), case.settings)

@@ -1,0 +1,11 @@
+"""`explore --sweep`: learns the steps of a system, and tries each fault at each of them.
+
+Random faults seldom fall on the one step at which a bug shows, and when they do, nobody knows which of them
+it was. ALICE (Pillai et al., OSDI 2014) tries the steps on a disk instead, and Filibuster (Meiklejohn et al.,
+SoCC 2021) the calls between services. This package does both for unmodified programs.
+
+    sweep.py          which experiments share a run, and what its verdict says about each
+    grid.py           the experiments and their results, which are kept so that a sweep can resume
+    messages.py       the steps of an application: its requests; with calls.py and scenarios.py
+    crash_points.py   the steps of a store: its calls on the disk
+"""

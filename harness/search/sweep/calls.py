@@ -1,0 +1,193 @@
+"""Finds the operations of a workload by a dry run of its generator, and makes calls of them on fresh keys."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from itertools import count, cycle
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from ...errors import UsageError
+from ...faults.trials import Call, Trial
+from ...generators import Invocation, Liftable
+from ...generators.dry_run import simulate
+from ...servers.compose.commands import kind_of
+from ...workloads.containers import TestCommands
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ...runner.prepare import Prepared
+    from ...workloads.base import Workload
+    from .grid import Script
+
+SAMPLED = 5_000
+"""Operations of the dry run. Each value is used once in a run, so a rare operation needs a few hundred."""
+SAMPLED_FINALS = 200
+FIRST_KEY = 700_001
+"""Fresh keys have numbers that no run reaches, and by which messages can be followed (`trials/owners.py`)."""
+
+
+class Calls:
+    """The operations of a workload, by name."""
+
+    def __init__(self, usual: Prepared) -> None:
+        self._workload = workload = usual.resolved.workload()
+        self._options = options = workload.settle(usual.spec.workload_options)
+        self._samples: dict[str, list[Call]] = defaultdict(list)
+        self.setup: list[Call] = []
+        """What a cluster needs once, before any other operation."""
+        self._sample()
+        self._keys = {name: {repr(call.key) for call in calls} for name, calls in self._samples.items()}
+        self.has_fresh_keys = self._allows_fresh_keys()
+        self.names = list(self._samples)
+        read_back = workload.read_back(None, options)
+        self.known_reads = {name for name in self.names if read_back and read_back["f"] == name}
+
+    def _sample(self) -> None:
+        calls = _dry_run(self._workload, self._workload.generator(self._options, Random(0)), SAMPLED)
+        for call in calls:
+            if call.f in self._workload.functions:
+                break
+            self.setup.append(call)
+        for f in self._workload.functions:
+            if own := [call for call in calls if call.f == f]:
+                self._samples[f] = own
+
+    def _allows_fresh_keys(self) -> bool:
+        """Final operations that name the workload's keys would never look at others."""
+        if self._workload.awaited_notes:
+            return True
+        final = self._workload.final_generator(self._options, Random(0))
+        audited = {repr(call.key) for call in _dry_run(self._workload, final, SAMPLED_FINALS)}
+        return all(keys.isdisjoint(audited) for keys in self._keys.values())
+
+    @property
+    def has_audit(self) -> bool:
+        """Whether the workload has final operations, other than a drain, which waits by itself."""
+        workload = self._workload
+        return not workload.awaited_notes and workload.final_generator(self._options, Random(0)) is not None
+
+    @property
+    def missing(self) -> list[str]:
+        """The workload's operations that its generator yields only after certain replies."""
+        sampled = {calls[0].f for calls in self._samples.values()}
+        return [f for f in self._workload.functions if f not in sampled]
+
+    def on_same_key(self, name: str) -> list[str]:
+        """Return the operations that the workload may run on the same key as this one, with that first."""
+        if self._workload.awaited_notes:
+            return []  # each job is a key of its own
+        others = (other for other in self.names if self._keys[other] & self._keys[name])
+        return list(dict.fromkeys([name, *others]))
+
+    def may_overlap(self, name: str, rival: str) -> bool:  # noqa: ARG002  for subclasses
+        return True
+
+    def takes_value(self, name: str) -> bool:
+        return name in self._samples and self._samples[name][0].value is not None
+
+    def trials(self, scripts: Sequence[Script]) -> tuple[Trial, ...]:
+        """Return the trials of one run, each on a key of its own. Their values are the workload's."""
+        samples = {name: cycle(calls) for name, calls in self._samples.items()}
+        numbered = zip(count(FIRST_KEY), scripts)
+        return tuple(self._trial(script, number, samples) for number, script in numbered)
+
+    def _trial(self, script: Script, number: int, samples: Mapping[str, Iterator[Call]]) -> Trial:
+        key = next(samples[script.operation]).key
+        if self.has_fresh_keys:
+            key = _fresh(key, number)
+        written: list[Any] = []
+
+        def call(name: str) -> Call:
+            if name not in samples:  # such as an audit, which an adapter's `sweeps` may name
+                return Call(name, key)
+            made = self._with_key(next(samples[name]), key, number)
+            if made.f == "write":
+                written.append(made.value)
+            elif made.f == "cas" and written:  # the value that it expected was that of another key
+                return Call(made.f, key, [written[0], made.value[1]])
+            return made
+
+        before = tuple(map(call, script.before))
+        if number == FIRST_KEY:
+            before = (*self.setup, *before)
+        operation, rival = call(script.operation), None
+        if script.rival is not None:
+            rival = call(script.rival)
+        return Trial(
+            before=before,
+            operation=operation,
+            rival=rival,
+            faults=script.faults,
+            reads=tuple(map(call, script.reads)),
+            then=tuple(map(call, script.then)),
+            listens=script.listens,
+        )
+
+    def _with_key(self, sample: Call, key: Any, number: int) -> Call:
+        if self._workload.awaited_notes:
+            return Call(sample.f, value=_fresh(sample.value, number))
+        if sample.key is None:
+            return sample
+        return Call(sample.f, key, sample.value)
+
+
+class CommandCalls(Calls):
+    """The test commands of a compose project. Each is an operation, and chooses its own keys."""
+
+    def _sample(self) -> None:
+        for node, command in self._options["commands"]:
+            if kind_of(command) == "first":
+                self.setup.append(Call("first", command, node))
+            elif kind_of(command) in ("parallel_driver", "serial_driver", "anytime"):
+                self._samples[command].append(Call("run", command, node))
+
+    def _allows_fresh_keys(self) -> bool:
+        return False
+
+    @property
+    def missing(self) -> list[str]:
+        """A singleton driver may run only once on a cluster."""
+        return [command for _, command in self._options["commands"] if kind_of(command) == "singleton_driver"]
+
+    def on_same_key(self, name: str) -> list[str]:
+        return list(dict.fromkeys([name, *self.names]))
+
+    def may_overlap(self, name: str, rival: str) -> bool:
+        kinds = {kind_of(name), kind_of(rival)}
+        return "anytime" in kinds or "serial_driver" not in kinds
+
+    def _with_key(self, sample: Call, key: Any, number: int) -> Call:  # noqa: ARG002  its key is the command
+        return sample
+
+
+def calls_of(usual: Prepared) -> Calls:
+    """Return the operations of a run's workload.
+
+    Raises:
+        UsageError: its generator can't run without real replies.
+    """
+    if issubclass(usual.resolved.workload, TestCommands):
+        return CommandCalls(usual)
+    return Calls(usual)
+
+
+def _dry_run(workload: Workload, generator: Liftable, limit: int) -> list[Call]:
+    try:
+        events = simulate(generator, limit=limit)
+    except Exception as error:
+        raise UsageError(
+            f"The messages of the workload {workload.name} can't be swept: its generator needs real replies "
+            f"({type(error).__name__}: {error}). Use one whose operations stand alone."
+        ) from error
+    return [Call(event.f, event.key, event.value) for event in events if isinstance(event, Invocation)]
+
+
+def _fresh(key: Any, number: int) -> Any:
+    """Return a key of the same form that was never used: `order-700001` for `order-3`."""
+    if isinstance(key, str):
+        return f"{key.rstrip('0123456789')}{number}"
+    if isinstance(key, int):
+        return number
+    return key

@@ -1,0 +1,110 @@
+"""The experiments of a sweep, each one fault at one step, and the file that keeps their results."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import TYPE_CHECKING, Literal
+
+from msgspec import Struct, json
+
+from ...errors import UsageError
+from ...faults.plan import Trigger
+from ...faults.trials import MessageFault
+from ...support.typed_json import from_json, load_json, replace_file
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+class Result(StrEnum):
+    """What became of an experiment, the worst first. Only `OK` is a pass."""
+
+    BROKEN = "broken"
+    NOT_JUDGED = "not judged"
+    NOT_REACHED = "not reached"
+    NOT_TRIED = "not tried"
+    OK = "ok"
+
+
+class Script(Struct, frozen=True, tag="messages"):
+    """A trial whose operations are only named. They get their key and values when a run is planned."""
+
+    operation: str
+    before: tuple[str, ...] = ()
+    rival: str | None = None
+    faults: tuple[MessageFault, ...] = ()
+    reads: tuple[str, ...] = ()
+    then: tuple[str, ...] = ()
+    listens: bool = False
+
+
+class Crash(Struct, frozen=True, tag="disk"):
+    """A fault at a crash point, and the maintenance task that leads there."""
+
+    fault: str
+    when: Trigger
+    task: str | None = None
+
+
+class Found(Struct, frozen=True):
+    """A violation, and the run that has it."""
+
+    kind: str
+    finding: str
+    summary: str
+    run: str
+    found_after: float
+    is_certain: bool = True
+    """False if the run repeated the workload's final operations, which a workload need not allow."""
+
+
+class Experiment(Struct, kw_only=True, eq=False):
+    """One fault at one step. `group` is the heading of its row in the grid, such as an operation's name."""
+
+    group: str
+    step: str
+    fault: str
+    rival: str | None = None
+    how: Script | Crash
+    result: Result = Result.NOT_TRIED
+    found: list[Found] = []
+    why: str = ""
+    """Why it was not judged."""
+    run: str | None = None
+    attempts: int = 0
+    was_alone: bool = False
+    """Whether its result is from a fresh cluster that had no other fault."""
+
+    @property
+    def name(self) -> tuple[str | None, ...]:
+        return self.group, self.step, self.fault, self.rival
+
+
+class Grid(Struct, kw_only=True):
+    """The state of a sweep. `digest` stands for the options and the code with which it began."""
+
+    version: Literal[1] = 1
+    digest: str
+    experiments: list[Experiment] = []
+    in_shared_runs: list[Found] = []
+    """Violations of runs with several experiments. One that no single experiment shows is still reported."""
+
+    def save(self, path: Path) -> None:
+        replace_file(path, json.encode(self), "The sweep")
+
+
+def resumed(path: Path, digest: str) -> Grid:
+    """Return the grid of an earlier sweep, in which whatever was not decided is to be tried again.
+
+    Raises:
+        UsageError: there is none, or its results say nothing about this code and these options.
+    """
+    if not path.exists():
+        raise UsageError(f"There is no sweep to resume in {path.parent}; leave out --resume.")
+    grid = from_json(Grid, load_json(path, "The sweep"), f"The sweep {path}")
+    if grid.digest != digest:
+        raise UsageError(f"The sweep in {path} had other options or other code; leave out --resume.")
+    for experiment in grid.experiments:
+        if experiment.result not in (Result.OK, Result.BROKEN):
+            experiment.result, experiment.attempts = Result.NOT_TRIED, 0
+    return grid

@@ -1,0 +1,242 @@
+"""The sweep of an application: each fault at each message of each operation, and again in its recovery."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from splitbrain.checkers.values import listed
+from splitbrain.systems.contract import SECOND
+
+from ...backends.base import CLIENTS
+from ...errors import UsageError, meant
+from ...faults import trials
+from ...faults.plan import Plan
+from ...faults.trials import HOLDS, MESSAGE_FAULTS, FaultName, MessageFault, MessagePoint
+from ...labels.connection import PROTOCOLS
+from ...runner.trials.idle import Polling, unasked_roles
+from ...runner.trials.record import TrialLog, TrialRecord, read_trials
+from ...runner.trials.verdict import TRIALS_RAN
+from ...servers.adapter import Servers
+from ...servers.roles import roles_of
+from .calls import calls_of
+from .grid import Experiment, Script
+from .scenarios import Lessons, Scenario, lesson_scripts, read_declared
+from .steps import Observed, Steps
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ...runner.prepare import Prepared
+    from ...store.directory import RunDirectory
+
+USUAL_LEASE_SECONDS = 1.0
+LONGEST_LEARNED_LEASE_SECONDS = 10.0
+"""A stall is spent at every step, so the user has to ask for a longer one."""
+STALL_MARGIN_SECONDS = 0.1
+
+
+class MessageSteps(Steps):
+    """The messages of a run's workload. `faults` and `lease` are the user's choices, if any.
+
+    Raises:
+        UsageError: there is no such fault, or the workload or the adapter's `sweeps` can't be used.
+    """
+
+    per_run = 60
+    own_gate = TRIALS_RAN
+
+    def __init__(self, usual: Prepared, faults: Sequence[str] | None, lease: float | None) -> None:
+        for name in set(faults or ()).difference(MESSAGE_FAULTS):
+            raise UsageError(
+                f"A sweep of messages has no fault {name!r}{meant(name, MESSAGE_FAULTS)}; it has "
+                f"{', '.join(MESSAGE_FAULTS)}."
+            )
+        self._chosen = [name for name in MESSAGE_FAULTS if faults is None or name in faults]
+        super().__init__({name: MESSAGE_FAULTS[name] for name in self._chosen})
+        system, workload = usual.resolved.system, usual.resolved.workload
+        assert issubclass(system, Servers)
+        self._lease = lease
+        self._has_jobs = bool(workload.awaited_notes)
+        self._mortal = {name for name, role in roles_of(system).items() if "kill" in (role.tolerates or ())}
+        self._calls = calls_of(usual)
+        self._recovery = 0.0
+        if self._calls.has_audit:  # it may expect that the system has caught up
+            self._recovery = system.recovery
+        self._declared = read_declared(system, self._calls.names, workload.other_functions)
+        self._has_learned = not self._calls.names
+        self._polling = Polling(())
+        self._usual: set[MessagePoint] = set()
+        if missing := self._calls.missing:
+            self.doubts.append(f"{listed(missing)} can't run alone again and again, and was not swept.")
+
+    # Learning
+
+    def next_lesson(self) -> Plan | None:
+        if self._has_learned:
+            return None
+        return self._plan(lesson_scripts(self._calls, self._declared))
+
+    def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
+        log = read_trials(run)
+        problem = self._problem_in(log, verdict)
+        if problem and self._calls.has_fresh_keys and not self._has_jobs:
+            self._calls.has_fresh_keys = False
+            self.remarks.append(f"The trials use the workload's own keys. With fresh ones, {problem}")
+            return []
+        self._has_learned = True
+        if problem:
+            self.remarks.clear()
+            self.doubts.append(f"Nothing was swept: without any fault, {problem}")
+            return []
+        lessons = Lessons(self._calls, self._declared, log)
+        self._polling = lessons.polling
+        for record in log.trials[len(self._calls.names) :]:
+            self._usual.update(point for point, _ in self._polling.steps(record.messages))
+        self._note_unread(log)
+        experiments: list[Experiment] = []
+        for name in self._calls.names:
+            scenarios = list(lessons.scenarios(name))
+            if not any(scenario.steps for scenario in scenarios):
+                self.doubts.append(f"No message of {name} was seen.")
+            if left_out := lessons.left_out(name, scenarios):
+                self.remarks.append(
+                    f"Not swept in {name}: {len(left_out)} of its messages, which came seldom or late in a "
+                    f"loop, such as `{min(left_out, key=str)}`."
+                )
+            for scenario in scenarios:
+                experiments += self._experiments(scenario)
+        return experiments
+
+    def _problem_in(self, log: TrialLog, verdict: Mapping[str, Any]) -> str:
+        """Say why nothing can be learned from a run without faults, or return ""."""
+        if verdict["violations"]:
+            return f"one operation at a time broke a property: {verdict['reason']}"
+        if len(log.trials) < len(lesson_scripts(self._calls, self._declared)):
+            if log.trials and log.trials[-1].unjudged:
+                return f"{log.trials[-1].unjudged} (it first gave {log.trials[-1].result})."
+            return f"the run ended early: {verdict['reason']}"
+        for name, error in Lessons(self._calls, self._declared, log).never_succeeded().items():
+            return f"{name} never succeeded: {error}."
+        return ""
+
+    def _note_unread(self, log: TrialLog) -> None:
+        readable = listed([protocol.name for protocol in PROTOCOLS])
+        for link in dict.fromkeys(link for record in log.trials for link in record.unread):
+            sentence = f"What {link.asker} asks of {link.asked} was not swept: it is {link.protocol}."
+            if link.protocol == "TLS":
+                sentence += " Switch TLS off for the test."
+            else:
+                sentence += f" There are labels for {readable}."
+            # Our own request to a service only begins the operation, whose steps are that service's.
+            if link.asker == CLIENTS and any(point.asker == link.asked for point in self._usual):
+                self.remarks.append(sentence)
+            else:
+                self.doubts.append(sentence)
+
+    def _experiments(self, scenario: Scenario) -> Iterator[Experiment]:
+        stall = round(self._lease_of(scenario) + STALL_MARGIN_SECONDS, 3)
+        # With several requests, our client is a library under test. A single one is all of the operation.
+        is_library = sum(point.asker == CLIENTS for point in scenario.steps) > 1
+        for point in scenario.steps:
+            for name in self._faults_at(point):
+                if point.asker == CLIENTS and not is_library and name != trials.LOSE_REPLY:
+                    continue
+                seconds = 0.0
+                if name == trials.STALL:
+                    seconds = stall
+                fault = MessageFault(name, point, seconds)
+                for rival in _rivals_for(name, scenario):
+                    script = replace(scenario.script, rival=rival, faults=(fault,))
+                    yield Experiment(
+                        group=scenario.title, step=str(point), fault=name, rival=rival, how=script
+                    )
+
+    def _faults_at(self, point: MessagePoint) -> list[FaultName]:
+        impossible: list[FaultName] = []
+        if point.is_known_by_reply:
+            impossible += [trials.HOLD_REQUEST, trials.LOSE_REQUEST]
+        if point.asker not in self._mortal:
+            impossible.append(trials.KILL)
+        return [name for name in self._chosen if name not in impossible]
+
+    def _lease_of(self, scenario: Scenario) -> float:
+        if self._lease is not None:
+            return self._lease
+        if scenario.lease <= LONGEST_LEARNED_LEASE_SECONDS:
+            return scenario.lease or USUAL_LEASE_SECONDS
+        if trials.STALL in self._chosen:
+            self.remarks.append(
+                f"{scenario.title} takes a lease of {scenario.lease:g} s, which no stall outlasted. "
+                f"Shorten it for the test, or add --lease {scenario.lease:g}."
+            )
+        return USUAL_LEASE_SECONDS
+
+    # Trying
+
+    def plan(self, experiments: Sequence[Experiment]) -> Plan:
+        """Begin with a control: the first trial without its fault. It also warms the cluster up."""
+        scripts = [_script_of(experiment) for experiment in experiments]
+        return self._plan([replace(scripts[0], faults=()), *scripts])
+
+    def _plan(self, scripts: Sequence[Script]) -> Plan:
+        return Plan(seed=0, duration=0.0, recovery=self._recovery, trials=self._calls.trials(scripts))
+
+    def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
+        """A restart would revive a worker that another fault has stranded, before the drain sees that."""
+        kills_differ = (one.fault == trials.KILL) != (other.fault == trials.KILL)
+        return one.group == other.group and not (self._has_jobs and kills_differ)
+
+    def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
+        log = read_trials(run)
+        return [
+            Observed(
+                is_reached=record.struck == len(_script_of(experiment).faults),
+                began=record.began / SECOND,
+                unjudged=record.unjudged,
+                passed=record.passed,
+                broken=frozenset(record.broken),
+                is_suspect=bool(record.broken or record.unjudged or record.is_unfinished),
+                is_certain=not log.rehearsed,
+                follow_ups=list(self._second_faults(experiment, record)),
+            )
+            for experiment, record in zip(experiments, log.trials[1:], strict=False)
+        ]
+
+    def _second_faults(self, first: Experiment, record: TrialRecord) -> Iterator[Experiment]:
+        """Yield faults at the steps that only a recovery has."""
+        script = _script_of(first)
+        if len(script.faults) > 1 or first.fault in HOLDS:
+            return
+        group = f"{first.group}, recovering from {script.faults[0]}"
+        for point in self._recovery_steps(record):
+            for name in self._faults_at(point):
+                if name not in HOLDS:
+                    how = replace(script, faults=(*script.faults, MessageFault(name, point)))
+                    yield Experiment(group=group, step=str(point), fault=name, how=how)
+
+    def _recovery_steps(self, record: TrialRecord) -> list[MessagePoint]:
+        """Return the new messages after a fault. Those of a restart are told apart by not naming the key."""
+        workers = unasked_roles(record.messages)
+        steps = []
+        for point, message in self._polling.steps(
+            message for message in record.messages if message.faults_before
+        ):
+            names_key = not {trials.REQUEST_NAMES_KEY, trials.REPLY_NAMES_KEY}.isdisjoint(message.marks)
+            is_recovery = message.side == "operation" or message.asker in workers
+            if names_key and is_recovery and point.occurrence == 1 and point not in self._usual:
+                steps.append(point)
+        return steps
+
+
+def _rivals_for(fault: FaultName, scenario: Scenario) -> Sequence[str | None]:
+    """A stall needs no rival: another worker may take the job over meanwhile."""
+    if fault not in HOLDS or (fault == trials.STALL and not scenario.rivals):
+        return [None]
+    return scenario.rivals
+
+
+def _script_of(experiment: Experiment) -> Script:
+    assert isinstance(experiment.how, Script)
+    return experiment.how

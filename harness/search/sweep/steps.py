@@ -1,0 +1,67 @@
+"""What a sweep needs to know of a kind of step: messages, or calls on a disk."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, ClassVar
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ...faults.plan import Plan
+    from ...store.directory import RunDirectory
+    from .grid import Experiment
+
+
+@dataclass(frozen=True, kw_only=True)
+class Observed:
+    """What a run recorded of one experiment."""
+
+    is_reached: bool
+    began: float = 0.0
+    """Seconds into the run."""
+    unjudged: str = ""
+    passed: bool = False
+    """Whether the run was checked right after it, and was valid."""
+    broken: frozenset[str] = frozenset()
+    """The kinds of violation that such a check found."""
+    is_suspect: bool = False
+    is_certain: bool = True
+    follow_ups: list[Experiment] = field(default_factory=list)
+    """Second faults, at the steps by which the system recovered from this one."""
+
+
+class Steps(ABC):
+    """Learns steps, and turns experiments into plans and runs into observations."""
+
+    per_run: ClassVar[int]
+    """How many experiments share a cluster at most."""
+    own_gate: ClassVar[str]
+    """The sanity check that fails when one experiment of a run misses its step. The others still count."""
+
+    def __init__(self, faults: Mapping[str, str]) -> None:
+        self.faults = faults
+        """The columns of the grid, each with its meaning."""
+        self.doubts: list[str] = []
+        """Sentences on what could not be swept. With any, the sweep does not pass."""
+        self.remarks: list[str] = []
+
+    @abstractmethod
+    def next_lesson(self) -> Plan | None:
+        """Return the plan of the next run from which steps are learned, or None when all are known."""
+
+    @abstractmethod
+    def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
+        """Take the run of that plan, and return the experiments it leads to, the most promising first."""
+
+    @abstractmethod
+    def plan(self, experiments: Sequence[Experiment]) -> Plan:
+        """Return the plan of a run that carries these out in order."""
+
+    @abstractmethod
+    def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
+        """Return what that run recorded of each experiment that it began."""
+
+    def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
+        return one.group == other.group

@@ -1,0 +1,257 @@
+"""A source of cases for the search loop that carries out every experiment, and draws only safe conclusions.
+
+Starting a cluster takes far longer than an experiment, so experiments share a run. Its verdict is read so:
+
+- If it is valid, each experiment that reached its step has passed.
+- If it was checked after each experiment, and those checks found just what the verdict has, they stand.
+  For each finding, one broken experiment is then run alone on a fresh cluster.
+- Otherwise nothing is concluded. The likeliest experiment is run alone, or the run is split in two.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict, deque
+from dataclasses import dataclass
+from itertools import count
+from typing import TYPE_CHECKING, Any
+
+from ...runner.context import first_seen
+from ...store.directory import RunDirectory
+from ..real.cases import Case
+from .grid import Experiment, Found, Grid, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from pathlib import Path
+
+    from ...faults.plan import Plan
+    from ..real.search import Trial
+    from ..real.space import Space
+    from .steps import Observed, Steps
+
+ATTEMPTS = 3
+"""How often an experiment may miss its step or stay undecided. A violation is never tried away."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class PlannedCase(Case):
+    """A case whose plan is given."""
+
+    given: Plan
+
+    def plan(self, space: Space) -> Plan:  # noqa: ARG002  nothing is left to choose
+        return self.given
+
+
+class Sweep:
+    """One sweep of the first workload of `space`. Its grid is written to `file` after every run."""
+
+    def __init__(self, space: Space, steps: Steps, grid: Grid, file: Path, seed: int) -> None:
+        self.steps, self.grid = steps, grid
+        self.is_learning = True
+        self.failed_lesson: str | None = None
+        """The last run without faults that was not valid."""
+        self._space, self._file, self._seeds = space, file, count(seed)
+        self._running: dict[int, list[Experiment]] = {}
+        self._queued: deque[list[Experiment]] = deque()
+        """Experiments that have to run in just this company."""
+
+    # Choosing runs
+
+    def next_case(self, seconds: float, *, may_be_heavy: bool) -> Case | None:  # noqa: ARG002  trials are light
+        """Return the next case, or None if there is none until a run has ended."""
+        if self.is_learning:
+            if self._running:
+                return None
+            if (lesson := self.steps.next_lesson()) is not None:
+                return self._case(lesson, [])
+            self.is_learning = False
+        experiments = self._to_confirm() or self._next_batch()
+        if not experiments:
+            return None
+        return self._case(self.steps.plan(experiments), experiments)
+
+    def _case(self, plan: Plan, experiments: list[Experiment]) -> Case:
+        space, seed = self._space, next(self._seeds)
+        self._running[seed] = experiments
+        return PlannedCase(seed, space.workloads[0], space.fixed.nodes, {}, is_heavy=False, given=plan)
+
+    def _busy(self) -> set[Experiment]:
+        return {experiment for batch in (*self._running.values(), *self._queued) for experiment in batch}
+
+    def _to_confirm(self) -> list[Experiment]:
+        """Return a broken experiment whose finding no experiment has shown alone, or is about to."""
+        busy, experiments = self._busy(), self.grid.experiments
+        confirmed = {
+            found.finding
+            for experiment in experiments
+            if experiment.was_alone or experiment in busy
+            for found in experiment.found
+        }
+        for experiment in experiments:
+            if any(found.finding not in confirmed for found in experiment.found):
+                return [experiment]
+        return []
+
+    def _next_batch(self) -> list[Experiment]:
+        if self._queued:
+            return self._queued.popleft()
+        busy = self._busy()
+        waiting = [
+            experiment
+            for experiment in self.grid.experiments
+            if experiment.result is Result.NOT_TRIED and experiment not in busy
+        ]
+        if not waiting:
+            return []
+        broken = [experiment for experiment in self.grid.experiments if experiment.found]
+        crowd = Counter(
+            experiment.group for experiment in (*broken, *(run[0] for run in self._running.values()))
+        )
+        by_step = Counter((experiment.group, experiment.step) for experiment in broken)
+        by_fault = Counter((experiment.group, experiment.fault) for experiment in broken)
+
+        def staleness(experiment: Experiment) -> tuple[int, ...]:
+            """Its neighbours in the grid mostly break by the same bug, so other bugs are looked for first."""
+            group = experiment.group
+            neighbours = by_step[group, experiment.step] + by_fault[group, experiment.fault]
+            return experiment.attempts, neighbours, crowd[group]
+
+        waiting.sort(key=staleness)
+        batch = [other for other in waiting if self.steps.may_share_a_run(waiting[0], other)]
+        return batch[: self.steps.per_run]
+
+    # Reading their verdicts
+
+    def keeps(self, trial: Trial) -> bool:
+        """Keep each run that is the evidence for a cell of the grid."""
+        is_alone = len(self._running[trial.case.seed]) <= 1
+        return trial.result.verdict == "invalid" or (is_alone and trial.result.verdict != "valid")
+
+    def learn(self, trial: Trial, verdict: Mapping[str, Any], run: Path | None) -> None:
+        """Take the verdict of a case. `run` is its directory, if it got as far as having one."""
+        experiments = self._running.pop(trial.case.seed)
+        if experiments and run is not None:
+            self._conclude(experiments, self.steps.observe(experiments, RunDirectory(run)), trial, verdict)
+        elif experiments:
+            self._leave_open(experiments, Result.NOT_JUDGED, verdict["reason"], trial)
+        elif run is not None:
+            self._add(self.steps.learn(RunDirectory(run), verdict))
+            self._note_lesson(trial)
+        else:
+            self.is_learning = False
+            self.steps.doubts.append(f"The steps could not be learned: {trial.result.reason}")
+        self.grid.save(self._file)
+
+    def _note_lesson(self, trial: Trial) -> None:
+        self.failed_lesson = None
+        if trial.run is not None:
+            self.failed_lesson = str(trial.run)
+        # Trials call operations in an order that the workload may never produce. Its own load is safe.
+        if not trial.plan.trials:
+            self.grid.in_shared_runs += _found_in(trial, is_certain=True)
+
+    def _add(self, experiments: Sequence[Experiment]) -> None:
+        known = {experiment.name for experiment in self.grid.experiments}
+        self.grid.experiments += [experiment for experiment in experiments if experiment.name not in known]
+
+    def _conclude(
+        self, planned: list[Experiment], observed: list[Observed], trial: Trial, verdict: Mapping[str, Any]
+    ) -> None:
+        begun = dict(zip(planned, observed, strict=False))
+        found = _found_in(trial, is_certain=all(seen.is_certain for seen in observed))
+        if len(planned) == 1 and found and observed and observed[0].is_reached:
+            _break(planned[0], found, was_alone=True)
+            return
+        self.grid.in_shared_runs += found
+        if begun and not found and self._is_decided(verdict):
+            for experiment, seen in begun.items():
+                self._settle(experiment, seen, trial)
+        elif len(planned) == 1 or not begun:
+            self._leave_open(planned, Result.NOT_JUDGED, verdict["reason"], trial)
+        else:
+            self._narrow_down(begun, found, trial, verdict)
+
+    def _is_decided(self, verdict: Mapping[str, Any]) -> bool:
+        """Return whether a run leaves nothing open, but for experiments that say what they lack."""
+        failed = {gate["gate"] for gate in verdict["gates"] if not gate["held"]}
+        return failed <= {self.steps.own_gate} and all(
+            check["valid"] != "unknown" for check in verdict["checks"]
+        )
+
+    def _settle(self, experiment: Experiment, seen: Observed, trial: Trial) -> None:
+        """Conclude on an experiment after which no property was broken."""
+        if not seen.is_reached:
+            self._leave_open([experiment], Result.NOT_REACHED, "", trial)
+        elif seen.unjudged or experiment.found:
+            self._leave_open([experiment], Result.NOT_JUDGED, seen.unjudged, trial)
+        else:
+            experiment.result, experiment.why, experiment.run = Result.OK, "", None
+            self._follow_up(seen.follow_ups)
+
+    def _follow_up(self, second_faults: Sequence[Experiment]) -> None:
+        """Add the steps of a recovery to the grid, unless another fault has led to the same ones."""
+        steps_of_group = defaultdict(set)
+        for experiment in self.grid.experiments:
+            steps_of_group[experiment.group].add(experiment.step)
+        if {experiment.step for experiment in second_faults} not in steps_of_group.values():
+            self._add(second_faults)
+
+    def _narrow_down(
+        self, begun: dict[Experiment, Observed], found: list[Found], trial: Trial, verdict: Mapping[str, Any]
+    ) -> None:
+        """Conclude what can be from a shared run that was not valid, and plan runs to tell the rest."""
+        seen_between = {kind for seen in begun.values() for kind in seen.broken}
+        were_checked = all(seen.passed or (seen.broken and seen.is_reached) for seen in begun.values())
+        is_explained = {violation.kind for violation in found} == seen_between
+        if were_checked and is_explained and self._is_decided(verdict):
+            for experiment, seen in begun.items():
+                if own := [violation for violation in found if violation.kind in seen.broken]:
+                    _break(experiment, own, was_alone=False)
+                else:
+                    self._settle(experiment, seen, trial)
+        elif (suspect := _suspect(begun, verdict)) is not None:
+            self._queued.appendleft([suspect])
+        else:
+            half = len(begun) // 2
+            self._queued += [list(begun)[:half], list(begun)[half:]]
+
+    def _leave_open(self, experiments: Sequence[Experiment], result: Result, why: str, trial: Trial) -> None:
+        """Let experiments be tried again, or give them up with this result."""
+        for experiment in experiments:
+            experiment.attempts += 1
+            if experiment.found:
+                experiment.why = (
+                    f"{experiment.found[0].kind} showed after it on a shared cluster, but not alone"
+                )
+                experiment.result, experiment.found = Result.NOT_JUDGED, []
+            elif experiment.attempts >= ATTEMPTS:
+                experiment.result, experiment.why = result, why
+                if trial.run is not None:
+                    experiment.run = str(trial.run)
+
+
+def _found_in(trial: Trial, *, is_certain: bool) -> list[Found]:
+    return [
+        Found(finding.kind, finding.id, finding.sentence, str(trial.run), round(trial.ended, 1), is_certain)
+        for finding in trial.findings
+    ]
+
+
+def _break(experiment: Experiment, found: list[Found], *, was_alone: bool) -> None:
+    experiment.result, experiment.found, experiment.run = Result.BROKEN, found, found[0].run
+    experiment.was_alone = was_alone
+
+
+def _suspect(begun: Mapping[Experiment, Observed], verdict: Mapping[str, Any]) -> Experiment | None:
+    """Guess which experiment to run alone. A wrong guess costs a run, and no more."""
+    *earlier, last = begun
+    for experiment, seen in begun.items():
+        if seen.is_suspect or not earlier:
+            return experiment
+    if not verdict["violations"]:
+        return None
+    moment = first_seen(verdict["violations"][0], verdict.get("context") or {})
+    if moment is None or moment >= begun[last].began:  # an audit at the end says nothing about the time
+        return None
+    return next((experiment for experiment in reversed(earlier) if begun[experiment].began <= moment), None)

@@ -1,0 +1,55 @@
+"""Applications on Redis whose bugs each need one exact step."""
+
+import sys
+import time
+from pathlib import Path
+
+import redis
+
+from splitbrain.servers import ServerRole, Servers
+
+PASSWORD = "swordfish"
+
+
+class OnRedis(Servers):
+    def start(self, node):
+        if node.role == "redis":
+            return ["redis-server", "--requirepass", PASSWORD, "--save", "", "--bind", node.address]
+        worker = Path(__file__).with_name("queue_worker.py")
+        return [sys.executable, worker, node.cluster[0].address, self.settings["style"]]
+
+    def connect(self, node, timeout):
+        return redis.Redis(node.address, password=PASSWORD, socket_timeout=timeout, retry=None)
+
+
+class Queue(OnRedis):
+    nodes = {"redis": ServerRole(port=6379), "worker": ServerRole(after="redis")}
+    workloads, settings = ("background-jobs",), {"style": "sound"}
+    defaults = {"workload_options": {"patience": 6}}
+
+    def submit(self, db, job):
+        db.lpush("jobs", job)
+
+
+class Locked(OnRedis):
+    """Registers under a lock that expires. The library is in the clients."""
+
+    nodes, workloads = {"redis": ServerRole(port=6379)}, ("register",)
+
+    def lock(self, db, key):
+        while not db.set(f"lock:{key}", 1, nx=True, px=3000):
+            time.sleep(0.02)
+
+    def read(self, db, key):
+        value = db.get(f"value:{key}")
+        return value and int(value)
+
+    def write(self, db, key, value):
+        db.set(f"value:{key}", value)
+
+    def cas(self, db, key, old, new):
+        self.lock(db, key)
+        if is_applied := self.read(db, key) == old:
+            self.write(db, key, new)
+        db.delete(f"lock:{key}")
+        return is_applied

@@ -1,0 +1,124 @@
+"""What a sweep concludes from runs that several experiments share, against a model with known answers."""
+
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from splitbrain.errors import UsageError
+from splitbrain.faults.plan import Plan
+from splitbrain.findings.fingerprint import Fingerprint
+from splitbrain.search.real.search import Progress
+from splitbrain.search.sweep.grid import Experiment, Grid, Result, Script, resumed
+from splitbrain.search.sweep.steps import Observed, Steps
+from splitbrain.search.sweep.sweep import Sweep
+from splitbrain.search.sweep.verdict import verdict_of_sweep
+
+SPACE = SimpleNamespace(
+    workloads=["w"], fixed=SimpleNamespace(nodes=None), system=SimpleNamespace(name="model")
+)
+RIGHT = {
+    "harmless": Result.OK,
+    "seen at once": Result.BROKEN,
+    "seen at the end": Result.BROKEN,
+    "never comes": Result.NOT_REACHED,
+    "no answer afterwards": Result.NOT_JUDGED,
+    "undecided at the end": Result.NOT_JUDGED,
+}
+"""What the fault at a step may do, and the result that it has to get."""
+
+
+class Model(Steps):
+    """Each experiment's `fault` says what it does."""
+
+    per_run, own_gate = 5, "reached"
+
+    def next_lesson(self):
+        return None
+
+    def learn(self, run, verdict):
+        raise AssertionError
+
+    def plan(self, experiments):
+        self.effects = [experiment.fault for experiment in experiments]
+        if "no answer afterwards" in self.effects:
+            del self.effects[self.effects.index("no answer afterwards") + 1 :]
+        return Plan(0, 0.0)
+
+    def observe(self, experiments, run):
+        return [
+            Observed(
+                is_reached=effect != "never comes",
+                unjudged="silence" * (effect == "no answer afterwards"),
+                passed=effect not in ("seen at once", "no answer afterwards"),
+                broken=frozenset({effect} & {"seen at once"}),
+                is_suspect=effect in ("seen at once", "no answer afterwards"),
+            )
+            for effect in self.effects
+        ]
+
+    def verdict(self):
+        kinds = {effect for effect in self.effects if effect.startswith("seen")}
+        if self.effects.count("harmful in pairs") > 1:
+            kinds.add("pair")
+        return {
+            "reason": "So it went.",
+            "violations": [{"kind": kind} for kind in sorted(kinds)],
+            "checks": [{"valid": not kinds}],
+            "gates": [
+                {"gate": "reached", "held": "never comes" not in self.effects},
+                {"gate": "served", "held": "undecided at the end" not in self.effects},
+            ],
+        }
+
+
+class Unsaved(Grid):
+    def save(self, path):
+        pass
+
+
+def grid_of(effects, kind=Unsaved):
+    experiments = [
+        Experiment(group="f", step=str(n), fault=effect, how=Script("f")) for n, effect in enumerate(effects)
+    ]
+    return kind(digest="code", experiments=experiments)
+
+
+def swept(grid, file=Path(), most_runs=200):
+    model = Model({})
+    sweep = Sweep(SPACE, model, grid, file, 0)
+    for _ in range(most_runs):
+        if (case := sweep.next_case(1.0, may_be_heavy=False)) is None:
+            break
+        verdict = model.verdict()
+        findings = [Fingerprint(found["kind"], found["kind"], "", "") for found in verdict["violations"]]
+        sweep.learn(
+            SimpleNamespace(case=case, findings=findings, run=Path("run"), ended=0.0), verdict, Path("run")
+        )
+    return verdict_of_sweep(SPACE, sweep, Progress())
+
+
+@given(st.lists(st.sampled_from(list(RIGHT)), min_size=1, max_size=12))
+def test_each_experiment_gets_its_own_result_whatever_shares_its_run(effects):
+    grid = grid_of(effects)
+    verdict = swept(grid)
+    assert [experiment.result for experiment in grid.experiments] == [RIGHT[effect] for effect in effects]
+    assert (verdict["valid"] is True) == (set(effects) == {"harmless"})
+    for violation in verdict["violations"]:
+        assert (violation["cause"]["fault"], violation["cause"]["was_alone"]) == (violation["kind"], True)
+
+
+def test_a_violation_that_no_experiment_shows_alone_is_reported_without_a_cause():
+    verdict = swept(grid_of(["harmful in pairs", "harmless", "harmful in pairs"]))
+    assert verdict["valid"] is False
+    assert [violation["cause"] for violation in verdict["violations"]] == [None]
+
+
+def test_a_sweep_resumes_where_it_was_cut_short_but_not_with_other_code(tmp_path):
+    file = tmp_path / "sweep.json"
+    assert swept(grid_of(["harmless"] * 10, Grid), file, most_runs=1)["valid"] == "unknown"
+    assert swept(resumed(file, "code"), file, most_runs=1)["valid"] is True
+    with pytest.raises(UsageError, match="other options or other code"):
+        resumed(file, "edited code")

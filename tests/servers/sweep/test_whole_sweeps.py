@@ -1,0 +1,131 @@
+"""Sweeps and trials on real processes, whose answers are known."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from ..test_runs import splitbrain
+
+HERE = Path(__file__).parent
+COUPONS = f"{HERE.parents[2]}/docs/examples/coupons/coupons.py:Coupons"
+UPDATE = "app > db: UPDATE coupons SET used = true WHERE code = ?"
+
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.timeout(400),
+    pytest.mark.usefixtures("packet_queue"),
+]
+
+
+@pytest.fixture
+def packet_queue(namespaces):
+    if not shutil.which("iptables-restore"):
+        pytest.skip("this needs iptables")
+
+
+@pytest.fixture
+def postgresql():
+    pytest.importorskip("psycopg", reason="needs the package psycopg")
+    if not any(Path("/usr/lib/postgresql").glob("*/bin/postgres")):
+        pytest.skip("this needs postgresql")
+
+
+@pytest.fixture
+def on_redis():
+    pytest.importorskip("redis", reason="needs the package redis")
+    if not shutil.which("redis-server"):
+        pytest.skip("this needs redis-server")
+    return HERE / "on_redis.py"
+
+
+def sweep(system, *words, folder):
+    done = splitbrain("explore", system, "--sweep", "--json", "--jobs", "2", *words, folder=folder)
+    verdict = json.loads(done.stdout)
+    assert "grid" in verdict, verdict
+    return verdict
+
+
+def not_ok(verdict):
+    return {
+        (row["step"], fault): cell["kinds"] or cell["result"]
+        for row in verdict["grid"]
+        for fault, cell in row["cells"].items()
+        if cell["result"] != "ok"
+    }
+
+
+def test_a_race_is_found_at_its_statement_and_is_an_ordinary_run(postgresql, tmp_path):
+    verdict = sweep(COUPONS, "--faults", "hold-request,lose-request,lose-reply", folder=tmp_path)
+    assert not_ok(verdict) == {(UPDATE, "hold-request"): ["TWICE"]}
+    (found,) = verdict["violations"]
+    assert found["cause"]["was_alone"]
+    assert found["finding"] in splitbrain("findings", folder=tmp_path).stdout
+
+    again = splitbrain("replay", found["run"], folder=tmp_path)
+    assert again.returncode == 1
+    assert (
+        again.stdout.index("[HELD]") < again.stdout.index("| app2 > db: COMMIT") < again.stdout.index("GO]")
+    )
+    splitbrain("report", found["run"], folder=tmp_path)
+    assert "The messages of the trial" in (tmp_path / found["run"] / "report.html").read_text()
+    splitbrain("report", found["run"], "--issue", "issue", folder=tmp_path)
+    assert f"At `{UPDATE}`, see to it that the request waits" in (tmp_path / "issue/issue.md").read_text()
+
+    fixed = splitbrain("run", COUPONS, "--setting", "fixed=true", "--plan", found["run"], folder=tmp_path)
+    assert fixed.returncode == 0, fixed.stdout
+
+
+@pytest.mark.nightly
+def test_the_correct_service_passes_only_once_every_trial_has_run(postgresql, tmp_path):
+    assert sweep(COUPONS, "--setting", "fixed=true", "--seeds", "1", folder=tmp_path)["valid"] == "unknown"
+    verdict = sweep(COUPONS, "--setting", "fixed=true", "--resume", folder=tmp_path)
+    assert (verdict["valid"], verdict["trials"]["ok"]) == (True, 31)
+
+
+@pytest.mark.parametrize(
+    ("style", "broken"),
+    [
+        ("two-steps", "RPOP doing"),
+        pytest.param("early-ack", "BRPOP jobs", marks=pytest.mark.nightly),
+        pytest.param("sound", None, marks=pytest.mark.nightly),
+    ],
+)
+def test_a_job_is_lost_only_where_its_queue_lets_go_of_it_also_in_recovery(on_redis, tmp_path, style, broken):
+    verdict = sweep(f"{on_redis}:Queue", "--setting", f"style={style}", "--faults", "kill", folder=tmp_path)
+    assert not_ok(verdict) == ({(f"worker > redis: {broken}", "kill"): ["LOST"]} if broken else {})
+    assert verdict["valid"] is (broken is None)
+    for file in [*tmp_path.glob("store/*/sweep.*"), *tmp_path.glob("store/*/*/trials.json")]:
+        assert "swordfish" not in file.read_text()
+
+
+@pytest.mark.parametrize(
+    ("fault", "label", "valid"),
+    [
+        ({"fault": "hold-request"}, "SET value:?", True),
+        ({"fault": "stall", "seconds": 3.1}, "SET value:?", False),
+        ({"fault": "hold-request"}, "SET other:?", "unknown"),
+    ],
+)
+def test_a_lock_fails_only_past_its_lease_and_a_missed_step_is_no_pass(
+    on_redis, tmp_path, fault, label, valid
+):
+    trial = {
+        "before": [{"f": "write", "key": "k1", "value": 1}],
+        "operation": {"f": "cas", "key": "k1", "value": [1, 2]},
+        "rival": {"f": "cas", "key": "k1", "value": [1, 3]},
+        "faults": [{**fault, "at": {"asker": "clients", "asked": "redis", "label": label}}],
+    }
+    (tmp_path / "plan.json").write_text(
+        json.dumps({"seed": 0, "duration": 0, "recovery": 0, "trials": [trial]})
+    )
+    done = splitbrain("run", f"{on_redis}:Locked", "--plan", "plan.json", "--json", folder=tmp_path)
+    assert json.loads(done.stdout)["valid"] == valid, done.stdout
+
+
+def test_a_protocol_without_labels_is_named_and_is_no_pass(tmp_path):
+    verdict = sweep(f"{HERE.parent}/toy.py:Toy", "--steps", "messages", "--nodes", "1", folder=tmp_path)
+    assert verdict["valid"] == "unknown"
+    assert "was not swept: it is an unknown protocol" in verdict["reason"]
