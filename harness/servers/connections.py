@@ -1,71 +1,132 @@
 """Knows when an operation certainly sent nothing, although the client library connects lazily.
 
 Such a library opens its socket inside the first call, so a dead node looks like any other error: the outcome
-is unknown. Hundreds of those make a history hard to check, and excuse lost writes. But if the session had no
-open socket, made one attempt to connect, and that was refused, no byte can have left.
+is unknown. Hundreds of those make a history hard to check, and excuse lost writes. An operation is recorded
+as failed instead if all of this holds:
+
+- it made one attempt to connect, to its own node, and that was refused;
+- it wrote to no socket, whoever opened it;
+- its session had no open socket, and no *shared* socket was open, on which another thread may have sent the
+  request. A socket is shared if it was opened outside of any session, or has outlived its session.
 """
 
 from __future__ import annotations
 
 import os
+import socket
 import sys
 from contextlib import suppress
 from contextvars import ContextVar
-from typing import Any
+from functools import wraps
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-WAYS_OUT = frozenset({"socket.connect", "socket.sendto", "subprocess.Popen", "os.system", "os.posix_spawn"})
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+WAYS_OUT = frozenset({"socket.sendto", "socket.sendmsg", "subprocess.Popen", "os.system", "os.posix_spawn"})
+"""The audit events, other than connecting, by which a request may leave."""
+MAX_CAUSES = 20
+"""How far the causes of an error are followed. They may form a loop."""
+
+
+class _Socket(NamedTuple):
+    """Identifies a socket. The object won't do: TLS moves the descriptor to another one."""
+
+    descriptor: int
+    inode: int
+
+    def is_open(self) -> bool:
+        with suppress(OSError):
+            return os.fstat(self.descriptor).st_ino == self.inode
+        return False
+
+
+_shared: set[_Socket] = set()
 
 
 class Connections:
-    """The sockets that one session has opened from Python."""
+    """The sockets that one session has opened from Python, and what its current operation did with them."""
 
-    def __init__(self) -> None:
-        self._sockets: list[tuple[int, int]] = []
-        """Descriptor and inode of each. The object won't do: TLS moves the descriptor to another one."""
-        self._ways_out = 0
-        """How many connections the current operation may have used."""
+    def __init__(self, address: str) -> None:
+        self._address = address
+        self.sockets: set[_Socket] = set()
+        self.dialled: list[str] = []
+        self.may_have_sent = False
+
+    def adopt_thread(self) -> None:
+        """Count what this thread, and the tasks that it starts, do from now on as this session's."""
+        _current.set(self)
 
     def begin(self) -> None:
-        """Note that an operation begins, in this thread and in the tasks that it starts."""
-        _current.set(self)
-        self._sockets = list(filter(_is_open, self._sockets))
-        self._ways_out = 2 * len(self._sockets)  # an open one rules the proof out
+        """Note that an operation begins."""
+        self.adopt_thread()
+        self.dialled = []
+        self.may_have_sent = _has_open(self.sockets) or _has_open(_shared)
+
+    def end_session(self) -> None:
+        """Note that the adapter has closed its connection. What is still open belongs to a pool."""
+        _shared.update(self.sockets)
+        self.sockets = set()
 
     def sent_nothing(self, error: BaseException) -> bool:
         """Return whether the operation that raised this error can't have reached a server."""
-        return self._ways_out == 1 and _was_refused(error)
-
-    def audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        """Count a connection, or anything else by which a request may leave."""
-        self._ways_out += 1
-        if event == "socket.connect":
-            with suppress(OSError):
-                self._sockets.append((arguments[0].fileno(), os.fstat(arguments[0].fileno()).st_ino))
+        if self.may_have_sent or _has_open(_shared):
+            return False
+        return self.dialled == [self._address] and is_caused_by(error, ConnectionRefusedError)
 
 
 _current: ContextVar[Connections | None] = ContextVar("connections", default=None)
 
 
 def watch_connections() -> None:
-    """Tell each session of the connections that are made for it. It can't be undone."""
+    """Tell each session of the connections and writes that are made for it. It can't be undone."""
+    import ssl  # noqa: PLC0415  only the client process needs it
 
-    def audit(event: str, arguments: tuple[Any, ...]) -> None:
-        if event in WAYS_OUT and (connections := _current.get()) is not None:
-            connections.audit(event, arguments)
+    sys.addaudithook(_audit)
+    # Python has no audit event for these.
+    for kind, name in ((socket.socket, "send"), (socket.socket, "sendall"), (ssl.SSLSocket, "send")):
+        setattr(kind, name, _noting_writes(getattr(kind, name)))
 
-    sys.addaudithook(audit)
+
+def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    if event == "socket.connect":
+        _note_connection(*arguments)
+    elif event in WAYS_OUT and (session := _current.get()) is not None:
+        session.may_have_sent = True
 
 
-def _is_open(socket: tuple[int, int]) -> bool:
+def _note_connection(opened: socket.socket, address: Any) -> None:
+    session = _current.get()
+    sockets = _shared
+    if session is not None:
+        session.dialled.append(address[0])
+        sockets = session.sockets
     with suppress(OSError):
-        return os.fstat(socket[0]).st_ino == socket[1]
-    return False
+        sockets.add(_Socket(opened.fileno(), os.fstat(opened.fileno()).st_ino))
 
 
-def _was_refused(error: BaseException | None) -> bool:
-    """Return whether an error goes back to a refused connection."""
-    for _ in range(20):  # a chain may be a loop
-        if error is None or isinstance(error, ConnectionRefusedError):
+def _noting_writes(send: Callable[..., Any]) -> Callable[..., Any]:
+    @wraps(send)
+    def note_and_send(sender: socket.socket, *arguments: Any, **options: Any) -> Any:
+        session = _current.get()
+        # An event loop is woken through a pair of Unix sockets, which leads to no server.
+        if session is not None and not session.may_have_sent and sender.family != socket.AF_UNIX:
+            session.may_have_sent = True
+        return send(sender, *arguments, **options)
+
+    return note_and_send
+
+
+def _has_open(sockets: set[_Socket]) -> bool:
+    """Forget the sockets that were closed, and return whether any is left."""
+    sockets -= {each for each in tuple(sockets) if not each.is_open()}  # a copy: other threads add to it
+    return bool(sockets)
+
+
+def is_caused_by(error: BaseException | None, kind: type[BaseException]) -> bool:
+    """Return whether an error is of this kind, or goes back to one that is."""
+    for _ in range(MAX_CAUSES):
+        if error is None or isinstance(error, kind):
             break
         error = error.__cause__ or error.__context__
-    return isinstance(error, ConnectionRefusedError)
+    return isinstance(error, kind)

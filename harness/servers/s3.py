@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+from collections import Counter
 from typing import TYPE_CHECKING, Any, ClassVar
 
 import botocore.session
@@ -37,6 +38,9 @@ class S3Servers(Servers):
     def __init__(self) -> None:
         self._etags: dict[Any, str] = {}
         self._values: dict[str, Any] = {}
+        self._sizes: dict[Any, int] = {}
+        self._keys = {"ready"}
+        """The keys that a client has tried to write, or has asked about."""
         # With no files and keys of its own, the client looks for no profile, credentials or metadata service.
         ignored = dict.fromkeys(("config_file", "credentials_file"), (None, None, os.devnull, None))
         self._session = botocore.session.Session({**ignored, "profile": (None, None, None, None)})
@@ -65,27 +69,61 @@ class S3Servers(Servers):
             raise TypeError("the store's ETags are not MD5 sums; switch its encryption off")
 
     def get(self, db: Any, key: str) -> Any:
-        """Return an object's value, or what is wrong with its bytes."""
+        """Return an object's value, or what is wrong with its bytes or its ETag."""
         try:
-            body = db.get_object(Bucket=BUCKET, Key=key)["Body"].read()
+            answer = db.get_object(Bucket=BUCKET, Key=key)
+            body = answer["Body"].read()
         except ClientError as error:
             if _code(error) == "NoSuchKey":
                 return None
             raise Failed(_code(error)) from error
-        return self._values.get(_etag(body), f"{len(body)} corrupt bytes")
+        value = self._values.get(_etag(body))
+        if value is None:
+            return f"{len(body)} corrupt bytes"
+        if answer.get("ETag", "").strip('"') and self._named_by(answer) != value:
+            return f"{value} with the ETag of {self._named_by(answer)}"
+        return value
 
     def list(self, db: Any, key: str) -> Any:
-        """List the key's folder, and return the value that the key has there."""
-        pages = db.get_paginator("list_objects_v2").paginate(Bucket=BUCKET, Prefix=key.partition("/")[0])
+        """List the key's folder. Return the value that the key has there, or what is wrong with the list."""
+        self._keys.add(key)  # whether this one may be there is for the checker to say
+        folder = key.partition("/")[0]
+        pages = db.get_paginator("list_objects_v2").paginate(Bucket=BUCKET, Prefix=folder)
         try:
-            etags = {entry["Key"]: _etag_of(entry) for page in pages for entry in page.get("Contents", ())}
+            entries = [entry for page in pages for entry in page.get("Contents", ())]
         except ClientError as error:
             raise Failed(_code(error)) from error
-        if etags.get(key) == '""':
+        if flaw := self._flaw_of_listing(folder, entries):
+            return flaw
+        entry = next((entry for entry in entries if entry["Key"] == key), None)
+        if entry is None:
+            return None
+        if _etag_of(entry) == '""':
             raise Failed("the key was listed without an ETag")  # which says nothing about its value
-        return self._values.get(etags[key], f"unknown ETag {etags[key]}") if key in etags else None
+        return self._named_by(entry)
+
+    def _flaw_of_listing(self, folder: str, entries: Sequence[Mapping[str, Any]]) -> str:
+        """Describe an entry that is wrong whichever puts came before it, or return ""."""
+        counts = Counter(entry["Key"] for entry in entries)
+        for entry in entries:
+            key, value = entry["Key"], self._named_by(entry)
+            if counts[key] > 1:
+                return f"{key} listed {counts[key]} times"
+            if not key.startswith(folder):
+                return f"{key} listed under {folder}"
+            # Stores on a file system may list the folder itself.
+            if key not in self._keys and key != f"{folder}/":
+                return f"{key} listed, but never put"
+            if value in self._sizes and entry.get("Size") not in (None, self._sizes[value]):
+                return f"{key} listed with {entry['Size']} bytes, not {self._sizes[value]}"
+        return ""
+
+    def _named_by(self, answer: Mapping[str, Any]) -> Any:
+        """Return the value that an answer's ETag stands for."""
+        return self._values.get(_etag_of(answer), f"unknown ETag {_etag_of(answer)}")
 
     def put(self, db: Any, key: str, value: Any, **condition: str) -> None:
+        self._keys.add(key)
         body, where = self._body(value), {"Bucket": BUCKET, "Key": key}
         if len(body) <= PART_BYTES:
             db.put_object(**where, Body=body, **condition)
@@ -118,6 +156,7 @@ class S3Servers(Servers):
         """Return a value's bytes, and remember their checksum, by which gets and listings know them again."""
         name, _, size = str(value).partition(":")
         body = name.encode() + hashlib.shake_128(name.encode()).digest(max(0, int(size or 0) - len(name)))
+        self._sizes[value] = len(body)
         self._etags[value] = etag = _etag(body)
         # Some stores list an object that was uploaded in parts with the plain sum of its bytes.
         self._values[etag] = self._values[f'"{_md5(body).hex()}"'] = value

@@ -13,7 +13,7 @@ from splitbrain.systems.contract import Complete
 from splitbrain.systems.errors import ABORT, refusal
 
 from .adapter import Aborted, Failed
-from .connections import Connections
+from .connections import Connections, is_caused_by
 from .launch import blame, error_text
 from .roles import clients_role, method_of
 from .streams import Stream
@@ -104,7 +104,7 @@ class Session:
         self._call = call
         self._timeout = timeout or adapter.timeout
         self._db = UNCONNECTED
-        self._connections = Connections()
+        self._connections = Connections(node.address)
         self._stream: Stream | None = None
 
     def db(self) -> Any:
@@ -116,6 +116,7 @@ class Session:
             )
             method = method_of(type(self._adapter), "connect", self.node.role) or usual
             connect = getattr(self._adapter, method) if method else lambda node, _timeout: node
+            self._connections.adopt_thread()
             self._db = self._call(connect, self.node, self._timeout)
         return self._db
 
@@ -126,6 +127,7 @@ class Session:
         if db is not UNCONNECTED and db is not self.node:
             with suppress(Exception):  # it is usually broken already
                 self._call(self._adapter.close, db)
+        self._connections.end_session()
 
     def allow(self, seconds: float) -> None:
         """Give calls more time from now on. A library gets its timeout in `connect`."""
@@ -170,14 +172,21 @@ class Session:
         except Aborted as error:
             return Complete("fail", error=refusal(ABORT, self.node.name, error))
         except Failed as error:
+            if is_caused_by(error, ConnectionError):
+                self.disconnect()
             return Complete("fail", error=str(error) or "failed")
         except BaseException as error:  # noqa: BLE001  also CancelledError and SystemExit: the outcome is unknown
             time.sleep(max(0.0, began + min(BACKOFF_SECONDS, adapter.timeout / 2) - time.monotonic()))
-            mistake = isinstance(error, PROGRAMMING_ERRORS)
-            outcome = "fail" if self._connections.sent_nothing(error) else outcome
-            return Complete(
-                outcome, error=blame(type(adapter), name, error) if mistake else error_text(error)
-            )
+            return self._after_error(error, name, outcome)
+
+    def _after_error(self, error: BaseException, method: str, outcome: str) -> Complete:
+        if self._connections.sent_nothing(error):
+            outcome = "fail"
+            # Only an unknown outcome brings a new session, and the library may be left in mid-request.
+            self.disconnect()
+        if isinstance(error, PROGRAMMING_ERRORS):
+            return Complete(outcome, error=blame(type(self._adapter), method, error))
+        return Complete(outcome, error=error_text(error))
 
 
 def _check_decoded(result: Any) -> None:

@@ -5,6 +5,7 @@ recover old jobs only when they are busy, each worker has to show that it works 
 not merely late, only if later ones overtake it. `checkers/protocols/background_jobs.py` has the properties.
 """
 
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from random import Random
@@ -20,6 +21,8 @@ BURST = 16
 """The drain's jobs that may be open. They come at once, so that one worker can't take them all."""
 BURST_INTERVAL_NS = SECOND
 POLL_NS = SECOND // 20
+MAX_AWAITED_ENDS = 3
+"""How often one job's end prolongs the drain. Faults may leave some copies of it, but not an endless row."""
 
 
 @dataclass
@@ -34,6 +37,7 @@ class _Ledger:
     recovered: set[str] = field(default_factory=set)
     old_ends: int = 0
     """How often a job from before the drain has ended. A lost one may wait behind others that run again."""
+    ends_in_drain: Counter[str] = field(default_factory=Counter)
 
     def awaited(self) -> int:
         """Return how many jobs and workers the drain is still waiting for."""
@@ -78,7 +82,8 @@ class BackgroundJobs(Workload):
             self._ledger.workers.add(node)
             if job.startswith(DRAIN):
                 self._ledger.recovered.add(node)
-            else:
+            elif self._ledger.ends_in_drain[job] < MAX_AWAITED_ENDS:
+                self._ledger.ends_in_drain[job] += 1
                 self._ledger.old_ends += 1
 
 
@@ -115,6 +120,8 @@ class _Drain(Operations):
         ledger, now, drain = self.ledger, context.time, self
         if self.is_over or not ledger.awaited():
             return None, self
+        if self.progress is None:  # the drain begins
+            ledger.ends_in_drain.clear()
         if (progress := ledger.progress()) != self.progress:
             drain = replace(drain, progress=progress, deadline=now + self.patience)
         if now >= drain.deadline:

@@ -11,18 +11,35 @@ from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.servers import Failed, s3
 
 
-def listed(store, etag):
-    class Listing(BaseHTTPRequestHandler):
+def answered(store, method, body, etag=""):
+    class Answer(BaseHTTPRequestHandler):
         def do_GET(self):
             self.send_response_only(200)
+            self.send_header("ETag", etag)
             self.end_headers()
-            entry = f"<Contents><Key>hot/0</Key><ETag>{etag}</ETag></Contents>"
-            self.wfile.write(f"<ListBucketResult>{entry}</ListBucketResult>".encode())
+            self.wfile.write(body)
 
-    with HTTPServer(("127.0.0.1", 0), Listing) as server:
+    with HTTPServer(("127.0.0.1", 0), Answer) as server:
         threading.Thread(target=server.handle_request, daemon=True).start()
         db = store.connect(SimpleNamespace(address="127.0.0.1", port=server.server_port), 30)
-        return store.list(db, "hot/0")
+        return method(db, "hot/0")
+
+
+def listed(store, etag, keys=("hot/0",), more=""):
+    entries = "".join(f"<Contents><Key>{key}</Key><ETag>{etag}</ETag>{more}</Contents>" for key in keys)
+    return answered(store, store.list, f"<ListBucketResult>{entries}</ListBucketResult>".encode())
+
+
+def test_duplicates_strangers_sizes_and_the_etag_of_a_get_are_recorded():
+    store = s3.S3Servers()
+    etag = s3._etag(store._body("1:10"))
+    assert listed(store, etag, more="<Size>10</Size>") == "1:10"
+    assert listed(store, etag, more="<Size>9</Size>") == "hot/0 listed with 9 bytes, not 10"
+    assert listed(store, etag, ["hot/0", "hot/0"]) == "hot/0 listed 2 times"
+    assert listed(store, etag, ["hot/0", "hot/0.tmp"]) == "hot/0.tmp listed, but never put"
+    assert listed(store, etag, ["ready"]) == "ready listed under hot"
+    assert answered(store, store.get, store._body("1:10"), etag) == "1:10"
+    assert answered(store, store.get, store._body("2:10"), etag) == "2:10 with the ETag of 1:10"
 
 
 @pytest.mark.parametrize("value", ["1:10", f"2:{s3.PART_BYTES + 1}"])

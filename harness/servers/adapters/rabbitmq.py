@@ -82,11 +82,11 @@ class RabbitMQ(Servers):
         db.queue_declare(QUEUE, passive=True)
 
     def enqueue(self, db: Any, key: str, value: int) -> None:
+        _require_open(db)
         db.basic_publish("", key, b"%d" % value, pika.BasicProperties(delivery_mode=2), mandatory=True)
 
     def dequeue(self, db: Any, key: str) -> int | None:
-        if not db.is_open:
-            raise ConnectionError("the channel is closed")  # an unknown outcome brings a new session
+        _require_open(db)
         try:
             delivery, _, body = db.basic_get(key)
         except pika.exceptions.AMQPError as error:
@@ -97,6 +97,12 @@ class RabbitMQ(Servers):
         return int(body)
 
     final_dequeue = dequeue
+
+
+def _require_open(channel: Any) -> None:
+    if not channel.is_open:
+        # Nothing was sent. With this cause, the next operation gets a new connection.
+        raise Failed("the channel is closed") from ConnectionError()
 
 
 def _name(node: ServerNode) -> str:

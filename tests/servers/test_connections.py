@@ -1,0 +1,50 @@
+"""An operation fails only if none of it can have been sent. The hooks are for good, so a child has them."""
+
+import subprocess
+import sys
+
+PROGRAM = """
+import http.client, socket
+from splitbrain.servers import Failed, ServerNode, Servers
+from splitbrain.servers.connections import watch_connections
+from splitbrain.servers.sessions import Caller, Session
+
+watch_connections()
+store = socket.create_server(("127.0.0.1", 0))
+dead = socket.socket()
+dead.bind(("127.0.0.1", 0))  # it never listens, so it refuses
+
+class Lazy(Servers):
+    port, workload, connects = 1, "own", 0
+    def connect(self, node, timeout):
+        self.connects += 1
+        return http.client.HTTPConnection(*dead.getsockname())
+    def refused(self, db):
+        db.request("GET", "/")
+    def pool(self, db):
+        self.pooled = socket.create_connection(store.getsockname())
+    def both(self, db):
+        self.pooled.sendall(b"write")
+        self.refused(db)
+    def broken(self, db):
+        raise Failed("closed") from ConnectionError()
+
+adapter = Lazy()
+node = ServerNode("n1", "server", 1, "127.0.0.1", 1, "data", "home")
+one, other = (Session(adapter, node, Caller(1.0)) for _ in range(2))
+def outcome(f, session=one):
+    return session.perform(f, None, None).type
+
+assert [outcome("refused"), outcome("broken"), outcome("refused")] == ["fail"] * 3
+assert adapter.connects == 3, "a broken session is replaced"
+outcome("pool", other)
+assert outcome("refused") == "fail", "another session's socket was not used"
+assert outcome("both") == "info", "it was used"
+one.disconnect(), other.disconnect()
+assert outcome("refused") == "info", "a pool's thread may have used it"
+"""
+
+
+def test_a_refusal_is_a_failure_only_if_nothing_was_sent():
+    done = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
