@@ -5,6 +5,8 @@ A process runs one operation at a time, so its lines alternate: an invocation, t
 files it may invoke again, and the earlier operation stays indeterminate. A line that breaks the
 alternation leaves the real-time order undefined, so it is rejected with an error that names both lines.
 
+Elle's examples list transactions without invocations. Such a file has only the order of each process.
+
 Positions count the entries of the history: nemesis lines are counted, blank lines and comments are not. An
 "index" in the file is ignored. Processes are integers, or "nemesis".
 """
@@ -13,6 +15,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from . import kafka
@@ -21,8 +24,19 @@ from .conventions import TRANSACTION, settle
 from .drains import DRAIN, EXHAUSTED, without_drains
 from .errors import HistoryError
 from .function_names import use_usual_names
-from .history import FAIL, INFO, INTEGER_RANGE, NEVER, NO_TIME, OK, Draft, History
-from .keys import KEYED, Keyed, KeyedTuple, all_wrapped, identity, nest_comparisons, same_key, whole
+from .history import FAIL, INFO, INTEGER_RANGE, NEVER, NO_TIME, OK, WITHOUT_CLOCK, Draft, History
+from .keys import (
+    KEYED,
+    Keyed,
+    KeyedTuple,
+    all_wrapped,
+    identity,
+    is_transaction,
+    nest_comparisons,
+    same_key,
+    whole,
+)
+from .unread import UNKNOWN_ERROR, Translated, Written, foreign_fields
 
 NEMESIS = "nemesis"
 MAX_TIMESTAMP_SECONDS = 2.0**32
@@ -50,6 +64,11 @@ class HistoryBuilder:
         self._without_value: list[int] = []
         self._drains: dict[int, int] = {}
         """By process, the open drain inside of which it logs its dequeues."""
+        self._whole_requests: dict[int, Any] = {}
+        self._whole_answers: dict[int, Any] = {}
+        self._implied_invocations = 0
+        self._missing_invocation: HistoryError | None = None
+        """The error to raise if the file turns out to have invocations, but not the first one."""
 
     def add(self, line: int, entry: Mapping[str, Any]) -> None:
         """Add the next entry. `line` is its 1-based line in the file."""
@@ -73,9 +92,35 @@ class HistoryBuilder:
                 # Its dequeues are already in the history. It only adds that the queue was empty.
                 self._draft.latest[process] = self._drains.pop(process)
                 status = OK if status == OK and entry.get("value") in (None, *EXHAUSTED) else FAIL
+            if self._implied_invocations == len(self._draft.f) and is_transaction(entry.get("value")):
+                self._imply_invocation(position, process, entry)
+                position += 1
+                lines.add(line)
             self._add_completion(position, process, status, entry)
         else:
             raise self._error(position, f'"type" is {_field(entry, "type")}, expected {TYPES}')
+        self._keep_the_rest(self._draft.latest[process], entry)
+
+    def _imply_invocation(self, position: int, process: int, completion: Mapping[str, Any]) -> None:
+        if self._missing_invocation is None:
+            self._missing_invocation = self._refusal(position, process, None, completion)
+        actions = [[f, key, None if f in ("r", "read") else value] for f, key, value in completion["value"]]
+        self._add_invocation(position, process, {**completion, "value": actions})
+        self._implied_invocations += 1
+
+    def _keep_the_rest(self, index: int, entry: Mapping[str, Any]) -> None:
+        """Keep what an entry says beyond the native fields."""
+        unread = {}
+        if isinstance(entry, Translated):
+            unread = entry.unread
+            if entry.whole is not None and entry["type"] == "invoke":
+                self._whole_requests[index] = entry.whole
+            elif entry.whole is not None and (entry["type"] == "ok" or UNKNOWN_ERROR in unread):
+                self._whole_answers[index] = entry.whole
+        elif entry["type"] == "ok":
+            unread = foreign_fields(entry)
+        if unread:
+            self._draft.unread.setdefault(index, {}).update(unread)
 
     def add_all(self, first: int, entries: Sequence[dict[str, Any]]) -> None:
         """Add entries on consecutive lines starting at `first`. Three times as fast as `add`."""
@@ -208,12 +253,16 @@ class HistoryBuilder:
         """
         if keyed not in KEYED:
             raise ValueError(f"keyed is {keyed!r}, expected one of {', '.join(KEYED)}")
+        if self._missing_invocation is not None and self._implied_invocations < len(self._draft.f):
+            raise self._missing_invocation
         remarks = list(notes)
         has_tuples = KeyedTuple in set(map(type, self._draft.values))
         self._refuse_reads_without_values()
         as_logs = keyed == "yes" or [set(each) for each in data_types] == [{"send", "poll"}]
         if as_logs and kafka.is_kafka(self._draft):
             self._draft = kafka.by_log(self._draft, self._source)
+            self._whole_requests.clear()  # their indices are those of the old draft
+            self._whole_answers.clear()
             remarks.append(kafka.REMARK)
         draft = self._draft
         if data_types and (said := use_usual_names(draft, data_types)):
@@ -225,12 +274,34 @@ class HistoryBuilder:
         elif has_tuples:
             draft.values = [list(value) if type(value) is KeyedTuple else value for value in draft.values]
             draft.results = [list(value) if type(value) is KeyedTuple else value for value in draft.results]
-        remarks += settle(draft)
+        remarks += settle(draft, {name for functions in data_types for name in functions})
+        self._keep_wholes()
+        self._complete_what_happened()
+        history = without_drains(draft, self._source).history(self._source, remarks)
+        if self._implied_invocations:
+            return replace(history, tested=WITHOUT_CLOCK, notes=(*history.notes, WITHOUT_CLOCK.remark))
+        return history
+
+    def _complete_what_happened(self) -> None:
+        draft = self._draft
         for place, (index, result) in enumerate(draft.happened.items()):
             # It took effect at an unknown time, so treat it as returning after all other entries.
             draft.status[index], draft.complete[index] = OK, draft.lines.count + place
             draft.results[index] = None if result is True else result
-        return without_drains(draft, self._source).history(self._source, remarks)
+            if index in draft.written:
+                draft.written[index] = Written(draft.written[index].value, draft.results[index], OK)
+
+    def _keep_wholes(self) -> None:
+        """Make the whole requests and answers of a foreign file what a user's model gets."""
+        draft = self._draft
+        for index in self._whole_requests.keys() | self._whole_answers.keys():
+            adapted = Written(draft.values[index], draft.results[index], draft.status[index])
+            original = draft.written.get(index, adapted)
+            if index in self._whole_requests:
+                original = original._replace(value=self._whole_requests[index])
+            if index in self._whole_answers:
+                original = original._replace(result=self._whole_answers[index], status=OK)
+            draft.written[index] = original
 
     def _refuse_reads_without_values(self) -> None:
         """Reject a history in which no read has a "value" field: it probably has another name.

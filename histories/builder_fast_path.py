@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from .history import FAIL, INFO, NEVER, NO_TIME, OK, Draft
 from .kafka import offsets_in
+from .unread import NATIVE_FIELDS, foreign_fields
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,6 +37,7 @@ def take_plain(  # noqa: C901, PLR0911, PLR0912, PLR0915 - this loop avoids call
     add_time, add_end_time = draft.time.append, end_time.append
     add_value, add_result = values.append, results.append
     count, offset = len(f_column), draft.lines.count - start
+    is_native = NATIVE_FIELDS.issuperset
     number = start
     try:
         for number in range(start, len(entries)):
@@ -93,6 +95,8 @@ def take_plain(  # noqa: C901, PLR0911, PLR0912, PLR0915 - this loop avoids call
                 complete[index] = offset + number
                 if ended == OK:
                     results[index] = entry.get("value")
+                    if not is_native(entry):
+                        draft.unread[index] = foreign_fields(entry)
                     if not applied:
                         unapplied.add(index)
                 if error is not None:

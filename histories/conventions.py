@@ -12,8 +12,10 @@
   applies only if all results of a function are such words, so one odd result among values is never hidden.
 - *Writes that never return the written value* return something else on purpose: a version, or the previous
   value. That result is ignored unless there are watches, whose events carry these revisions.
-- *etcd's responses* have their revision in a `header`.
+- *etcd's own JSON* is read by `etcd_json.py`, and further fields of answers by `answers.py`.
 - *The arguments of a cas* may be named: `{"old": 1, "new": 2}`.
+
+Conventions serve the built-in models. The originals stay in `Draft.written`, for the models of users.
 
 The first operation of a function usually rules a convention out, so these checks are cheap.
 """
@@ -25,16 +27,18 @@ from array import array
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from .errors import Doubt
+from . import answers
+from .errors import Convention, DoubtfulConvention
 from .history import FAIL, INFO, OK, Draft
 from .keys import COMPARE_AND_SET, identity, whole
+from .keys import is_transaction as is_transaction  # noqa: PLC0414 - exported
+from .unread import Field, Written
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
 
 TRANSACTION = "txn"
-ACTIONS = frozenset({"r", "w", "read", "write", "append"})
 _ACTION = 3
 WRITES = frozenset(
     {"write", "put", "set", "append", "add", "insert", "enqueue", "push", "transfer", "delete"}
@@ -53,26 +57,87 @@ WORDS = frozenset({"", "ok", "stored", "success", "succeeded", "done", "true", "
 """Acknowledgements that servers use, in lower case."""
 
 
-def settle(draft: Draft) -> list[str]:
-    """Normalise the operations of a draft; return a remark for each convention that was applied."""
+def settle(draft: Draft, functions: Collection[str] = ()) -> list[str]:
+    """Normalise the operations of a draft; return a remark for each convention that was applied.
+
+    `functions` are those of the models that the history may be about. None is renamed to any other.
+    """
+    notes = _settle_spelling(draft)
+    values, results, status = list(draft.values), list(draft.results), array("q", draft.status)
+    for note in _adapt_to_models(draft, functions):
+        notes.append(note if isinstance(note, Convention) else Convention(note))
+    if (values, results, status) != (draft.values, draft.results, draft.status):
+        for index, original in enumerate(map(Written, values, results, status)):
+            if original != (draft.values[index], draft.results[index], draft.status[index]):
+                draft.written[index] = original
+    return [note for note in notes if note]
+
+
+def _settle_spelling(draft: Draft) -> list[str]:
+    """Apply the conventions that lose nothing, and hold for any model."""
     _complete_reads(draft)
     if set(draft.functions) == {"add", "read"}:
         _count_in_integers(draft)
     notes = [_name_transactions(draft)] if set(draft.functions) != {TRANSACTION} else []
-    if OF_ETCD.issuperset(draft.functions):
-        _lift_revisions(draft)
     for number, name in enumerate(draft.functions):
-        if name == TRANSACTION:
-            _take_versions(draft)
-        if name in ("get", "read"):
+        if name in answers.GETS:
             _drop_empty_arguments(draft, number)
-        if name in COMPARE_AND_SET:
-            _order_comparisons(draft, number)
-        if name in WRITES | COMPARE_AND_SET | OF_SETS | OF_LOCKS:
-            answered = _answered(draft, number)
-            refused = name in BLIND_WRITES and False in answered.answers and _are_booleans(answered)
-            notes.append((_settle_refusals if refused else _settle_answers)(draft, answered, name))
-    return [note for note in notes if note]
+    if draft.unread:
+        answers.read_found(draft)
+    return notes
+
+
+def _adapt_to_models(draft: Draft, functions: Collection[str]) -> list[str]:
+    if _is_of_etcd(draft):
+        from .etcd_json import read_etcd  # noqa: PLC0415 - only for such files
+
+        read_etcd(draft)
+    notes = []
+    if draft.unread and answers.VERSIONED_PUT in functions:
+        notes.append(answers.read_versioned_puts(draft))
+    if set(draft.functions) in ({"add"}, {"add", "read"}):
+        notes.append(answers.read_null_counts(draft))
+        if answers.ADD_AND_GET in functions and not draft.final:
+            notes.append(answers.read_returned_counts(draft))
+    notes += [_settle_function(draft, number, name) for number, name in enumerate(draft.functions)]
+    if draft.unread:
+        notes.append(answers.read_applied(draft))
+    return notes
+
+
+def _settle_function(draft: Draft, number: int, name: str) -> str:
+    if name == TRANSACTION:
+        _take_versions(draft)
+    if name in COMPARE_AND_SET:
+        _order_comparisons(draft, number)
+    if name not in WRITES | COMPARE_AND_SET | OF_SETS | OF_LOCKS:
+        return ""
+    answered = _answered(draft, number)
+    if not answered.answers:
+        return ""
+    if name in BLIND_WRITES and False in answered.answers and _are_booleans(answered):
+        return _settle_refusals(draft, answered, name)
+    if _are_reports(draft, answered, name):
+        for index, report in zip(*answered, strict=True):
+            fields = {Field("answer", str(field)): value for field, value in report.items()}
+            draft.unread.setdefault(index, {}).update(fields)
+            draft.results[index] = None
+        return ""
+    return _settle_answers(draft, answered, name)
+
+
+def _are_reports(draft: Draft, answered: _Answered, name: str) -> bool:
+    """Return whether writes of plain values returned objects, such as {"swapped": true}."""
+    return name in WRITES | COMPARE_AND_SET and all(
+        isinstance(answer, dict) and not isinstance(draft.values[index], dict)
+        for index, answer in zip(*answered, strict=True)
+    )
+
+
+def _is_of_etcd(draft: Draft) -> bool:
+    if not draft.values or not OF_ETCD.issuperset(draft.functions) or any(draft.keys.table):
+        return False
+    return all(isinstance(request, dict) for request in draft.values)
 
 
 def _complete_reads(draft: Draft) -> None:
@@ -111,17 +176,6 @@ def _name_transactions(draft: Draft) -> str:
     return f"every value is a list of reads and writes, so each operation ({names}) was read as a transaction"
 
 
-def _lift_revisions(draft: Draft) -> None:
-    for index, answer in enumerate(draft.results):
-        match answer:
-            case {"header": {"revision": revision}, **rest}:
-                draft.results[index] = {"revision": revision, **rest}
-            case None:
-                pass
-            case _:
-                return  # they are all alike
-
-
 def _take_versions(draft: Draft) -> None:
     for index, actions in enumerate(draft.results):
         versions = list(map(_version, actions)) if type(actions) is list else []
@@ -139,22 +193,6 @@ def _version(action: Any) -> float | None:
     version = more.get("version") if isinstance(more, dict) else None
     of_register = f in ("r", "w") and not isinstance(value, list)
     return version if of_register and type(version) in (int, float) else None
-
-
-def is_transaction(value: Any) -> bool:
-    """Return whether a value is a non-empty list of actions such as ["r", key, value]."""
-    return (
-        isinstance(value, list)
-        and len(value) > 0
-        and all(
-            isinstance(action, list)
-            and len(action) == _ACTION
-            and isinstance(action[0], str)
-            and action[0] in ACTIONS
-            and isinstance(action[1], str | int)
-            for action in value
-        )
-    )
 
 
 class _Answered(NamedTuple):
@@ -190,8 +228,6 @@ def _are_booleans(answered: _Answered) -> bool:
 
 def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
     """Interpret the results of a function; return a remark if they were not values."""
-    if not answered.answers:
-        return ""
     yes_or_no = _are_booleans(answered)
     if yes_or_no and name in COMPARE_AND_SET:
         draft.unapplied.update(index for index, answer in zip(*answered, strict=True) if answer is False)
@@ -217,6 +253,8 @@ def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
         and all(isinstance(answer, str | int | float | dict) for answer in answered.answers)
     ):
         what = "a version or the previous value, and ignored"
+    elif name == "delete" and {"get", "read"} & set(draft.functions):
+        what = "a count or the previous value, and ignored"
     else:
         return ""
     for index in answered.indices:
@@ -224,11 +262,11 @@ def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
     return f"{name} returned {_listed(answered.answers)}, which was read as {what}"
 
 
-def _settle_refusals(draft: Draft, answered: _Answered, name: str) -> Doubt:
+def _settle_refusals(draft: Draft, answered: _Answered, name: str) -> str:
     """Mark each write that returned false as indeterminate: it was refused, or its key existed."""
     for index, answer in zip(*answered, strict=True):
         draft.status[index], draft.results[index] = OK if answer else INFO, None
-    return Doubt(
+    return DoubtfulConvention(
         f"{name} returned false {answered.answers.count(False):,} of {len(answered.answers):,} times, which "
         "may mean that it was refused or that the key existed; log refusals with the type fail, and other "
         "calls without a result"

@@ -41,3 +41,15 @@ class Doubt(str):
     """A reader's remark about something that could hide a violation. Its history can't be called valid."""
 
     __slots__ = ()
+
+
+class Convention(str):
+    """A reader's remark on how it adapted answers to the built-in models. A user's model gets them as is."""
+
+    __slots__ = ()
+
+
+class DoubtfulConvention(Convention, Doubt):
+    """A convention that could hide a violation."""
+
+    __slots__ = ()

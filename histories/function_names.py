@@ -15,7 +15,7 @@ SYNONYMS = (
     ("write", "put", "set", "store", "update", "assign"),
     ("read", "get", "load", "fetch", "lookup"),
     ("cas", "compareandset", "compareandswap", "compareexchange"),
-    ("delete", "del"),
+    ("delete", "del", "deleterange"),
     ("add", "increment", "incr", "inc", "incrby"),
     ("acquire", "lock", "trylock"),
     ("release", "unlock"),

@@ -12,11 +12,15 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from operator import is_
-from typing import Any, Literal, NamedTuple, TypeAlias, overload
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias, overload
 
+from .errors import Convention
 from .keys import identity
+
+if TYPE_CHECKING:
+    from .unread import Field, Written
 
 Status: TypeAlias = Literal["ok", "fail", "info"]
 STATUSES: tuple[Status, Status, Status] = ("ok", "fail", "info")
@@ -144,6 +148,10 @@ class Tested(NamedTuple):
         return f"according to {self.source} the test {'; it '.join(claims)}"
 
 
+WITHOUT_CLOCK = Tested(consistency="strong-session-serializable", source="the format", real_time=False)
+"""For a file that has only the order of each session."""
+
+
 @dataclass(frozen=True, eq=False)
 class History(Sequence[Operation]):
     """Operations in invocation order. Supports `len`, indexing, slicing and iteration.
@@ -191,6 +199,10 @@ class History(Sequence[Operation]):
     final: frozenset[int] = field(default=frozenset(), repr=False)
     """The indices of the operations that are marked as part of the test's final phase, after all faults."""
     tested: Tested | None = None
+    unread: Mapping[int, Mapping[Field, Any]] = field(default_factory=dict, kw_only=True, repr=False)
+    """By index, the fields of an operation that are in neither its value nor its result."""
+    written: Mapping[int, Written] = field(default_factory=dict, kw_only=True, repr=False)
+    """By index, the original of each operation that the reader adapted to the built-in models."""
 
     def __post_init__(self) -> None:
         # A copy with other values or outcomes must not keep the actions of the original.
@@ -211,6 +223,24 @@ class History(Sequence[Operation]):
     def keyed(self) -> bool:
         """Whether some operation has a key."""
         return any(key is not None for key in self.keys)
+
+    def as_written(self) -> History:
+        """Return the history with the values and results that its file has, for a user's own model."""
+        if not self.written:
+            return self
+        values, results, status = list(self.values), list(self.results), array("q", self.status)
+        unread = dict(self.unread)
+        for index, original in self.written.items():
+            values[index], results[index], status[index] = original
+            wholes = {"request": original.value, "answer": original.result}
+            unread[index] = {
+                name: value
+                for name, value in unread.get(index, {}).items()
+                if not isinstance(wholes.get(name.part), dict)
+            }
+        notes = tuple(note for note in self.notes if not isinstance(note, Convention))
+        restored = replace(self, values=values, results=results, status=status, versions={})
+        return replace(restored, unread=unread, written={}, notes=notes)
 
     def by_key(self) -> dict[int, list[int]]:
         """Return the indices of each key's operations, in order, by key id."""
@@ -328,6 +358,8 @@ class Draft:
         self.final: set[int] = set()
         self.errors: dict[int, Any] = {}
         self.versions: dict[int, list[float | None]] = {}
+        self.unread: dict[int, dict[Field, Any]] = {}
+        self.written: dict[int, Written] = {}
         self.happened: dict[int, Any] = {}
         """Indeterminate operations that are known to have taken effect: True, or the result if known."""
         self.functions: list[str] = []
@@ -374,6 +406,8 @@ class Draft:
             final=frozenset(self.final),
             errors=self.errors,
             versions=self.versions,
+            unread={index: fields for index, fields in self.unread.items() if fields},
+            written=self.written,
             functions=self.functions,
             keys=self.keys.table,
             nemesis=tuple(self.nemesis),

@@ -9,7 +9,7 @@ operation, reads included, so a history is taken to be keyed by plain tuples exa
 - every ok returns a two-element list with the same first element, and
 - some function other than a compare-and-set is always invoked with null in second place (`[k null]`: a read;
   `[k [null null]]` for a register with versions), all compare-and-sets are `[k [old new]]`, or all
-  transactions are `[k [actions]]`.
+  transactions are `[k [actions]]`, whatever their function is called.
 
 Without the last rule a history of compare-and-sets alone would qualify. (Some log these as `[key old new]`.)
 Tagged tuples need no such care, and a `key` field on any line wins over both.
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 Keyed: TypeAlias = Literal["auto", "yes", "no"]
 KEYED: tuple[Keyed, Keyed, Keyed] = ("auto", "yes", "no")
 COMPARE_AND_SET = frozenset({"cas", "compare-and-set", "compare-and-swap"})
+ACTIONS = frozenset({"r", "w", "read", "write", "append"})
 MAX_EXACT_FLOAT = 2**53
 """Floats represent all integers up to this one exactly."""
 
@@ -57,6 +58,22 @@ def whole(value: Any) -> Any:
     """Return a float that is a whole number as that number, and any other value as it is."""
     return (
         int(value) if type(value) is float and abs(value) <= MAX_EXACT_FLOAT and value.is_integer() else value
+    )
+
+
+def is_transaction(value: Any) -> bool:
+    """Return whether a value is a non-empty list of actions such as ["r", key, value]."""
+    return (
+        isinstance(value, list)
+        and len(value) > 0
+        and all(
+            isinstance(action, list)
+            and len(action) == 3
+            and isinstance(action[0], str)
+            and action[0] in ACTIONS
+            and isinstance(action[1], str | int)
+            for action in value
+        )
     )
 
 
@@ -102,7 +119,7 @@ def _shows_key(function: str, second: Any) -> bool:
         return isinstance(second, list) and len(second) == 2
     if function in ("txn", "send", "poll") and isinstance(second, list):
         return all(isinstance(action, list) for action in second)
-    return second is None or second == [None, None] or function == "echo"
+    return is_transaction(second) or second is None or second == [None, None] or function == "echo"
 
 
 def same_key(value: list[Any], result: list[Any]) -> bool:

@@ -19,6 +19,7 @@ class Part(NamedTuple):
     begin: tuple[int, int]
     end: tuple[int, int] | None
     row: int
+    """The index of the whole operation in the original draft."""
     f: str
     key: Any
     value: Any
@@ -29,9 +30,12 @@ class Part(NamedTuple):
 
 def part_of(draft: Draft, row: int, place: int = 0) -> Part:
     """Return a whole operation as a `Part`, for the caller to modify with `_replace`."""
+    end = None
+    if draft.complete[row] != NEVER:
+        end = (draft.complete[row], place)
     return Part(
         begin=(draft.invoke[row], place),
-        end=None if draft.complete[row] == NEVER else (draft.complete[row], place),
+        end=end,
         row=row,
         f=draft.functions[draft.f[row]],
         key=draft.keys.table[draft.key[row]],
@@ -43,24 +47,41 @@ def part_of(draft: Draft, row: int, place: int = 0) -> Part:
 
 
 def made_of(draft: Draft, parts: Sequence[Part]) -> Draft:
-    """Return the draft with these parts as its operations."""
-    moments = {(each["position"], 0) for each in draft.nemesis}
-    moments |= {part.begin for part in parts} | {part.end for part in parts if part.end is not None}
-    position = {moment: number for number, moment in enumerate(sorted(moments))}
-    read = Draft()
+    """Return a new draft that has these parts as its operations."""
+    position_of = _number_moments(draft, parts)
+    split = Draft()
     for index, part in enumerate(sorted(parts, key=lambda part: part.begin)):
-        row = part.row
-        read.lines.count = position[part.begin] + 1
-        read.begin(draft.process[row], part.f, part.key, part.value, draft.time[row])
-        read.status[-1], read.results[-1], read.end_time[-1] = part.status, part.result, draft.end_time[row]
+        # `begin` takes the entry that was counted last as the invocation.
+        split.lines.count = position_of[part.begin] + 1
+        split.begin(draft.process[part.row], part.f, part.key, part.value, draft.time[part.row])
+        split.status[index] = part.status
+        split.results[index] = part.result
+        split.end_time[index] = draft.end_time[part.row]
         if part.end is not None:
-            read.complete[-1] = position[part.end]
-        if row in draft.unapplied:
-            read.unapplied.add(index)
+            split.complete[index] = position_of[part.end]
         if part.final:
-            read.final.add(index)
-        if row in draft.errors:
-            read.errors[index] = draft.errors[row]
-    read.nemesis = [{**each, "position": position[each["position"], 0]} for each in draft.nemesis]
-    read.lines = Lines.of(draft.lines[at] for at, _ in position)
-    return read
+            split.final.add(index)
+        _copy_details(draft, part.row, split, index)
+    split.nemesis = [{**entry, "position": position_of[entry["position"], 0]} for entry in draft.nemesis]
+    split.lines = Lines.of(draft.lines[old_position] for old_position, _ in position_of)
+    return split
+
+
+def _number_moments(draft: Draft, parts: Sequence[Part]) -> dict[tuple[int, int], int]:
+    """Return the new position of each nemesis entry, and of each part's beginning and end, in order."""
+    moments = {(entry["position"], 0) for entry in draft.nemesis}
+    moments.update(part.begin for part in parts)
+    moments.update(part.end for part in parts if part.end is not None)
+    return {moment: position for position, moment in enumerate(sorted(moments))}
+
+
+def _copy_details(original: Draft, row: int, split: Draft, index: int) -> None:
+    """Give a part what only some operations have."""
+    if row in original.unapplied:
+        split.unapplied.add(index)
+    if row in original.errors:
+        split.errors[index] = original.errors[row]
+    if row in original.unread:
+        split.unread[index] = dict(original.unread[row])
+    if row in original.written:
+        split.written[index] = original.written[row]

@@ -31,7 +31,7 @@ from .conventions import TRANSACTION
 from .directories import files_of, unread_beside
 from .errors import HistoryError, MemoryLimitError, NoHistoryError, TornHistoryError
 from .gc_pause import collection_paused
-from .history import INFO, NO_TIME, History
+from .history import INFO, NO_TIME, WITHOUT_CLOCK, History
 from .kafka import is_kafka
 from .keys import KEYED, Keyed
 from .readers.etcd_reports import is_etcd, translate_etcd
@@ -160,10 +160,8 @@ def _with_tested(history: History, file: Path) -> History:
     """Attach the test settings implied by the format or found in the files beside the history."""
     said = None
     if history.format in ("polysi", "dbcop"):
-        from .readers.sessions import WITHOUT_CLOCK  # noqa: PLC0415 - as above
-
         said = WITHOUT_CLOCK
-    elif file.name.startswith("history."):
+    elif file.name.startswith("history.") and history.tested is None:
         from .jepsen_store import tested  # noqa: PLC0415 - only a file of this name may lie in a store
 
         said = tested(file, history.functions)

@@ -203,6 +203,8 @@ def _placed(history: History, events: Sequence[_Event]) -> History:
         final=frozenset(number[index] for index in history.final),
         versions={number[index]: told for index, told in history.versions.items()},
         errors={number[index]: error for index, error in history.errors.items()},
+        unread={number[index]: fields for index, fields in history.unread.items()},
+        written={number[index]: original for index, original in history.written.items()},
         nemesis=tuple({**entry, "position": moved[entry["position"]]} for entry in history.nemesis),
         actions=None,
         lines=None if lines is None else Lines.of(lines[event.position] for event in events),

@@ -15,6 +15,8 @@ from .workloads import WorkloadModel
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from splitbrain.histories.history import History
+
     from .base import Call
 
 _RULES = ("step", "next_states", "access")
@@ -45,6 +47,14 @@ def to_decide(model: Model | type[Model]) -> Model:
 def original(model: Model) -> Model:
     """Return the model as its author wrote it."""
     return original(model.model) if isinstance(model, (Variant, Possibilities)) else model
+
+
+def history_for(model: Model, history: History) -> History:
+    """Return the history as its file has it, unless the model takes the operations of a built-in one."""
+    complaint = type(original(model)).complaint
+    if complaint is not Model.complaint and complaint.__module__.startswith(BUILT_IN_PREFIX):
+        return history
+    return history.as_written()
 
 
 class Variant(Model):

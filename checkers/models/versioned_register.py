@@ -9,13 +9,15 @@ A version of null in an answer is one that the client didn't learn.
 
 from __future__ import annotations
 
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..values import ANYTHING, same, show
-from .base import ILLEGAL, Call, Model, cannot_begin, is_integer, unapplied_complaint
+from .base import ILLEGAL, Access, Call, Model, cannot_begin, is_integer, unapplied_complaint
+from .ceiling import CeilingLens, TooHigh
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
 
 class VersionedRegister(Model):
@@ -61,7 +63,24 @@ class VersionedRegister(Model):
         is_empty = call.f == "read" and call.known and call.result in (None, [None, None])
         return call._replace(result=ANYTHING) if is_empty else call
 
+    def access(self, call: Call) -> Access | None:
+        """Describe a read that learned the version. It shows the whole state."""
+        if call.f == "read" and _returned_a_version(call):
+            return Access(reads=tuple(call.result))
+        return None
+
+    def lens(self, calls: Iterable[Call]) -> CeilingLens | None:
+        distinct = list(calls)
+        completed = [call for call in distinct if call.known]
+        # A call without a version could still tell the values of two high states apart.
+        if len(completed) == len(distinct) or not all(map(_returned_a_version, completed)):
+            return None
+        ceiling = max((call.result[0] for call in completed), default=0)
+        return CeilingLens(ceiling, itemgetter(0), f"a version above {ceiling}")
+
     def step(self, state: Any, call: Call) -> Any:
+        if type(state) is TooHigh:
+            return ILLEGAL if call.known else state
         version, value = state
         if call.f == "read":
             if not call.known or call.result is ANYTHING:
@@ -76,7 +95,13 @@ class VersionedRegister(Model):
         return (version + 1, new) if not call.known or call.result[0] in (None, version + 1) else ILLEGAL
 
     def describe_state(self, state: Any) -> str:
+        if type(state) is TooHigh:
+            return state
         return f"{show(state[1])} at version {state[0]}"
+
+
+def _returned_a_version(call: Call) -> bool:
+    return call.known and call.applied and call.result is not ANYTHING and call.result[0] is not None
 
 
 def _is_pair(value: Any) -> bool:

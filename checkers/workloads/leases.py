@@ -5,6 +5,8 @@
     revoke k id                 ends the lease and deletes the key
     leased-keys -> [k, ...]     a linearizable read of all keys
 
+Several keys may share a lease; see `histories/leases.py`.
+
 A lease begins once and ends once. So every answer that it is alive lies between those two moments, and every
 answer that it is gone lies before or after them. A grant that timed out is a lease as soon as anything shows
 it alive. A renewal that timed out can only have made a lease longer, which is always allowed.
@@ -21,6 +23,8 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
+
+from splitbrain.histories.leases import for_each_key
 
 from ..values import freeze, same, show
 from .report import Anomaly, Report, Subject, counted, end_of, named, some_of, unexplained
@@ -69,7 +73,7 @@ class Lease:
 
 def check_leases(subject: Subject) -> Report:
     """A lease that is renewed in time keeps its key, and one that has ended loses it for good."""
-    happened = [operation for operation in subject.operations if operation.status != "fail"]
+    happened = [operation for operation in for_each_key(subject.operations) if operation.status != "fail"]
     if any(
         operation.time is None or (operation.status == "ok" and operation.end_time is None)
         for operation in happened

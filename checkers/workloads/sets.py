@@ -6,10 +6,15 @@ later and lacks it is *stale*. That is allowed, except for a final read: there t
 This is stricter than Jepsen's set-full in two ways. That checker looks only at the last of the final reads,
 so it passes a cluster in which other nodes never get an element. It also ignores elements that were never
 added.
+
+A store that keeps the set as a list shows an add that it applied twice: the element is *duplicated*.
+Broadcast may deliver a message any number of times.
 """
 
 from __future__ import annotations
 
+from collections import Counter
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..values import freeze, show
@@ -34,6 +39,7 @@ def check_set(subject: Subject) -> Report:
     reads = [each for each in subject.operations if each.f.endswith("read") and each.status == "ok"]
     finals = final_reads(subject, reads)
     known, anomalies = _known_elements(subject, adds, reads)
+    anomalies += _duplicates(subject, adds, reads)
     final = {read.index for read in finals}
     stale: set[Hashable] = set()
     losses = []
@@ -88,6 +94,26 @@ def _known_elements(
                 reported.add(element)
                 anomalies.append(anomaly)
     return known, anomalies
+
+
+def _duplicates(subject: Subject, adds: Sequence[Operation], reads: Sequence[Operation]) -> Iterator[Anomaly]:
+    """Yield the first read that has an element more often than it can have been added."""
+    added = Counter(freeze(add.value) for add in adds if add.f == "add" and add.status != "fail")
+    if not added:
+        return
+    for read in reads:
+        elements = _elements(subject, read)
+        if len(elements) == len(read.result or ()):
+            continue
+        for element, count in Counter(map(freeze, read.result)).items():
+            if count > added[element] > 0:
+                value = elements[element]
+                sentence = (
+                    f"{named(read)} returned the element {show(value)} {count:,} times, but only"
+                    f" {counted(added[element], 'add')} of it can have happened"
+                )
+                yield Anomaly("duplicate-elements", sentence, read, [replace(read, result=[value] * count)])
+                return
 
 
 def _missing_elements(

@@ -20,7 +20,8 @@ if TYPE_CHECKING:
 
 
 ABSENT = re.compile(
-    r"not.?(found|exist)|no.?such|no.?rows|missing|absent|KeyError|NoNode|\bnil\b|\b404\b", re.IGNORECASE
+    r"not.?(found|exist)|no.?such|no.?key|no.?rows|missing|absent|KeyError|NoNode|\bnil\b|\b404\b",
+    re.IGNORECASE,
 )
 """Errors that a store may return for a missing key."""
 

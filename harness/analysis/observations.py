@@ -13,6 +13,7 @@ from dataclasses import replace
 from itertools import compress
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.checkers.isolation.levels import BANKS
 from splitbrain.checkers.values import freeze, listed, same, show_name
 from splitbrain.histories.conventions import is_transaction
 from splitbrain.histories.history import FAIL, INFO, OK
@@ -56,10 +57,25 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
         untested = "No read succeeded"
     elif _is_never_changed(history, (valid.certificate or {}).get("initial", model.initial)):
         untested = "No write is known to have taken effect"
+    elif _has_no_total_to_compare(history, model, valid):
+        untested = "The opening balances are unknown (--initial gives them) and only one read succeeded"
     else:
         return valid, [*filter(None, [never, _reads_of_the_past(history) if model.name == "etcd" else ""])]
     reason = f"{untested}, so the history proves nothing, although it shows no violation. {never}".rstrip()
     return replace(valid, valid="unknown", reason=reason, certificate=None), []
+
+
+def _has_no_total_to_compare(history: History, model: Model, valid: CheckResult) -> bool:
+    """Return whether each bank was read just once, which only tells what it began with."""
+    proof = valid.certificate
+    if model.name not in (*BANKS, "bank-total") or proof is None:
+        return False
+    is_stated = history.tested is not None and history.tested.total is not None
+    if is_stated or proof.get("initial") is not None or proof.get("initials"):
+        return False
+    reads = (index for index in _with_status(history, OK) if history.functions[history.f[index]] == "read")
+    banks = [history.key[index] for index in reads]
+    return len(banks) == len(set(banks))
 
 
 def _reads_of_the_past(history: History) -> str:

@@ -15,7 +15,7 @@ from splitbrain.checkers.isolation.levels import ASSUMPTIONS
 from splitbrain.checkers.linearizability.methods import METHODS
 from splitbrain.histories.keys import KEYED, Keyed
 from splitbrain.histories.readers.json_lines import whole_number
-from splitbrain.histories.readers.names import ALIASES
+from splitbrain.histories.readers.names import MAPPABLE
 from splitbrain.histories.reading import FORMATS, Format
 
 from ..errors import UsageError, meant
@@ -40,11 +40,12 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
 KEYWORDS = (
     *CHOICES,
     *("map", "rename", "initial", "initials", "null", "consistency", "timeout", "max_memory", "sensitivity"),
+    "ignore",
 )
 
 READING = ("file_format", "fields", "words", "order", "numbers", "null")
 """What a certificate records under `reading`. It has fields of its own for the rest of `REMEMBERED`."""
-REMEMBERED = ("model", *READING, "initial", "keyed", "nil_reads", "failed_cas")
+REMEMBERED = ("model", *READING, "initial", "keyed", "nil_reads", "failed_cas", "ignore")
 REMEMBERED_FILE = ".splitbrain.json"
 
 
@@ -83,6 +84,8 @@ class CheckOptions:
     """A subclass of `Model`, or an instance, that a program gave instead of a name."""
     initial_values: tuple[Any, ...] = ()
     """An `Initial` for each value that a program gave. They need not be JSON."""
+    ignore: tuple[str, ...] = ()
+    """Fields of the answers that say nothing about the data."""
 
     def __post_init__(self) -> None:
         if self.consistency is not None:
@@ -114,6 +117,7 @@ class CheckOptions:
             fields=tuple(given.pop("map", {}).items()),
             words=tuple((str(theirs), ours) for theirs, ours in given.pop("rename", {}).items()),
             initial_values=tuple(values),
+            ignore=tuple(given.pop("ignore", ())),
             **given,
         )
 
@@ -146,8 +150,10 @@ def _validate(name: str, value: Any) -> None:
         raise UsageError(f"`{name}` must be one of {', '.join(CHOICES[name])}, not {value!r}.")
     if name in ("map", "rename", "initials") and not isinstance(value, dict):
         raise UsageError(f"`{name}` must be a dictionary, not {value!r}.")
-    if name == "map" and not value.keys() <= ALIASES.keys():
-        raise UsageError(f"The keys of `map` must be splitbrain's field names: {', '.join(ALIASES)}.")
+    if name == "ignore" and not isinstance(value, list | tuple | set):
+        raise UsageError(f"`ignore` must be a list of field names, not {value!r}.")
+    if name == "map" and not value.keys() <= set(MAPPABLE):
+        raise UsageError(f"The keys of `map` must be splitbrain's field names: {', '.join(MAPPABLE)}.")
     if name in ("timeout", "max_memory") and not (isinstance(value, int | float) and value >= 0):
         raise UsageError(f"`{name}` must be a number of at least 0, not {value!r}.")
 

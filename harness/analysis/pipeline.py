@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.linearizability.check import undecided
 from splitbrain.checkers.models.guess import poor_fit
+from splitbrain.checkers.models.variants import history_for
 from splitbrain.checkers.models.workloads import WorkloadModel
 from splitbrain.histories.errors import MemoryLimitError
 
@@ -54,8 +55,8 @@ def check(source: HistorySource, model: str | type[Model] | Model | None = None,
             guessed from the operations.
         **options: the command's flags: `consistency`, `assume`, `timeout`, `max_memory`, `format`, `keyed`,
             `order`, `numbers`, `null`, `nil_reads`, `failed_cas`, `method` and `sensitivity`. `map` and
-            `rename` take dictionaries. `initial` is the initial value of every key, or "any" for whatever was
-            read first; `initials` is a dictionary of single keys.
+            `rename` take dictionaries, and `ignore` a list. `initial` is the initial value of every key, or
+            "any" for whatever was read first; `initials` is a dictionary of single keys.
 
     Raises:
         HistoryError: the source is not a history.
@@ -93,6 +94,7 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         why = f"{exceeded} was reached while guessing the model (--model skips that)"
         result = undecided(history, why, options.method, monotonic() - began)
         return conclude([result], operations=len(history), remarks=history.notes, history=history)
+    history = history_for(model, history)
     options, defaults = (options, []) if of_run else _with_defaults(history, model, options)
     case = Case(history, model, options, budget)
     remarks: list[str] = []
@@ -107,6 +109,11 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         from .confirming import confirm  # noqa: PLC0415  only for such files
 
         results[0], history = confirm(results[0], case)
+    if history.unread and not of_run:
+        from .unread import account_for_unread  # noqa: PLC0415  only for such files
+
+        results[0], unread = account_for_unread(results[0], case)
+        remarks += unread
     result = results[0]
     measured = options.sensitivity and result.valid is True
     return conclude(

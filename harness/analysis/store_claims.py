@@ -23,34 +23,50 @@ if TYPE_CHECKING:
 
     from .deciding import Case
 
+WORST_FIRST = (False, "unknown", True)
+
 
 def check_claims(case: Case, check: Callable[[Case], CheckResult]) -> list[CheckResult]:
     """Run `check` on everything that the history's store names. The worst result comes first."""
     tested, options = case.history.tested, case.options
     assert tested is not None
     if tested.assume and isinstance(case.model, RwRegister):
-        assumptions = dict.fromkeys(filter(None, (options.assume, *tested.assume)))
-        case = case._replace(options=replace(options, assume=",".join(assumptions)))
+        case = _assuming(case, tested.assume)
+    is_bank = case.model.name in (*BANKS, BankTotal.name)
     if tested.levels and options.consistency is None and case.model.dependencies:
         results = [_check_level(case, name, check) for name in not_implied(tested.levels)]
-    elif (
-        tested.total is not None
-        and case.model.name in (*BANKS, BankTotal.name)
-        and not options.states_initial
-    ):
-        stated = replace(options, initial_values=(Initial(None, tested.total),), consistency=None)
-        total = replace(check(case._replace(model=BankTotal(), options=stated)), checker=BankTotal.name)
-        results = [total] if case.model.name == BankTotal.name else [check(case), total]
+    elif is_bank and tested.total is not None and not options.states_initial:
+        results = [_check_total(case, tested.total, check)]
+        if case.model.name != BankTotal.name:
+            results.insert(0, check(case))
     else:
         results = [check(case)]
-    return sorted(results, key=lambda result: (False, "unknown", True).index(result.valid))
+    return sorted(results, key=lambda result: WORST_FIRST.index(result.valid))
+
+
+def _assuming(case: Case, assumed_by_store: tuple[str, ...]) -> Case:
+    """Return the case with the store's assumptions added to the caller's."""
+    assumptions = list(assumed_by_store)
+    if case.options.assume:
+        assumptions.insert(0, case.options.assume)
+    each_once = dict.fromkeys(assumptions)
+    return case._replace(options=replace(case.options, assume=",".join(each_once)))
+
+
+def _check_total(case: Case, total: float, check: Callable[[Case], CheckResult]) -> CheckResult:
+    """Check that every read adds up to the total. A bank alone would accept any opening balances."""
+    options = replace(case.options, initial_values=(Initial(None, total),), consistency=None)
+    result = check(case._replace(model=BankTotal(), options=options))
+    return replace(result, checker=BankTotal.name)
 
 
 def _check_level(case: Case, name: str, check: Callable[[Case], CheckResult]) -> CheckResult:
+    """Check one level. If we don't have it, that is no mistake of the caller's, so the result is unknown."""
     try:
         return check(case.at_level(name))
     except UsageError as error:
-        if not isinstance(error.__cause__, LevelError) and name != SESSIONS:
+        is_unsupported = isinstance(error.__cause__, LevelError) or name == SESSIONS
+        if not is_unsupported:
             raise
         reason = f"The test names the level {name}, which was not checked. {error.__cause__}"
         return CheckResult(name, "unknown", "none", reason, operations=len(case.history))

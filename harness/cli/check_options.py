@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from splitbrain.histories.readers.names import ALIASES
+from splitbrain.histories.readers.names import MAPPABLE
 
 from ..analysis.options import ANY, CHOICES, parse_initial
 from ..errors import UsageError
@@ -43,14 +43,18 @@ def _pairs(
     return tuple((left.strip(), right.strip()) for left, _, right in pairs)
 
 
+def _names(_context: click.Context, _parameter: click.Parameter, texts: tuple[str, ...]) -> tuple[str, ...]:
+    return tuple(name.strip() for text in texts for name in text.split(","))
+
+
 def _fields(
     context: click.Context, parameter: click.Parameter, texts: tuple[str, ...]
 ) -> tuple[tuple[str, str], ...]:
     pairs = _pairs(context, parameter, texts)
     for own, _ in pairs:
-        if own not in ALIASES:
+        if own not in MAPPABLE:
             raise click.BadParameter(
-                f"{own} is not a field of splitbrain; the fields are {', '.join(ALIASES)}"
+                f"{own} is not a field of splitbrain; the fields are {', '.join(MAPPABLE)}"
             )
     return pairs
 
@@ -77,7 +81,7 @@ reading_options = all_of(
         multiple=True,
         callback=_pairs,
         metavar="THEIRS=OURS,..",
-        help="Rename the file's functions and entry types, such as Put=put,timeout=info.",
+        help="Rename the file's functions, entry types and errors, such as Put=put,timeout=info.",
     ),
     _choice(
         "--order",
@@ -104,6 +108,13 @@ check_options = all_of(
         callback=_initial,
         metavar="JSON|KEY=JSON|any",
         help="The initial value of all keys, or of one; any takes the first value read [default: null].",
+    ),
+    click.option(
+        "--ignore",
+        multiple=True,
+        callback=_names,
+        metavar="FIELD,..",
+        help="Fields of the answers that say nothing about the data.",
     ),
     _choice(
         "--nil-reads",

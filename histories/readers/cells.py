@@ -10,6 +10,7 @@ the point is decimal, and so is the comma in tables separated by semicolons.
 from __future__ import annotations
 
 import json
+import math
 import re
 from typing import TYPE_CHECKING, Any
 
@@ -27,15 +28,23 @@ NUMBER = re.compile(
 AMBIGUOUS = re.compile(r"-?[1-9][0-9]{0,2}([.,])[0-9]{3}")
 MAX_FLOAT_DIGITS = 17
 """A number with more digits than a float has stays text, so that two of them never become one."""
+MAX_NUMBER_CHARS = 100
+"""No spreadsheet formats a number this long, so a longer cell is not matched against `NUMBER`."""
+DECIMAL_MARK_BY_GROUP_MARK = {",": ".", ".": ","}
 
 
 class Cells:
     """Parses the cells of one table. `sample` holds the cells of its first rows."""
 
     def __init__(self, separator: str, sample: Iterable[str]) -> None:
-        shown = {_decimal_mark(text) for text in sample} - {None}
-        self._is_shown = len(shown) == 1
-        self._decimal = shown if self._is_shown else {".", ","} if separator == ";" else {"."}
+        marks_in_sample = {_decimal_mark(text) for text in sample} - {None}
+        self._is_mark_known = len(marks_in_sample) == 1
+        if self._is_mark_known:
+            self._decimal_marks = marks_in_sample
+        elif separator == ";":  # spreadsheets choose it where the comma is taken by numbers
+            self._decimal_marks = {".", ","}
+        else:
+            self._decimal_marks = {"."}
         self.remark = ""
         """How an ambiguous number was read, if there was one."""
 
@@ -44,46 +53,67 @@ class Cells:
         bare = text.strip()
         if not quoted:
             return self.value(bare), bare
-        return self.value(bare) if bare == text else text, f'"{text}"'
+        spelling = f'"{text}"'
+        if bare != text:  # spaces inside quotes are meant, so this is no number
+            return text, spelling
+        return self.value(bare), spelling
 
     def value(self, text: str) -> Any:
         """Parse a cell as JSON, falling back to text."""
         if text in NULLS:
             return None
-        if not (text.isdigit() or len(text) > 100) and (found := NUMBER.fullmatch(text)):
-            return self._number(found)
+        may_be_formatted = not text.isdigit() and len(text) <= MAX_NUMBER_CHARS
+        if may_be_formatted and (number := NUMBER.fullmatch(text)):
+            return self._number(number)
         try:
             value = json.loads(text, parse_constant=_refuse, parse_float=_finite)
         except (ValueError, RecursionError):
             return text
         return whole(value)
 
-    def _number(self, found: re.Match[str]) -> Any:
-        text = found[0]
-        digits, fraction = found["whole"].replace(found["group"] or " ", ""), found["fraction"] or ""
-        if ambiguous := AMBIGUOUS.fullmatch(text):
-            if ambiguous[1] in self._decimal:
-                digits, fraction = text.split(ambiguous[1])
-            if ambiguous[1] == "," and not self._is_shown and not self.remark:
-                self.remark = (
-                    f"{text} was read as {digits}{'.' if fraction else ''}{fraction}, and similar numbers "
-                    "likewise"
-                )
+    def _number(self, number: re.Match[str]) -> Any:
+        digits, fraction = self._split(number)
         fraction = fraction.rstrip("0")
         if not fraction:
             return int(digits)
         exact = f"{digits}.{fraction}"
-        return exact if len((digits + fraction).lstrip("-0")) > MAX_FLOAT_DIGITS else float(exact)
+        significant_digits = (digits + fraction).lstrip("-0")
+        if len(significant_digits) > MAX_FLOAT_DIGITS:
+            return exact
+        return float(exact)
+
+    def _split(self, number: re.Match[str]) -> tuple[str, str]:
+        """Return the digits before and after the decimal mark."""
+        text = number[0]
+        digits = number["whole"]
+        if number["group"]:
+            digits = digits.replace(number["group"], "")
+        fraction = number["fraction"] or ""
+        if ambiguous := AMBIGUOUS.fullmatch(text):
+            mark = ambiguous[1]
+            if mark in self._decimal_marks:
+                digits, fraction = text.split(mark)
+            # Nobody is surprised that 1.200 was read as 1.2, so only a comma gets a remark.
+            if mark == "," and not self._is_mark_known and not self.remark:
+                reading = f"{digits}.{fraction}".removesuffix(".")
+                self.remark = f"{text} was read as {reading}, and similar numbers likewise"
+        return digits, fraction
 
 
 def _decimal_mark(text: str) -> str | None:
     """Return the decimal mark that a cell implies for its table, if any."""
-    found = None if AMBIGUOUS.fullmatch(text) else NUMBER.fullmatch(text)
-    return None if found is None else found["mark"] or {",": ".", ".": ","}.get(found["group"])
+    number = NUMBER.fullmatch(text)
+    if number is None or AMBIGUOUS.fullmatch(text):
+        return None
+    return number["mark"] or DECIMAL_MARK_BY_GROUP_MARK.get(number["group"])
 
 
 def _finite(digits: str) -> float:
-    return float(digits) if abs(float(digits)) < float("inf") else _refuse(digits)
+    """Parse a float, but refuse one such as 1e999: it is more likely an id than infinity."""
+    number = float(digits)
+    if math.isinf(number):
+        raise ValueError(digits)
+    return number
 
 
 def _refuse(name: str) -> float:

@@ -41,6 +41,10 @@ ALIASES: dict[str, tuple[str, ...]] = {
     "duration": tuple(f"{word}{unit}" for word in DURATION_FIELDS for unit in ("", "ns", "us", "ms", "s")),
 }
 """Native field names and their aliases, the most reliable first."""
+FLAGS = ("applied", "found")
+"""Fields that only some functions have. `answers.py` reads them, once the function is known."""
+MAPPABLE = (*ALIASES, *FLAGS)
+"""What `--map` can name."""
 TYPES = {
     "invoke": ("invocation", "call", "request", "req", "start", "begin"),
     "ok": ("return", "response", "resp", "reply", "end", "complete", "completed", "done", "success"),

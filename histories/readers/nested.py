@@ -8,9 +8,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Container, Mapping
+from typing import Any, NamedTuple
 
+from ..answers import FOUND
 from ..conventions import compared
 
 INSIDE = (
@@ -43,17 +44,27 @@ OPERATIONS = ("op", "operation", "f", "action", "command", "input", "request")
 """Fields that may hold `{function: arguments}`."""
 
 
-def flattened(entry: Mapping[str, Any], more: tuple[str, ...]) -> Mapping[str, Any]:
-    """Return the entry with the fields of its request and response objects at the top level.
+class Flat(NamedTuple):
+    """An entry with the fields of its nested objects at the top level."""
 
-    From a response only the value, errors, and the fields in `more` are taken.
-    """
+    fields: dict[str, Any]
+    request: Mapping[str, Any] | None
+    answer: Mapping[str, Any] | None
+    rest_of_answer: dict[str, Any]
+    """The fields of the answer that are not among `fields`. Their names may mean something else there."""
+
+    @property
+    def has_value(self) -> bool:
+        """Whether the answer is an object with a field for its value."""
+        return any(plain(name) in ANSWERS for name in self.answer or ())
+
+
+def flattened(entry: Mapping[str, Any], lifted: Container[str]) -> Flat:
+    """Flatten an entry. Of its answer only the value and the fields in `lifted` go to the top level."""
     names = {plain(name): name for name in entry}
     if names.keys() >= {"clientid", "kind", "value"}:
         entry = _event(entry, names)
         names = {plain(name): name for name in entry}
-    asked, told = (next((names[each] for each in words if each in names), "") for words in (ASKED, TOLD))
-    request, answer = (entry.get(name) for name in (asked, told))
     fields = dict(entry)
     for name in filter(None, map(names.get, OPERATIONS)):
         operation = entry[name]
@@ -61,24 +72,55 @@ def flattened(entry: Mapping[str, Any], more: tuple[str, ...]) -> Mapping[str, A
             ((function, inner),) = operation.items()
             if isinstance(inner, Mapping):
                 del fields[name]
-                return flattened({"f": function, **inner, **fields}, more)
+                return flattened({"f": function, **inner, **fields}, lifted)
     for name in filter(None, map(names.get, INSIDE)):
         inner = entry.get(name)
         if isinstance(inner, Mapping) and OF_ENTRIES & set(map(plain, inner)):
             del fields[name]
             fields = {**inner, **fields}
-    if isinstance(request, Mapping):
-        del fields[asked]
-        fields = {**request, **fields}
-    if isinstance(answer, Mapping):
-        del fields[told]
-        alone = [each for name, each in answer.items() if plain(name) in ANSWERS]
-        absent = any(plain(name) in ("exists", "found") and each is False for name, each in answer.items())
-        fields["result"] = None if (absent and alone) or not answer else alone[0] if alone else answer
-        fields.update({name: each for name, each in answer.items() if plain(name) in ("error", "err", *more)})
-    if "value" not in names and (pair := compared(fields)) is not None:
-        fields["value"] = pair
-    return fields
+    request = _take_object(fields, names, ASKED)
+    answer = _take_object(fields, names, TOLD)
+    fields = {**(request or {}), **fields}
+    rest = _lift_answer(answer, lifted, fields) if answer is not None else {}
+    if "value" not in names:
+        _pair_arguments(fields)
+    return Flat(fields, request, answer, rest)
+
+
+def _take_object(
+    fields: dict[str, Any], names: Mapping[str, str], words: tuple[str, ...]
+) -> Mapping[str, Any] | None:
+    """Remove and return the first field with one of these names, if it is an object."""
+    name = next((names[word] for word in words if word in names), "")
+    found = fields.get(name)
+    if not isinstance(found, Mapping):
+        return None
+    del fields[name]
+    return found
+
+
+def _lift_answer(answer: Mapping[str, Any], lifted: Container[str], fields: dict[str, Any]) -> dict[str, Any]:
+    """Add an answer's result and lifted fields to `fields`, and return its other fields."""
+    fields.update({name: value for name, value in answer.items() if plain(name) in lifted})
+    rest = {name: value for name, value in answer.items() if plain(name) not in lifted}
+    value_field = next((name for name in answer if plain(name) in ANSWERS), None)
+    if value_field is None:
+        fields["result"] = rest or None
+        return rest
+    rest.pop(value_field, None)
+    is_absent = any(plain(name) in FOUND and value is False for name, value in answer.items())
+    fields["result"] = None if is_absent else answer[value_field]
+    return rest
+
+
+def _pair_arguments(fields: dict[str, Any]) -> None:
+    """Make the named arguments of a cas its value. A Go struct has them in every request, beside `Value`."""
+    pair = compared(fields)
+    if pair is None:
+        return
+    own_value = next((name for name in fields if plain(name) == "value"), None)
+    if own_value is None or (any(pair) and not fields[own_value]):
+        fields[own_value or "value"] = pair
 
 
 def _event(entry: Mapping[str, Any], names: Mapping[str, str]) -> Mapping[str, Any]:

@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..builder import READS, show
 from ..errors import HistoryError
+from ..unread import NO_ANSWER, UNKNOWN_ERROR, Field, Translated
 from .names import OF_HTTP, TYPES, Names, first_word
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from .nested import Flat
 
-NO_ERROR = ("", "<nil>", "nil", "null", "None")
-"""Values of an error field that mean "no error"."""
+
+NO_ERROR = ("", "<nil>", "nil", "null", "none", "ok", "success", "noerror")
+"""Values of an error field that mean "no error", in lower case."""
 
 
 class Row(NamedTuple):
@@ -27,6 +31,10 @@ class Row(NamedTuple):
     """The text of the cells that may be strings; see `spellings.py`."""
     function: str
     """The function name without case and separators."""
+    flat: Flat
+    unread: dict[Field, Any]
+    wholes: dict[str, Any]
+    """The "request" and the "answer" as objects, if a user's model gets them whole."""
 
     @property
     def is_read(self) -> bool:
@@ -44,7 +52,23 @@ class Row(NamedTuple):
     @property
     def reported_error(self) -> Any:
         error = self.fields.get("error")
-        return error if error and error not in NO_ERROR else None
+        return error if error and str(error).lower() not in NO_ERROR else None
+
+    def status_of_error(self, error: Any, names: Names) -> str:
+        """Return the type of an operation whose outcome is told only by its error."""
+        for text in (error, str(error).partition(":")[0]):
+            if (stated := names.word(text)) in ("ok", "fail", "info"):
+                return str(stated)
+        if not re.search(NO_ANSWER, str(error)):
+            self.unread[UNKNOWN_ERROR] = error
+        return "info"
+
+    def translated(self, entry: dict[str, Any]) -> Translated:
+        """Return a native entry made from this row, with what the row says beyond it."""
+        if entry["type"] != "invoke":
+            return Translated(entry, self.unread, self.wholes.get("answer"))
+        of_request = {field: value for field, value in self.unread.items() if field.part == "request"}
+        return Translated(entry, of_request, self.wholes.get("request"))
 
     def status(self, told: Any, names: Names, known: Mapping[str, str]) -> str:
         """Return the native type for the row's type or outcome word.

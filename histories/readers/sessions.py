@@ -18,7 +18,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..builder import show
 from ..errors import HistoryError
-from ..history import Tested
 from .json_array import Window, read_elements
 from .source import Entry, Source
 
@@ -26,7 +25,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
 
-WITHOUT_CLOCK = Tested(consistency="strong-session-serializable", source="the format", real_time=False)
 _SESSIONS = r'\[\s*(?:\[\s*\]\s*,\s*)*\[\s*\{\s*"(?:events|committed|success)"'
 IS_POLYSI = re.compile(rb"[rw]\([0-9]+, ?[0-9]+, ?[0-9]+, ?-?[0-9]+\)")
 IS_DBCOP_JSON = re.compile(rf'{_SESSIONS}|\{{.{{0,4096}}?"data"\s*:\s*{_SESSIONS}'.encode(), re.DOTALL)

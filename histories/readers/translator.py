@@ -12,13 +12,16 @@ from dataclasses import replace
 from math import inf
 from typing import TYPE_CHECKING, Any
 
+from ..answers import FOUND
 from ..builder import show
+from ..conventions import NEW, OLD, compared
 from ..errors import Doubt, HistoryError, NoHistoryError, TornHistoryError
 from ..keys import whole
+from ..unread import Field
 from .clients import Clients
 from .fields import Fields
-from .names import ALIASES, OF_OURS, OF_TYPES, PUTS, Names
-from .nested import flattened, plain
+from .names import ALIASES, FLAGS, OF_OURS, OF_TYPES, PUTS, Names
+from .nested import Flat, flattened, plain
 from .rows import Row
 from .source import Entry
 from .spellings import Spelled, settle_spellings
@@ -31,6 +34,7 @@ if TYPE_CHECKING:
     from ..history import History
 
 OF_OPERATIONS = ("process", "type", "f", "key", "value", "result", "start", "end")
+OF_ANSWERS = ("type", "result", "error", "unknown", *FLAGS)
 
 
 class Translator:
@@ -56,6 +60,7 @@ class Translator:
                 rows.append(row)  # noqa: PERF402 - the rows before a torn line count
         except TornHistoryError as error:
             torn = error
+        self._settle_objects(rows)
         self.remarks += settle_spellings(rows)
         self._clients.number(rows)
         self._by_line = len({row.line for row in rows}) == len(rows)
@@ -79,8 +84,12 @@ class Translator:
         skipped: list[tuple[NoHistoryError, set[str]]] = []
         meaningful: set[str] = set()
         unended, has_end = None, False
+        # The mapped names of a request's fields are not lifted: the answer may have the same ones.
+        mapped = [plain(name) for own, name in self.names.fields.items() if own in OF_ANSWERS]
+        lifted = {"error", "err", *OF_OURS, "unknown", *ALIASES["unknown"], *mapped} - {"value"}
         for line, entry in entries:
-            told = flattened(entry, (*OF_OURS, "unknown", *ALIASES["unknown"]))
+            flat = flattened(entry, lifted)
+            told = flat.fields
             try:
                 names = fields.of(line, told)
             except NoHistoryError as error:
@@ -89,7 +98,7 @@ class Translator:
                 skipped.append((error, set(told)))
                 continue
             meaningful.update(names[own] for own in OF_OPERATIONS if own in names)
-            row = self._row(line, told, names, entry.spellings if isinstance(entry, Spelled) else {})
+            row = self._row(line, flat, names, entry.spellings if isinstance(entry, Spelled) else {})
             if "start" in row.fields:
                 unended, has_end = (line, told), has_end or "end" in row.fields
             yield row
@@ -104,21 +113,24 @@ class Translator:
                 line, f"no operation has an end time; the fields are {', '.join(told)}: use --map end=FIELD"
             )
 
-    def _row(
-        self, line: int, told: Mapping[str, Any], names: Mapping[str, str], texts: Mapping[str, str]
-    ) -> Row:
+    def _row(self, line: int, flat: Flat, names: Mapping[str, str], texts: Mapping[str, str]) -> Row:
+        told = flat.fields
         ours = {name: told[name] for name in OF_OURS if told.get(name) is not None}
         ours.update({own: told[name] for own, name in names.items() if name in told})
         if "f" in ours:
             ours["f"] = self._function(line, ours["f"])
         self._read_times(line, ours, names)
         spellings = {own: texts[name] for own, name in names.items() if name in texts}
-        row = Row(self._source, line, ours, spellings, plain(str(ours.get("f"))))
+        unread = _unused(flat, names)
+        for flag in names.keys() & FLAGS:
+            unread[Field("answer", flag)] = ours.pop(flag)
+        row = Row(self._source, line, ours, spellings, plain(str(ours.get("f"))), flat, unread, {})
         is_whole = "start" in ours
         if not is_whole:
             word, ours["type"] = ours["type"], row.status(ours["type"], self.names, OF_TYPES)
             if ours["type"] == "ok" and word != "ok" and row.reported_error is not None:
-                ours["type"] = "info"  # a word such as "end" does not say that it succeeded
+                # A word such as "end" does not say that it succeeded.
+                ours["type"] = row.status_of_error(row.reported_error, self.names)
         begins = is_whole or ours["type"] == "invoke"
         if begins and row.function in PUTS and not ours.keys() & {"value", "result"}:
             raise row.error(
@@ -137,7 +149,22 @@ class Translator:
             ours["error"] = row.reported_error
         if ours["type"] == "ok" and "result" in ours:
             ours["value"] = ours.pop("result")
-        return Entry(row.line, ours)
+        return Entry(row.line, row.translated(ours))
+
+    def _settle_objects(self, rows: list[Row]) -> None:
+        """Decide for the whole file what its requests and answers are, as single ones may omit fields."""
+        if "result" in self.names.fields or any(row.flat.has_value for row in rows):
+            for row in rows:
+                rest = row.flat.rest_of_answer
+                if row.fields.get("result") is rest:  # the value was omitted, so this is not it
+                    row.fields["result"] = None
+                row.unread.update({Field("answer", name): value for name, value in rest.items()})
+        with_more = {field.part for row in rows for field in row.unread if plain(field.name) not in FOUND}
+        for row in rows:
+            if "request" in with_more and "value" not in self.names.fields:
+                row.wholes["request"] = row.flat.request
+            if "answer" in with_more and "result" not in self.names.fields:
+                row.wholes["answer"] = row.flat.answer
 
     def _function(self, line: int, name: Any) -> Any:
         """Apply the caller's renaming to a function. Raises `HistoryError` if it remains a number."""
@@ -179,6 +206,22 @@ class Translator:
 
     def _error(self, line: int, message: str) -> HistoryError:
         return HistoryError(self._source, line, message)
+
+
+def _unused(flat: Flat, names: Mapping[str, str]) -> dict[Field, Any]:
+    """Return the top-level fields that were given no meaning."""
+    used = {*names.values(), *OF_OURS, "index", "node"}
+    if flat.answer is not None:
+        used.add("result")
+    unused = {}
+    for name, value in flat.fields.items():
+        if name in used or value is None or (name.lower() in (*OLD, *NEW) and compared(flat.fields)):
+            continue
+        if name in (flat.request or ()):
+            unused[Field("request", name)] = value
+        else:
+            unused[Field("entry", name)] = value
+    return unused
 
 
 def _remark_on_skipped(skipped: list[tuple[NoHistoryError, set[str]]], meaningful: set[str]) -> str:

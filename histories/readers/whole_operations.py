@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from ..builder import FINAL_MARKS, show
 from ..errors import Doubt
 from ..history import LAST
+from ..unread import UNKNOWN_ERROR
 from .moments import EXPECTED
 from .names import OF_OURS, OF_OUTCOMES, OF_TYPES, Names, first_word
 from .rows import Row, counted
@@ -86,17 +87,31 @@ class WholeOperations:
         common: dict[str, Any] = {name: fields[name] for name in ("process", "f", "key") if name in fields}
         marks = {name: fields[name] for name in FINAL_MARKS if name in fields}
         begin = self._times.place(fields["start"])
-        yield Entry(row.line, {**common, "type": "invoke", "value": asked, "time": begin, **marks})
-        status = "ok" if outcome in (None, "") else row.status(outcome, self._names, OF_OUTCOMES)
-        status = "info" if status == "ok" and error is not None else "ok" if status == "invoke" else status
+        yield Entry(
+            row.line, row.translated({**common, "type": "invoke", "value": asked, "time": begin, **marks})
+        )
+        status = self._status(row, outcome)
         if end == inf:
+            row.unread.pop(UNKNOWN_ERROR, None)  # no answer came, so the error is none
             status = self._without_end(row, status, outcome, answer)
         elif end < fields["start"]:
             raise row.error(f"the operation ends at {end}, before it begins at {fields['start']}")
         result = {"value": answer} if status == "ok" else {"error": error}
         result.update({name: fields[name] for name in OF_OURS if name in fields})
         time = LAST if end == inf else self._times.place(end)
-        yield Entry(row.line, {**common, "type": status, **result, "time": time})
+        yield Entry(row.line, row.translated({**common, "type": status, **result, "time": time}))
+
+    def _status(self, row: Row, outcome: Any) -> str:
+        status = "ok"
+        if outcome not in (None, ""):
+            status = row.status(outcome, self._names, OF_OUTCOMES)
+        # These two words don't say whether the store refused, or never answered.
+        is_vague = first_word(str(self._names.word(outcome))) in ("false", "error")
+        if row.reported_error is not None and (status == "ok" or is_vague):
+            return row.status_of_error(row.reported_error, self._names)
+        if is_vague and outcome is False and row.function == "cas":
+            return row.status_of_error(outcome, self._names)
+        return "ok" if status == "invoke" else status
 
     def _order(self, row: Row) -> tuple[float, float]:
         """Sort by start, an unfinished operation first so that no row with the same start precedes it."""

@@ -163,6 +163,7 @@ TRANSFER = {"from": "a", "to": "b", "amount": 0}
 FIRST = {
     "write": (1, 1, "register", "cas-register"),
     "cas": ([None, [None, 1]], [1, [None, 1]], "versioned-register"),
+    "get": (None, [0, None], "versioned-kv"),
     "put": (1, 1, "kv", "objects"),
     "add": (1, 1, "counter", "grow-set", "set-full"),
     "contains": (1, [1, False], "set"),

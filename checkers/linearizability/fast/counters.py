@@ -115,6 +115,8 @@ def _sorted(calls: Calls, kinds: Kinds, watch: Watch) -> _Sorted | Refutation | 
         f, value, result, *_ = kinds.calls[kind]
         if f == "read":
             (idle if result is ANYTHING else found).append(call)
+        elif f != "add":
+            return Undecided("the additions return the counter's value")
         elif value:
             amounts.add(value)
             additions.append(call)

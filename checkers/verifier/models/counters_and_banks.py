@@ -52,7 +52,12 @@ def _counter(request: Request) -> tuple[Transition, ...]:
         return read_steps(request)
     if type(request.value) is not int:
         raise malformed(request, "must have a whole number as its value")
-    return (Transition("plus", left=request.value),)
+    plus = Transition("plus", left=request.value)
+    if request.f == "add-and-get":
+        return (plus, *read_steps(request))
+    if request.f == "get-and-add":
+        return (*read_steps(request), plus)
+    return (plus,)
 
 
 def _bank(request: Request) -> tuple[Transition, ...]:
@@ -203,7 +208,7 @@ def _opening(model: str, initial: Any) -> Hashable:
 
 
 MODELS: Mapping[str, DataType] = {
-    "counter": DataType(("add", "read"), _counter, _number),
+    "counter": DataType(("add", "read", "add-and-get", "get-and-add"), _counter, _number),
     "bank": DataType(("transfer", "read"), _bank, _opening),
     "bank-total": DataType(("transfer", "read"), _bank_total, _known_total),
     "overdraft-bank": DataType(("transfer", "read"), _bank, _opening),

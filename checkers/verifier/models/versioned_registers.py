@@ -48,6 +48,21 @@ def _translate(request: Request) -> tuple[Transition, ...]:
     return (Transition("equal", found=old, left=new, register=VALUE), updated)
 
 
+def _translate_store(request: Request) -> tuple[Transition, ...]:
+    if request.f == "get":
+        return _translate(request._replace(f="read"))
+    expected, value = _pair(request, request.value)
+    if type(expected) is not int:
+        raise malformed(request, "must name a whole number as its version")
+    if request.applied or not request.known:
+        updated = Transition("updated", found=expected + 1, register=VERSION)
+        return (updated, Transition("write", left=identity(value), register=VALUE))
+    refused = Transition("unequal", found=expected, register=VERSION)
+    if type(request.result) is int:
+        return (refused, Transition("read", found=request.result, register=VERSION))
+    return (refused,)
+
+
 def _updated(step: Transition, held: Any) -> Hashable:
     return held + 1 if step.found in (None, held + 1) else ILLEGAL
 
@@ -63,5 +78,8 @@ RULES: Mapping[str, Rule] = {"updated": Rule(_updated)}
 MODELS: Mapping[str, DataType] = {
     "versioned-register": DataType(
         ("read", "write", "cas"), _translate, _start, lambda pair, name: pair[name != VERSION]
-    )
+    ),
+    "versioned-kv": DataType(
+        ("get", "put-if-version"), _translate_store, _start, lambda pair, name: pair[name != VERSION]
+    ),
 }

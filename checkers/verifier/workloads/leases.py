@@ -6,6 +6,8 @@ import math
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.histories.leases import for_each_key
+
 from ..models.steps import identity
 from .rules import UNTESTED, Facts, Found, end, origin, shaped
 
@@ -25,7 +27,7 @@ def leases(facts: Facts) -> Iterator[Found]:
         yield UNTESTED
         return
     about = defaultdict(list)
-    for operation in facts.of("grant", "renew", "revoke"):
+    for operation in for_each_key(facts.of("grant", "renew", "revoke")):
         about[identity(operation.key)].append(operation)
     reads = [
         (read, set(map(identity, shaped(read, read.result or [], list)))) for read in facts.ok("leased-keys")

@@ -105,8 +105,14 @@ def eventual_set(facts: Facts) -> Iterator[Found]:
     """A final read has each element that was acknowledged or rightly read before it began."""
     adds = _by_value(facts.of("add", "broadcast"))
     since = {element: min(map(end, own)) for element, own in adds.items()}
+    added = Counter(identity(add.value) for add in facts.of("add") if add.status != "fail")
     for read in facts.ok("read", "final-read"):
-        for element in _elements(facts, read):
+        elements = _elements(facts, read)
+        if len(elements) < len(read.result or ()):
+            surplus = Counter(map(identity, read.result)) - added
+            if surplus.keys() & added.keys():
+                yield "duplicate-elements", read
+        for element in elements:
             if since.get(element, math.inf) > end(read):
                 wrong = list(origin(read, adds.get(element, ())))
                 yield from wrong

@@ -14,6 +14,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import freeze
+from splitbrain.histories.builder import READS
 from splitbrain.histories.history import INFO, OK, History
 
 if TYPE_CHECKING:
@@ -107,8 +108,12 @@ def null_word(history: History) -> str | None:
 
 def with_null(history: History, word: str) -> History:
     """Return the history with null for each value that is this word, and each read with it as its error."""
-    reads = {number for number, name in enumerate(history.functions) if name in ("read", "get")}
-    absent = [index for index, error in history.errors.items() if error == word and history.f[index] in reads]
+    reads = {number for number, name in enumerate(history.functions) if name in READS}
+    absent = [
+        index
+        for index, error in history.errors.items()
+        if history.f[index] in reads and word in (_as_text(error), str(error).partition(":")[0])
+    ]
     history = as_reads_of_null(history, absent)
 
     def nulled(value: Any) -> Any:

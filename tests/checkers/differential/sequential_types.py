@@ -128,6 +128,26 @@ class VersionedRegister(DataType):
         return [*told, (value, False)] if f == "cas" else told
 
 
+class VersionedKv(DataType):
+    model = "versioned-kv"
+    initial = (0, None)
+    operations = (*[("get", None)] * 2, *(("put-if-version", [at, new]) for at in (0, 1) for new in "ab"))
+
+    def outcomes(self, state, f, value, process):
+        del process
+        version, held = state
+        if f == "get":
+            return [Outcome([told, held], state) for told in (version, None)]
+        if value[0] == version:
+            return [Outcome(None, (version + 1, value[1]))]
+        return [Outcome(told, state, applied=False) for told in (version, None)]
+
+    def lies(self, f, value):
+        if f == "get":
+            return [([version, held], True) for version in (None, 0, 1, 2) for held in (None, "a", "b")]
+        return [(None, True), (None, False), (0, False)]
+
+
 class Kv(Register):
     model = "kv"
 
@@ -229,6 +249,20 @@ class Counter(DataType):
     def lies(self, f, value):
         sums = (0, 1, 2, 3, -1, -2, -4) if -2 in self.amounts else (0, 1, 2, 3, -1)
         return [(told, True) for told in sums] if f == "read" else [(value, True)]
+
+
+class ReturningCounter(DataType):
+    model = "counter"
+    initial = 0
+    operations = (("read", None), ("add-and-get", 1), ("add-and-get", 0), ("get-and-add", 2))
+
+    def outcomes(self, state, f, value, process):
+        del process
+        after = state + (value or 0)
+        return [Outcome(after if f == "add-and-get" else state, after)]
+
+    def lies(self, f, value):
+        return [(told, True) for told in range(4)]
 
 
 class Buffer(DataType):
@@ -619,6 +653,8 @@ TYPES = {
     "cas-register, types of JSON": CasRegister(1, True),
     "cas-register, unique values": CasRegister(FRESH),
     "versioned-register": VersionedRegister(),
+    "versioned-kv": VersionedKv(),
+    "counter, returning": ReturningCounter(),
     "kv": Kv(1, "a"),
     "kv, strings": Kv("a", "b", "ab"),
     "objects": Objects("a", "b"),

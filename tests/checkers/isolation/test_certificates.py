@@ -46,6 +46,10 @@ def of_a_bank(seed):
         else:
             balances = random.choice(([2, 0], [1.5, 0.5], {"0": 1, "1": 1.0}, [2, 0.5], [2, None], None))
             lines.append({**line, "value": balances if line["type"] == "ok" else None})
+    # One read alone would test no total.
+    reads = [line for line in lines if line["f"] == "read" and line["type"] == "ok"]
+    for read in reads[-1:]:
+        lines += [{**read, "process": 99, "type": "invoke", "value": None}, {**read, "process": 99}]
     return lines
 
 

@@ -79,6 +79,9 @@ def allows(model, history):
     possible = all(
         {*(read.result or ())} <= {add.value for add in adds if add.invoke < end(read)} for read in reads
     )
+    if model == "g-set":
+        added = Counter(add.value for add in adds)
+        possible = possible and all(Counter(read.result or ()) <= added for read in reads)
     return possible and all(_known(adds, reads, read.invoke) <= {*(read.result or ())} for read in finals)
 
 

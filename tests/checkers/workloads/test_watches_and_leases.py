@@ -178,6 +178,12 @@ def test_a_lease_is_judged_by_certain_bounds(case):
     assert judged(Leases, LEASES[case][0]) == LEASES[case][1]
 
 
+@pytest.mark.parametrize(("left", "expected"), [((), True), (("b",), {"surviving-key"})])
+def test_the_keys_of_one_lease_go_together(left, expected):
+    shared = [op("grant", "a", 10, 7, at=20), op("grant", "b", 10, 7, at=21), op("revoke", "a", 7, 7, at=22)]
+    assert judged(Leases, [*HELD, keys(18), *shared, keys(23, *left), keys(40)]) == expected
+
+
 def test_witnesses_speak_of_revisions_and_of_seconds():
     assert checked(Watches, WATCHES["the start is missed"][0]).reason == (
         "The watch of process 1 at position 6, opened at revision 3, began with revision 7 and missed"

@@ -90,7 +90,8 @@ CASES = {
         "none": ([op(0, "generate", end="fail")], "unknown"),
     },
     "g-set": {
-        "stale until the end": ([*ADDS, read(1, None), final(1, [2, 1]), final(2, [1, 2, 2])], True),
+        "stale until the end": ([*ADDS, read(1, None), final(1, [2, 1]), final(2, [1, 2])], True),
+        "applied twice": ([*ADDS, final(2, [1, 2, 2])], {"duplicate-elements"}),
         "lost at a node that is not read last": ([*ADDS, final(1, [2]), final(2, [1, 2])], {"lost-write"}),
         "marked as Jepsen does": ([*ADDS, read(1, [2], **{"final?": True}), read(2, [1, 2])], {"lost-write"}),
         "without marks the last read counts": ([*ADDS, read(1, [1, 2]), read(2, [2])], {"lost-write"}),

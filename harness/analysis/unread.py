@@ -1,0 +1,170 @@
+"""Names the fields and errors that no model judged, and withholds a verdict that they could change.
+
+A field that is the same in every answer tells no two outcomes apart, and one beside the answer is mostly
+bookkeeping. Those are only named. The verdict depends on a field inside the answers that varies, and on a
+flag anywhere that varies or is false for a cas.
+
+An unknown error is put to a trial. If the history is valid both with "no answer came" and with "the store
+said no", then it doesn't matter which was meant.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from array import array
+from collections import Counter, defaultdict
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.values import freeze, listed, show, show_name
+from splitbrain.histories.builder import READS
+from splitbrain.histories.history import FAIL, INFO, OK
+from splitbrain.histories.readers.nested import plain
+from splitbrain.histories.unread import UNKNOWN_ERROR, Field
+
+from ..errors import UsageError
+from .deciding import Case, decide
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from splitbrain.checkers.result import CheckResult
+    from splitbrain.histories import History
+
+BOOKKEEPING = re.compile(
+    r"(node|server|host|leader|member|client|request|trace|span)(id|hint)?|(raft)?term|retries|retried|attempts?"
+    r"|(latency|duration|elapsed|took)([num]?s)?"
+)
+"""Names of fields that say who answered and how fast. They are named, but put no verdict in doubt."""
+MAX_OUTCOMES = 4
+"""A field with more values than this is data, such as a version, and doesn't mark refused operations."""
+MAX_NAMED = 12
+
+
+def account_for_unread(result: CheckResult, case: Case) -> tuple[CheckResult, list[str]]:
+    """Return the verdict, which is unknown if it depends on something unread, and remarks that name it."""
+    fields, errors = _by_field(case.history)
+    doubt = ""
+    for field, values in fields.items():
+        if not doubt and field.name not in case.options.ignore:
+            doubt = _doubt_of_field(field, values, result, case)
+    if errors and not doubt and result.valid is True:
+        doubt = _doubt_of_errors(errors, case)
+    if doubt:
+        result = replace(result, valid="unknown", reason=doubt, violations=(), certificate=None)
+    remarks = []
+    # Go writes every field of a struct, so those that a function doesn't use are there with their zero.
+    if names := [show_name(field.name) for field, values in fields.items() if _is_used(field, values)]:
+        remarks.append(f"These fields were not checked: {_some(names)}.")
+    if errors:
+        remarks.append(
+            f"These errors were read as an unknown outcome: {_some([*map(show, errors.values())])}."
+        )
+    return result, remarks
+
+
+def _by_field(history: History) -> tuple[dict[Field, dict[int, Any]], dict[int, Any]]:
+    """Return each unread field's values in the completed operations, and the unknown errors, by index."""
+    fields: dict[Field, dict[int, Any]] = defaultdict(dict)
+    errors: dict[int, Any] = {}
+    for index, unread in sorted(history.unread.items()):
+        for field, value in unread.items():
+            if field == UNKNOWN_ERROR and history.status[index] == INFO:
+                errors[index] = value
+            elif field != UNKNOWN_ERROR and history.status[index] == OK:
+                fields[field][index] = value
+    return fields, errors
+
+
+def _is_used(field: Field, values: Mapping[int, Any]) -> bool:
+    return field.part == "entry" or any(values.values())
+
+
+def _some(names: list[str]) -> str:
+    distinct = list(dict.fromkeys(names))
+    if len(distinct) > MAX_NAMED:
+        distinct[MAX_NAMED:] = [f"{len(distinct) - MAX_NAMED:,} more"]
+    return listed(distinct)
+
+
+def _doubt_of_field(field: Field, values: Mapping[int, Any], result: CheckResult, case: Case) -> str:
+    is_flag = all(type(value) is bool for value in values.values())
+    is_of_answer = field.part == "answer" or (field.part == "entry" and is_flag)
+    if not is_of_answer or BOOKKEEPING.fullmatch(plain(field.name)) or not _tells_apart(values, case.history):
+        return ""
+    option = shlex.quote(show_name(field.name))
+    advice = (
+        f"If it says nothing about the data, use --ignore {option}. Otherwise give its meaning with --map"
+        f" (applied={option}, found={option} or error={option}), or use a model of your own."
+    )
+    unread = f"the field {show_name(field.name)} of its answers was not checked"
+    if result.valid is True:
+        return f"The history shows no violation, but {unread}. {advice}"
+    if result.valid is False and _may_mark_refusals(values, case):
+        return f"The history has a violation only if all its operations succeeded, and {unread}. {advice}"
+    return ""
+
+
+def _tells_apart(values: Mapping[int, Any], history: History) -> bool:
+    """Return whether a field differs between answers, or may say that every cas was refused."""
+    if not any(values.values()):
+        functions = {history.functions[history.f[index]] for index in values}
+        if "cas" in functions and any(value is False for value in values.values()):
+            return True
+    answers = Counter(f for f, status in zip(history.f, history.status, strict=True) if status == OK)
+    alike = Counter((history.f[index], freeze(value)) for index, value in values.items() if value)
+    # A function with a single answer is compared with the others.
+    is_constant = len({freeze(value) for value in values.values() if value}) <= 1
+    is_data = any(isinstance(value, dict | list) and value for value in values.values())
+    return is_data or not is_constant or any(count < answers[f] for (f, _), count in alike.items())
+
+
+def _may_mark_refusals(values: Mapping[int, Any], case: Case) -> bool:
+    """Return whether the violation goes away if the operations with one value of a field had no outcome."""
+    by_value: dict[Any, list[int]] = defaultdict(list)
+    for index, value in values.items():
+        by_value[case.history.f[index], freeze(value)].append(index)
+    outcomes = Counter(f for f, _ in by_value)
+    for (f, _), indices in by_value.items():
+        may_be_outcome = 1 < outcomes[f] <= MAX_OUTCOMES or case.history.functions[f] == "cas"
+        if may_be_outcome and _is_valid_with(dict.fromkeys(indices, INFO), case):
+            return True
+    return False
+
+
+def _doubt_of_errors(errors: Mapping[int, Any], case: Case) -> str:
+    history = case.history
+    reads = [index for index in errors if history.functions[history.f[index]] in READS]
+    refused = dict.fromkeys(sorted(errors.keys() - reads), FAIL)
+    if refused and not _is_valid_with(refused, case):
+        error = _text(errors[next(iter(refused))])
+        return (
+            f"The history shows no violation, but it may have one if operations with the error {error!r} were"
+            f" refused. If they were, use --rename {shlex.quote(f'{error}=fail')}; if they may have happened,"
+            f" use --rename {shlex.quote(f'{error}=info')}."
+        )
+    if reads and case.options.null != "null" and not _is_valid_with(refused | dict.fromkeys(reads, OK), case):
+        error = _text(errors[reads[0]])
+        return (
+            f"The history shows no violation, but it may have one if reads with the error {error!r} found no"
+            f" value. If they did, use --null {shlex.quote(error)}; if they failed, use --null null."
+        )
+    return ""
+
+
+def _text(error: Any) -> str:
+    """Return an error as `--rename` takes it. What follows a colon is a detail."""
+    if isinstance(error, str) and error.isprintable():
+        return error.partition(":")[0]
+    return show(error)
+
+
+def _is_valid_with(statuses: Mapping[int, int], case: Case) -> bool:
+    status = array("q", case.history.status)
+    for index, changed in statuses.items():
+        status[index] = changed
+    try:
+        return decide(case._replace(history=replace(case.history, status=status))).valid is True
+    except UsageError:  # the model takes no null from a read
+        return False

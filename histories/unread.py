@@ -1,0 +1,67 @@
+"""What a file says about an operation beyond its value and result.
+
+Readers drop nothing. A field that they have no use for stays with its operation, in `History.unread`, until a
+convention takes it out and gives it a meaning. The verdict names whatever is left (`analysis/unread.py`). So
+an unfamiliar name can make a verdict unknown, but can't pass unnoticed.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Mapping
+
+NATIVE_FIELDS = frozenset(
+    {"process", "type", "f", "key", "value", "time", "index", "node", "applied", "happened", "error"}
+    | {"final", "final?", "seek-to-beginning?"}
+)
+NO_ANSWER = (
+    r"(?i)time.?out|timed.?out|deadline|reset|closed|broken.?pipe|\beof\b|connect|lost|interrupt|cancel"
+    r"|indefinite|unavailable|unreachable|leader|quorum|network|maybe|crash|^unknown$|\b5\d\d\b"
+)
+"""A pattern for the errors that are about the connection or the cluster, and say nothing about the data."""
+
+
+class Field(NamedTuple):
+    """A field by its name in the file, and where it stood: in a request, in an answer, or beside them."""
+
+    part: Literal["request", "answer", "entry", "outcome"]
+    name: str
+
+
+UNKNOWN_ERROR = Field("outcome", "error")
+"""An error that may be an answer, such as "no such key". Its operation was read as having no outcome."""
+
+
+class Written(NamedTuple):
+    """An operation as the file has it, before conventions adapted it to the built-in models."""
+
+    value: Any
+    result: Any
+    status: int
+
+
+class Translated(dict[str, Any]):
+    """A native entry made from a foreign one, with the rest of that.
+
+    `whole` is the foreign request or answer, if it has more to say than its value.
+    """
+
+    def __init__(self, entry: dict[str, Any], unread: dict[Field, Any], whole: Any = None) -> None:
+        super().__init__(entry)
+        self.unread = unread
+        self.whole = whole
+
+
+def foreign_fields(entry: Mapping[str, Any]) -> dict[Field, Any]:
+    """Return the fields of a native entry that the format doesn't have."""
+    return {Field("entry", str(name)): value for name, value in entry.items() if name not in NATIVE_FIELDS}
+
+
+def find(fields: dict[Field, Any], names: Container[str], parts: Container[str]) -> Field | None:
+    """Return the first field in one of these parts that has one of these lower-case names."""
+    for field in fields:
+        if field.part in parts and field.name.lower().rstrip("?") in names:
+            return field
+    return None
