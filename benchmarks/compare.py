@@ -2,12 +2,17 @@
 
     python benchmarks/compare.py [--porcupine COMMAND [--porcupine-data DIR]] [--fastlin COMMAND]
                                  [--release COMMAND] [--only WORD] [--rounds 3] [--directory DIR]
+    python benchmarks/compare.py --models [OPERATIONS] [--porcupine COMMAND] [--only WORD] [--limit SECONDS]
 
 Without `--release`, ours are measured alone; rows of other missing peers are left out. `--porcupine` is a
 program around that library which takes `cas-register FILE` (our JSON lines, initially 0), `etcd FILE...` or
 `kv FILE...` (the files of its `test_data`, which `--porcupine-data` names). `--fastlin` is that project's own
 program, and `--release` an earlier `splitbrain`. Each figure is the least of the rounds. Our bytecode is
 compiled beforehand, as pip does. Exit code 1 if a verdict of ours is not the expected one.
+
+`--models` checks every registered model instead: 10 clients, with no and with 2 % timeouts, from a correct
+and a broken store, at a tenth of the size and at the whole (`made_up_stores.py`). There, `--porcupine` takes
+`MODEL FILE`, and exits with 64 for a model that it lacks.
 """
 
 from __future__ import annotations
@@ -22,11 +27,13 @@ import subprocess
 import sys
 import tempfile
 from importlib.util import find_spec
+from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from machine import machine
 from made_up_histories import as_json_lines, container, list_append, register
+from made_up_stores import STORES, history_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -35,6 +42,7 @@ OURS = str(Path(sys.executable).with_name("splitbrain"))
 OPERATIONS = 100_000
 MAX_CPU_SECONDS = 120
 ALONE = "alone"
+VERDICTS = {0: "VALID", 1: "INVALID", 2: "UNKNOWN", 64: "refused"}
 FRESH = "fresh"
 """A folder with a copy of the installed package, which is also the home folder of the check."""
 
@@ -213,6 +221,12 @@ def _transactions(file: Path) -> None:
         file.write_text(re.sub(" +", " ", text))
 
 
+def _of_model(file: Path) -> None:
+    _, model, operations, percent, store = file.stem.split("_")
+    lines = history_of(model, int(operations), int(percent) / 100, broken=store == "broken")
+    file.write_text(as_json_lines(iter(lines)))
+
+
 def _proof(file: Path) -> None:
     _transactions(file.with_name("list-append.jsonl"))
     run([OURS, "check", "--certificate", file.name, "list-append.jsonl"], file.parent)
@@ -225,6 +239,7 @@ MAKERS: dict[str, Callable[[Path], None]] = {
     "stack.": _container,
     "list-append.": _transactions,
     "proof.": _proof,
+    "model_": _of_model,
 }
 
 
@@ -243,6 +258,37 @@ def one_round(row: Row, directory: Path) -> tuple[Used, Used]:
     return ours, run(row.theirs, directory) if row.theirs else ours
 
 
+def compare_models(asked: argparse.Namespace, directory: Path) -> bool:
+    """Print the table of all models. Return whether a correct store's history was not called valid."""
+
+    def least(command: list[str]) -> Used:
+        rounds = [run(["sh", "-c", f'ulimit -t {asked.limit}; exec "$@"', "sh", *command], directory)]
+        if rounds[0].code in VERDICTS:
+            rounds += [run(command, directory) for _ in range(asked.rounds - 1)]
+        return min(rounds)
+
+    def shown(used: Used) -> str:
+        return f"{VERDICTS.get(used.code, 'stopped')}, {used.seconds:.2f} s, {used.megabytes:.0f} MB"
+
+    sizes = (asked.models // 10, asked.models)
+    print(f"| model | timeouts | store | {sizes[0]:,} operations | {sizes[1]:,} | growth | Porcupine |")
+    print("|---|---|---|---|---|---|---|")
+    wrong = False
+    for model, percent, store in product(STORES, (0, 2), ("correct", "broken")):
+        if not re.search(asked.only, f"{model} {percent} {store}"):
+            continue
+        files = [f"model_{model}_{size}_{percent}_{store}.jsonl" for size in sizes]
+        for file in files:
+            make(file, directory)
+        small, large = (least([OURS, "check", "--model", model, file]) for file in files)
+        wrong |= store == "correct" and (small.code, large.code) != (0, 0)
+        theirs = shown(least([*shlex.split(asked.porcupine), model, files[1]])) if asked.porcupine else ""
+        growth = f"{large.seconds / small.seconds:.1f}"
+        cells = (model, f"{percent} %", store, shown(small), shown(large), growth, theirs)
+        print(f"| {' | '.join(cells)} |", flush=True)
+    return wrong
+
+
 def main() -> int:
     """Print the table."""
     parser = argparse.ArgumentParser(
@@ -252,6 +298,8 @@ def main() -> int:
         parser.add_argument(name, metavar="COMMAND")
     parser.add_argument("--porcupine-data", type=Path)
     parser.add_argument("--only", default="", help="a pattern that the work or its peer must match")
+    parser.add_argument("--models", type=int, nargs="?", const=10_000, metavar="OPERATIONS")
+    parser.add_argument("--limit", type=int, default=10, help="processor seconds for a check of --models")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--directory", type=Path, help="where the histories are kept for the next time")
     parser.add_argument("--make", type=Path, help=argparse.SUPPRESS)
@@ -259,13 +307,16 @@ def main() -> int:
     if asked.make:
         next(maker for start, maker in MAKERS.items() if asked.make.name.startswith(start))(asked.make)
         return 0
-    print(f"{machine()}\n\n| work | ours | beside | theirs | ratio | goal |\n|---|---|---|---|---|---|")
+    print(f"{machine()}\n")
     subprocess.run([sys.executable, "-m", "compileall", "-qq", package()], check=False)
     wrong = False
     resource.setrlimit(resource.RLIMIT_CPU, (MAX_CPU_SECONDS, MAX_CPU_SECONDS))  # each child inherits it
     with tempfile.TemporaryDirectory() as temporary:
         directory = asked.directory or Path(temporary)
         directory.mkdir(parents=True, exist_ok=True)
+        if asked.models:
+            return int(compare_models(asked, directory))
+        print("| work | ours | beside | theirs | ratio | goal |\n|---|---|---|---|---|---|")
         for row in rows(asked):
             if not (row.theirs or row.beside == ALONE) or not re.search(
                 asked.only, f"{row.work} {row.beside}"

@@ -198,6 +198,10 @@ class Watch:
         self._doing = "starting"
         self._done = self._all = self._turns = 0
 
+    @property
+    def budget(self) -> Budget:
+        return self._budget
+
     def begin(self, doing: str, count: int = 0) -> None:
         """Begin a pass of `count` steps (0: not counted). `doing` describes it, as in "sorting the calls"."""
         self._doing, self._done, self._all = doing, 0, count

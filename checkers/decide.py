@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from .result import CheckResult
 
 
-def check_history(  # noqa: C901 - one branch for each way to decide
+def check_history(  # noqa: C901, PLR0912 - one branch for each way to decide
     history: History,
     model: Model | type[Model],
     *,
@@ -109,10 +109,10 @@ def check_history(  # noqa: C901 - one branch for each way to decide
         return check_bank(history, model, level, initial, budget)
     if level == SESSIONS or (weaker and not model.dependencies):
         raise ModelMismatch(_no_such_level(model, level))
-    remark = ""
+    remark = advice = ""
     tested = OK in history.status  # where nothing completed, the search says that nothing was tested
     if model.dependencies and tested and (plain or (usual and isinstance(model, MultiRegister))):
-        from .isolation.check import OVERRULED, check_isolation  # noqa: PLC0415  most histories are no transactions
+        from .isolation.check import OVERRULED, SOLVER_MISSING, check_isolation  # noqa: PLC0415  only for transactions
 
         cells = {} if plain else model.starting(initial)[1]
         asked = STRICT if level == LINEARIZABLE else level
@@ -123,6 +123,8 @@ def check_history(  # noqa: C901 - one branch for each way to decide
         if weaker or result.valid != "unknown":
             return result
         remark = f" {OVERRULED}" * (OVERRULED in result.reason)
+        if result.reason.startswith(SOLVER_MISSING):
+            advice = f" {SOLVER_MISSING}"
     elif weaker and tested:
         raise ModelMismatch(
             f"With --nil-reads, --method, or lists that are not initially empty, only {STRICT} can be "
@@ -131,6 +133,8 @@ def check_history(  # noqa: C901 - one branch for each way to decide
     result = check_linearizable(
         history, model, initial=initial, nil_reads=nil_reads, method=method, budget=budget, **options
     )
+    if result.valid == "unknown":
+        remark += advice
     return replace(result, checker=level, reason=result.reason + remark)
 
 

@@ -14,6 +14,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from itertools import count
+from math import inf
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories.history import OK, History
@@ -48,12 +49,14 @@ METHOD = "dependencies"
 DIRTY_READ_LEVELS = levels.implied("strong-read-uncommitted")
 QUICK_CORRECTIONS = 3
 """How often a guessed version order is corrected before the refutations that need no search are tried."""
+MAX_REORDERED_FOR_REMARK = 20_000
+"""Transactions, summed over the corrections, that may go into saying which weaker level holds: a second."""
 UNTESTED = "No operation completed with ok, so nothing was tested."
 UNCONFIRMED = "The witness is too large for the verifier to confirm this at once."
 OVERRULED = "The inferred dependencies wrongly refuted the history. Please report this bug."
 SOLVER_MISSING = (
     "Some values were overwritten before anything read them, so a SAT solver must find the order of writes: "
-    "pip install python-sat."
+    "install the extra `solver`, or pip install python-sat."
 )
 
 
@@ -119,7 +122,7 @@ def check_isolation(
     return replace(verdict, operations=len(history), seconds=clock() - start)
 
 
-def _decide(inference: Inference, consistency: str, model: str) -> CheckResult:
+def _decide(inference: Inference, consistency: str, model: str, most_reordered: float = inf) -> CheckResult:
     if consistency in (CURSOR_STABILITY, UPDATE_ATOMIC):  # asked for only by `level_names.decide_between`
         is_shown = is_confirmed(inference, consistency)
         return CheckResult(consistency, is_shown or "unknown", METHOD, "")
@@ -142,7 +145,7 @@ def _decide(inference: Inference, consistency: str, model: str) -> CheckResult:
             violations += _weak_violations(inference, consistency)
         # After a lost update the order of versions is arbitrary, and so is any cycle in it.
         elif not undecided and not (violations and inference.forked):
-            for reordered in _reorderings(inference, consistency):
+            for reordered in _reorderings(inference, consistency, most_reordered):
                 if is_sound and (explained := _explain(reordered, consistency, model)):
                     return explained
     except NoOrderError as found:
@@ -168,15 +171,18 @@ def _weak_violations(inference: Inference, level: str) -> list[Violation]:
     return [violation_of_cycle(plainer or cycle, inference)]
 
 
-def _reorderings(inference: Inference, level: str) -> Iterator[Inference]:
+def _reorderings(inference: Inference, level: str, most_reordered: float) -> Iterator[Inference]:
     """Yield other version orders until one has no cycle that the level forbids.
 
     Raises:
+        BudgetExceeded: the corrections, times the transactions, exceed `most_reordered`.
         NoOrderError: every version order has such a cycle.
         SolverMissingError: the remaining orders need the SAT solver.
     """
     forbidden = levels.forbidden(level)
     for attempt in count():
+        if attempt * len(inference.transactions) > most_reordered:
+            raise BudgetExceeded("the limit on corrections")
         # Most guesses are right after a correction or two. If not, a refutation is cheaper than more
         # guessing.
         if attempt == QUICK_CORRECTIONS:
@@ -202,7 +208,7 @@ def _rule_out(inference: Inference, consistency: str, violations: Sequence[Viola
             or found & levels.forbidden(level)
         ):
             continue
-        weaker = _decide(inference, level, model)
+        weaker = _decide(inference, level, model, MAX_REORDERED_FOR_REMARK)
         if weaker.valid is True:
             return f"That rules out {consistency}; {level} holds."
         found |= {violation.kind for violation in weaker.violations}

@@ -2,8 +2,8 @@
 
 The wr edges are certain, because each value is written to a register once (`register_reads`). The version
 order is certain only where a transaction reads a register before writing it (`register_versions`), or where
-versions and assumptions state it (`stated_order`). The rest is guessed (`serial_guess`), and corrected as
-long as it causes a forbidden cycle (`choices`).
+versions and assumptions state it (`stated_order`). The rest is guessed (`serial_guess`), then searched
+for (`serial_search`), and else corrected as long as it causes a forbidden cycle (`choices`).
 """
 
 from __future__ import annotations
@@ -65,6 +65,16 @@ class RwRegisters:
         must, by_return = build(seen, history.invoke, history.returned), places_in_order(history.returned)
         serial = guess(traced, history.kind, must, by_return)
         return in_turn(serial, self.reads.first, self.chains.begins)
+
+    @cached_property
+    def _searched(self) -> RwRegisters | None:
+        """The same with the versions in a strictly serial order, if a search finds one."""
+        from .serial_search import search  # noqa: PLC0415  the first guess is often right
+
+        serial = search(self.transactions, self.traced)
+        if serial is None:
+            return None
+        return replace(self, settled=in_turn(column(serial), self.reads.first, self.chains.begins))
 
     @cached_property
     def versions(self) -> Versions:
@@ -245,6 +255,8 @@ class RwRegisters:
             choices.exclude(pairs - known, (condition, violation))
         if certain:
             raise NoOrderError(certain)
+        if self.settled is None and self._searched is not None:
+            return self._searched
         starts = reorder(plain(self.starts), self.transactions.key, choices)
         return replace(self, settled=column(starts), choices=choices)
 

@@ -22,7 +22,7 @@ from splitbrain.histories.kafka import as_logs
 
 from ..budget import Budget, BudgetExceeded, with_grace
 from ..models.base import BUILT_IN_PREFIX, Model
-from ..models.variants import original, to_decide
+from ..models.variants import history_for, original, to_decide
 from ..result import CheckResult, Violation
 from ..values import freeze, show
 from . import dispatch
@@ -131,7 +131,7 @@ def check_linearizable(
     start = clock()
     model = to_decide(model)
     budget = budget or Budget(timeout, max_memory_mb, clock)
-    history = as_logs(history) if model.name == "log" else history
+    history = as_logs(history) if model.name == "log" else history_for(model, history)
     by_key = history.keyed if keyed == "auto" else keyed in ("yes", True)
     state = model.initial if isinstance(initial, _Unset) else initial
     model, state = model.starting(state)
@@ -258,6 +258,7 @@ def _conclude(
         budget.progress.refuted = True
         witnesses: list[Witness] = []
         opinions = []
+        refuted = _earliest_first(refuted, examined, model, budget)
         for key in refuted[:MAX_REPORTED_KEYS]:
             witness, is_confirmed = _witness(
                 question, examined, key, budget, is_first=not witnesses, large=large
@@ -265,7 +266,8 @@ def _conclude(
             if is_confirmed is False:
                 budget.progress.refuted = False
                 again = _decide(key.calls, *openings.of(key.calls, columns.kinds), model, budget, method=WALK)
-                examined = examined._replace(outcomes=[again if one is key else one for one in outcomes])
+                corrected = [again if one.calls is key.calls else one for one in outcomes]
+                examined = examined._replace(outcomes=corrected)
                 result = _conclude(question, budget, method, examined, seconds, large=large)
                 return replace(result, reason=f"{result.reason} {OVERRULED.format(key.algorithm)}")
             witnesses.append(witness)
@@ -281,6 +283,28 @@ def _conclude(
             certificate={"kind": "linearizations", **options, "keys": orders},
         )
     return result
+
+
+def _earliest_first(
+    refuted: Sequence[_KeyOutcome], examined: _Examined, model: Model, budget: Budget
+) -> list[_KeyOutcome]:
+    """Return each key with its first violation, in the order in which these showed."""
+    from .explain.earliest import earlier_refutation, end_of  # noqa: PLC0415 - a valid history needs no witness
+
+    def shown_at(key: _KeyOutcome) -> int:
+        assert isinstance(key.outcome, Refutation)
+        return end_of(key.calls, key.outcome)
+
+    def with_first_violation(key: _KeyOutcome) -> _KeyOutcome:
+        if model.fast or key.algorithm not in ("necessary-conditions", "zones"):
+            return key
+        kinds, state = examined.openings.of(key.calls, examined.columns.kinds)
+        earlier = earlier_refutation(key.calls, kinds, model, state, budget, before=shown_at(key))
+        if earlier is None:
+            return key
+        return _KeyOutcome(key.calls, *earlier)
+
+    return sorted(map(with_first_violation, refuted), key=shown_at)
 
 
 def _witness(
@@ -337,7 +361,11 @@ def _decide(
         budget.check()
         if method == "auto" and type(model).places is not Model.places:
             from .fast import transactions_by_key  # noqa: PLC0415 - only for transactions
+            from .search.choose import find_order  # noqa: PLC0415 - as above
 
+            # Single keys can only refute, and take longer than finding the order of a valid history.
+            if found := find_order(calls, kinds, model, initial, budget):
+                return _KeyOutcome(calls, *found)
             algorithm = transactions_by_key.ALGORITHM
             seen = transactions_by_key.refuted(calls, kinds, model, initial, budget)
             if seen is not None:

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from .witness import Witness
 
 RULES = frozenset({"no-sum", "backwards", "count"})
+"""The refutations of `fast/counters.py`. Those of a general search are explained like any model's."""
 
 
 class Counters(DataType):
@@ -29,18 +30,21 @@ class Counters(DataType):
             return reduction.cut_short(refutation, algorithm)
         best = reduction.earlier(best)
         narrow = reduction.smaller(best, reduction.through_windows(best.window.end))
-        return None if narrow is None else reduction.minimize(narrow)
+        assert narrow is not None
+        return reduction.minimize(narrow)
 
     def explain(self, names: Names, refutation: Refutation, origin: str) -> Explained | None:
         """Explain a contradiction about sums."""
-        return _Sums(names, origin).explain(refutation) if refutation.rule in RULES else None
+        if refutation.rule not in RULES:
+            return None
+        return _Sums(names, origin).explain(refutation)
 
 
 class _Read(NamedTuple):
     """A read, and the number of additions that it observed."""
 
     call: int
-    level: int
+    additions: int
 
 
 class _Sums:
@@ -55,64 +59,73 @@ class _Sums:
         described = {number: names.call(number) for number in names.members}
         self._additions = [number for number, call in described.items() if call.f == "add" and call.value]
         self._amount = next((described[number].value for number in self._additions), 1)
-        self._found = {
+        self._result_of_read = {
             number: call.result for number, call in described.items() if call.f == "read" and call.known
         }
 
     def explain(self, refutation: Refutation) -> Explained:
-        name, core = self._names.name, refutation.core
-        added = f"every addition adds {show(self._amount)}" if self._additions else "nothing was added"
+        if self._additions:
+            premise = f"{self._origin}, and every addition adds {show(self._amount)}"
+        else:
+            premise = f"{self._origin}, and nothing was added"
         if refutation.rule == "no-sum":
+            read = refutation.core[0]
             return Explained(
-                f"no number of additions explains {name(core[0])}: {self._origin}, and {added}",
-                [f"No subset of the additions gives {show(self._found[core[0]])}."],
+                f"no number of additions explains {self._names.name(read)}: {premise}",
+                [f"No subset of the additions gives {show(self._result_of_read[read])}."],
             )
-        given = f"{sentence(self._origin)}, and {added}."
         if refutation.rule == "backwards":
-            less, way = ("less", "up") if self._amount > 0 else ("more", "down")
-            return Explained(
-                f"{name(core[1])} was invoked after {name(core[0])} had returned, yet found {less}",
-                [given, f"So the counter only goes {way}."],
-            )
+            return self._went_backwards(refutation.core[0], refutation.core[1], premise)
+        conclusion = "So the value of a read shows how many additions came before it."
+        return Explained(self._impossible_count(), [f"{sentence(premise)}.", conclusion])
+
+    def _went_backwards(self, earlier: int, later: int, premise: str) -> Explained:
+        name = self._names.name
+        if self._amount > 0:
+            found, direction = "less", "up"
+        else:
+            found, direction = "more", "down"
         return Explained(
-            self._counted(), [given, "So the value of a read shows how many additions came before it."]
+            f"{name(later)} was invoked after {name(earlier)} had returned, yet found {found}",
+            [f"{sentence(premise)}.", f"So the counter only goes {direction}."],
         )
 
-    def _counted(self) -> str:
+    def _impossible_count(self) -> str:
         """Describe the read, or pair of reads, whose number of additions is impossible."""
-        levels = {call: (found - self._initial) // self._amount for call, found in self._found.items()}
-        reads = [_Read(call, levels[call]) for call in sorted(levels, key=levels.__getitem__)]
-        for early, late in [*((None, read) for read in reads), *pairwise(reads)]:
-            sentences = self._against(early, late)
-            if sentences:
-                return sentences
+        reads = [
+            _Read(call, (result - self._initial) // self._amount)
+            for call, result in self._result_of_read.items()
+        ]
+        reads.sort(key=lambda read: read.additions)
+        # One read is easier to follow than two, so each is compared with the beginning first.
+        from_the_beginning = [(None, read) for read in reads]
+        for earlier, later in [*from_the_beginning, *pairwise(reads)]:
+            if mismatch := self._mismatch_between(earlier, later):
+                return mismatch
         return (
             f"{len(self._additions)} additions can't be placed between {len(reads)} reads so that every "
             "read returns the right value"
         )
 
-    def _against(self, early: _Read | None, late: _Read) -> str:
-        """Describe too many or too few possible additions between two reads; empty if neither."""
+    def _mismatch_between(self, earlier: _Read | None, later: _Read) -> str:
+        """Describe too many or too few additions between two reads, or return "". None is the beginning."""
         invokes, returns, name = self._calls.invokes, self._calls.returns, self._names.name
-        invoked, returned = invokes[late.call], returns[late.call]
-        level = late.level - (early.level if early is not None else 0)
-        since = -1 if early is None else returns[early.call]
-        before = -1 if early is None else invokes[early.call]
-        sure = sum(invokes[each] > since and returns[each] < invoked for each in self._additions)
-        most = sum(returns[each] > before and invokes[each] < returned for each in self._additions)
-        behind = "" if early is None else f" since {name(early.call)}"
-        if sure > level:
-            return (
-                f"{name(late.call)} found {_times(level)}{behind}, but {_times(sure)} had begun and returned"
-                " before it was invoked"
-            )
-        if most < level:
-            return (
-                f"{name(late.call)} found {_times(level)}{behind}, but only {_times(most)} can have taken"
-                " effect by then"
-            )
+        certain = [add for add in self._additions if returns[add] < invokes[later.call]]
+        possible = [add for add in self._additions if invokes[add] < returns[later.call]]
+        observed = later.additions
+        since_earlier = ""
+        if earlier is not None:
+            certain = [add for add in certain if invokes[add] > returns[earlier.call]]
+            possible = [add for add in possible if returns[add] > invokes[earlier.call]]
+            observed -= earlier.additions
+            since_earlier = f" since {name(earlier.call)}"
+        found = f"{name(later.call)} found {_additions(observed)}{since_earlier}"
+        if observed < len(certain):
+            return f"{found}, but {_additions(len(certain))} had begun and returned before it was invoked"
+        if observed > len(possible):
+            return f"{found}, but only {_additions(len(possible))} can have taken effect by then"
         return ""
 
 
-def _times(number: int) -> str:
-    return "1 addition" if number == 1 else f"{number} additions"
+def _additions(count: int) -> str:
+    return "1 addition" if count == 1 else f"{count} additions"

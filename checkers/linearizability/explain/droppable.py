@@ -13,6 +13,7 @@ from collections import Counter
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ...models.ceiling import CeilingLens
 from ...values import freeze
 from ..calls import NONE, Calls, Kinds
 from ..search.transitions import Transitions
@@ -111,7 +112,7 @@ class Dropping:
         needed: set[int] = set()
         while mutators - needed:
             lens = self._model.lens(kinds.calls[kind] for kind in sorted(staying))
-            if lens is None:
+            if lens is None or isinstance(lens, CeilingLens):  # a ceiling hides no call
                 return mutators - self._superfluous(mutators, staying, window)
             asked = sorted({column[call] for call in mutators - needed})
             answers = lens.hides([kinds.calls[kind] for kind in asked], origins)

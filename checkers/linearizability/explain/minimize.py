@@ -39,6 +39,7 @@ from ..outcome import Decided, Refutation
 from ..search.compiled.subsets import subsets_of
 from .data_type import data_type_of
 from .droppable import Dropping
+from .earliest import end_of
 from .window import Window, overwritten_with, windows
 from .witness import PRICING_CONFIGURATIONS, TRIAL_CONFIGURATIONS, Completion, Witness, with_crashed
 
@@ -179,8 +180,7 @@ class Reduction:
 
     def end_of(self, refutation: Refutation) -> int:
         """Return the latest return of the calls that a refutation ends with, or `FOREVER` if all crashed."""
-        stuck = refutation.core if refutation.cut is None else (refutation.cut.stuck,)
-        return max((self.calls.returns[call] for call in stuck if self._completed(call)), default=FOREVER)
+        return end_of(self.calls, refutation)
 
     def earlier(self, best: Witness) -> Witness:
         """Cut off as much of the future as possible, by bisection: extending a refuted prefix keeps it so."""

@@ -18,6 +18,9 @@ if TYPE_CHECKING:
 
 GENERAL = frozenset({"configurations", "depth-first", "priced"})
 CONFIGURATIONS_PER_CALL = 4
+LARGE_WITNESS_CALLS = 200
+LARGE_WITNESS_SECONDS = 1.0
+"""A count of steps doesn't bound the time for a large witness: one step may copy a whole log."""
 
 
 def is_confirmed(witness: Witness, model: Model, initial: Any, budget: Budget) -> bool | None:
@@ -27,6 +30,8 @@ def is_confirmed(witness: Witness, model: Model, initial: Any, budget: Budget) -
         return True
     calls, kinds, initial = witness.problem(initial)
     most = TRIAL_CONFIGURATIONS + CONFIGURATIONS_PER_CALL * len(witness.members)
+    if len(witness.members) > LARGE_WITNESS_CALLS:
+        budget = budget.sooner(LARGE_WITNESS_SECONDS)
     for search in (configuration_graph, depth_first):
         outcome = search.decide(calls, kinds, model, initial, budget.part(configurations=most))
         if not isinstance(outcome, Undecided):

@@ -129,11 +129,21 @@ class Explanation:
                 " at most once"
             )
         if self._stale is not None:
-            return self._too_late(self._stale.reader, f" by {self.name(self._stale.overwriter)}")
+            return self._stale_headline(self._stale)
         if self._cut is None:
             numbers = [*self.members] if self.start is None else [self.start, *self.members]
             return f"{listed([self.name(number) for number in numbers])} contradict each other"
         return self._cut.headline()
+
+    def _stale_headline(self, stale: Stale) -> str:
+        """Tell a lost write from one that was never promised: they point to different bugs."""
+        if self.operations[stale.overwriter].status != "info":
+            return self._too_late(stale.reader, f" by {self.name(stale.overwriter)}")
+        return (
+            f"{self.name(stale.overwriter)} was never acknowledged, but {self.name(stale.seen)} showed that"
+            f" it had taken effect, and then it vanished: {self.name(stale.reader)} began later, and found"
+            " the value from before it"
+        )
 
     def _overwritten_step_by_step(self, stale: Stale) -> list[str]:
         """Explain how the value is known to be overwritten, from real time or other calls' results."""

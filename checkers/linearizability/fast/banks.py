@@ -1,4 +1,4 @@
-"""Decides a bank with many timed-out transfers, where the general searches would try every subset.
+"""Decides a long history of a bank, where the general searches would try every subset of the transfers.
 
 Without the rule against overdrafts, transfers commute. So a linearization is an order of the reads, and for
 each read the set of transfers since the one before. Those that had returned when the read was invoked are in
@@ -7,6 +7,8 @@ is a subset-sum problem. It is solved by meeting in the middle (Horowitz & Sahni
 transfers, instead of 2^k. A set must also hold every transfer that had returned when one of its own began.
 
 Balances are packed into one integer, with a digit for each account, so that a sum is a single addition.
+
+Dozens of timeouts are too many for that. The optimistic search then goes first, on the packed balances.
 
 A refutation holds for a bank without overdrafts too. An order holds for it only if it can be replayed.
 """
@@ -22,6 +24,8 @@ from ...models.base import ILLEGAL
 from ...values import ANYTHING
 from ..calls import FOREVER, Calls, Kinds
 from ..outcome import Linearization, Outcome, Refutation, Undecided
+from ..search.optimistic import OptimisticSearch, first_patience, is_worth_trying, problem_of
+from ..search.transitions import IMPOSSIBLE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -30,7 +34,10 @@ if TYPE_CHECKING:
     from ...models import Model
 
 MIN_CRASHED_TRANSFERS = 6
-"""With fewer, the general search is as fast, and explains more."""
+MIN_CALLS = 500
+"""With fewer of both, the general search is as fast, and explains more."""
+OPTIMISTIC_MIN_CRASHED_TRANSFERS = 16
+"""From here on, the sums for one read take longer than the optimistic search does."""
 MAX_OPTIONAL_TRANSFERS = 36
 BASE_MAX_SUMS, MAX_SUMS_PER_CALL = 3_000_000, 300
 """The search gives up after this much work: about a second, and more for a long history."""
@@ -60,11 +67,19 @@ def decide_with_overdraft(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     return _decide(calls, kinds, watch, OverdraftBank())
 
 
-def _decide(calls: Calls, kinds: Kinds, watch: Watch, model: Model) -> Outcome:
-    if calls.returns.count(FOREVER) < MIN_CRASHED_TRANSFERS:
+def _decide(calls: Calls, kinds: Kinds, watch: Watch, model: Bank) -> Outcome:
+    if calls.returns.count(FOREVER) < MIN_CRASHED_TRANSFERS and len(calls.kinds) < MIN_CALLS:
         return Undecided("few transfers timed out")
     try:
-        return _Search(calls, kinds, watch).run(model)
+        search = _Search(calls, kinds, watch)
+        has_many_timeouts = calls.returns.count(FOREVER) >= OPTIMISTIC_MIN_CRASHED_TRANSFERS
+        if has_many_timeouts and search.wrong_total is not None:
+            return Refutation("no-sum", (search.wrong_total,))
+        if has_many_timeouts and is_worth_trying(watch.budget):
+            order = search.optimistically(calls, kinds, model)
+            if order is not None:
+                return Linearization(order)
+        return search.run(model)
     except _TooHardError as error:
         return Undecided(str(error))
 
@@ -93,6 +108,45 @@ class _Search:
             sum(amount * base ** digits.setdefault(account, len(digits)) for account, amount in some)
             for some in terms
         ]
+        totals = {
+            call: sum(dict(terms[call]).values()) for call, is_read in enumerate(self._is_read) if is_read
+        }
+        expected = next(iter(totals.values()), 0)
+        self.wrong_total = next((call for call, total in totals.items() if total != expected), None)
+        """The first read whose balances add up to another total than those before it."""
+        self._base = base
+        self._units = {account: base**digit for account, digit in digits.items()}
+
+    def optimistically(self, calls: Calls, kinds: Kinds, bank: Bank) -> list[int] | None:
+        """Return the order that the optimistic search finds, if any.
+
+        Up to the first read the model itself takes the steps, since it knows the rules of the opening. Its
+        states are wrapped in a tuple. Later ones are packed, and doubled so that none is `IMPOSSIBLE`.
+        """
+        by_model = problem_of(calls, kinds, *bank.starting(self._opening))
+        call_of = {kind: call for call, kind in enumerate(by_model.kinds)}
+
+        def step(kind: int, state: Any) -> Any:
+            call = call_of[kind]
+            doubled = 2 * self._packed[call]
+            if type(state) is tuple:
+                after = by_model.step(kind, state[0])
+                if after == IMPOSSIBLE:
+                    return IMPOSSIBLE
+                return doubled if self._is_read[call] else (after,)
+            if self._is_read[call]:
+                return state if state == doubled else IMPOSSIBLE
+            return state + doubled if bank.overdraft or self._has_funds(call, state // 2) else IMPOSSIBLE
+
+        problem = by_model._replace(initial=(by_model.initial,), step=step, observers=())
+        return OptimisticSearch(problem).run(self._watch.budget, first_patience(calls))
+
+    def _has_funds(self, call: int, balances: int) -> bool:
+        """Return whether a call overdraws no account. No balance is negative, so each is one digit."""
+        f, transfer, *_ = self._calls[call]
+        if f == "read":
+            return True
+        return bool(balances // self._units[str(transfer["from"])] % self._base >= transfer["amount"])
 
     def _terms(self, number: int) -> list[tuple[str, Any]]:
         """Return the balances that a call read, or how it changes them."""

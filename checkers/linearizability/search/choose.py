@@ -1,6 +1,6 @@
 """Chooses between the general searches, and when to switch from one to the next.
 
-Four algorithms are exact, and a fifth can only find linearizations:
+Four algorithms are exact, and two more can only find linearizations:
 
 - the *plain walk* (`configuration_graph.py`): any model; its refutations are the most informative;
 - the *compiled search* (`compiled/walk.py`): small state spaces; it is ten times as fast for few clients, and
@@ -8,13 +8,18 @@ Four algorithms are exact, and a fifth can only find linearizations:
 - *pricing* (`lagrangian/pricing.py`): small state spaces and many crashed calls;
 - the *depth-first search* (`depth_first.py`): any model; it may find a linearization where the walks have too
   many configurations, but rarely refutes before they do;
-- the *greedy search* (`compiled/greedy.py`): small state spaces, any number of clients.
+- the *greedy search* (`compiled/greedy.py`): small state spaces, any number of clients;
+- the *optimistic search* (`optimistic.py`): any model, any number of crashed calls.
 
 A register goes to the compiled and the greedy search first, for a bounded number of steps; a key with appends
-goes to the compiled search. If a short history is still undecided, the plain walk runs for a bounded number
-of configurations. Next comes pricing if calls crashed, and otherwise the depth-first search with the same
-bound. Then the compiled search takes over; a long history starts there. If many configurations are live, it
-pauses while the greedy and the depth-first search try.
+goes to the compiled search. Then the optimistic search runs for as long as it makes progress, which decides
+nearly every valid history. Where it is stuck, the calls nearby may refute the key (`near_dead_end.py`).
+If not, it gets further turns while the exact searches work, in place of the depth-first search.
+
+If a short history is still undecided, the plain walk runs for a bounded number of configurations. Next comes
+pricing if calls crashed, and otherwise the depth-first search with the same bound. Then the compiled search
+takes over; a long history of a register starts there. If many configurations are live, it pauses while the
+other searches try.
 
 A key that is too large for the compiled search (too many states or clients) goes to the others in turn, with
 the bound doubled each round, until the budget ends. The fastest one can't be known in advance, and restarting
@@ -37,9 +42,13 @@ from .compiled.tables import OF_ONE_VALUE
 if TYPE_CHECKING:
     from ...models import Model
     from .compiled.greedy import Greedy
+    from .optimistic import OptimisticSearch
 
 WALK, DEPTH_FIRST, PRICED, GREEDY = "configurations", "depth-first", "priced", "greedy"
 """The names of the algorithms. The compiled search also counts as `WALK`."""
+OPTIMISTIC = "optimistic"
+PRICING_TURN_FACTOR = 20
+"""Pricing starts anew in each turn, so its first is long enough for nearly every key that it can decide."""
 COMPILED_SEARCH_MIN_CALLS = 20_000
 """Histories of at least this many calls go straight to the compiled search."""
 KERNELS_FIRST_MIN_CALLS = 50
@@ -71,6 +80,11 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
     return key.decide()._replace(tried=key.tried)
 
 
+def find_order(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Decided | None:
+    """Give the optimistic search one turn. None if that decides nothing and there is budget left."""
+    return _Key(calls, kinds, model, initial, budget).optimistically()
+
+
 class _Key:
     """The search problem of one key, and the algorithms tried on it so far."""
 
@@ -78,12 +92,17 @@ class _Key:
         self.calls, self.kinds, self.model, self.initial, self.budget = calls, kinds, model, initial, budget
         self.tried: list[Tried] = []
         self.greedy: Greedy | None = None
+        self.optimistic: OptimisticSearch | None = None
+        self.dead_end: int | None = None
+        self.is_refuted = False
+        """Whether the compiled search has refuted the key, so that the others only have to explain why."""
+        self.is_flat = all(map(kinds.flat.__getitem__, calls.kinds))
 
     def decide(self) -> Decided:
         """Try the algorithms in order."""
         calls, budget = self.calls, self.budget
         if len(calls.kinds) < COMPILED_SEARCH_MIN_CALLS:
-            decided = self.at_once()
+            decided = self.at_once() or self.optimistically()
             if decided is not None:
                 return decided
             if FOREVER in calls.returns:
@@ -95,12 +114,49 @@ class _Key:
             decided = decided or self.attempt(DEPTH_FIRST, FIRST_ATTEMPT_CONFIGURATIONS)
             if decided is not None:
                 return decided
+        elif not self.is_flat and type(self.model) not in OF_ONE_VALUE:
+            decided = self.optimistically()
+            if decided is not None:
+                return decided
         return self.by_kernel() or self.by_turns()
+
+    def optimistically(self, steps: int = 0) -> Decided | None:
+        """Continue the optimistic search, until it has made no progress for this many further steps."""
+        if self.is_refuted or len(self.calls.kinds) < KERNELS_FIRST_MIN_CALLS:
+            return None
+        from . import optimistic  # noqa: PLC0415 - registers rarely need it
+
+        if not optimistic.is_worth_trying(self.budget):
+            return None
+        if self.optimistic is None:
+            problem = optimistic.problem_of(self.calls, self.kinds, self.model, self.initial)
+            self.optimistic = optimistic.OptimisticSearch(problem)
+        search = self.optimistic
+        try:
+            order = search.run(self.budget, optimistic.first_patience(self.calls) + steps)
+        except BudgetExceeded as exceeded:
+            ordered = f"{search.furthest:,} of {search.completed:,} completed operations had been ordered"
+            return Decided(Undecided(f"{exceeded} was reached when {ordered}"), OPTIMISTIC)
+        if order is None:
+            return self.near_dead_end(search.furthest)
+        return Decided(Linearization(order), OPTIMISTIC)
+
+    def near_dead_end(self, passed: int) -> Decided | None:
+        """Try to refute the key where the optimistic search is stuck, once for each place."""
+        if passed == self.dead_end:
+            return None
+        self.dead_end = passed
+        from .near_dead_end import refute  # noqa: PLC0415 - a valid history rarely needs it
+
+        refutation = refute(self.calls, self.kinds, self.model, self.budget, passed=passed)
+        if refutation is None:
+            return None
+        return Decided(refutation, WALK)
 
     def at_once(self) -> Decided | None:
         """Try the kernels on a register, unless the budget limits work: these steps are not counted."""
         calls, steps = self.calls, STEPS_PER_CALL * len(self.calls.kinds)
-        is_flat = all(map(self.kinds.flat.__getitem__, calls.kinds))
+        is_flat = self.is_flat
         is_ours = type(self.model) in OF_ONE_VALUE
         if len(calls.kinds) < KERNELS_FIRST_MIN_CALLS or self.budget.is_counted or not (is_flat or is_ours):
             return None
@@ -112,6 +168,7 @@ class _Key:
         if isinstance(outcome, Linearization):
             return Decided(outcome, WALK)
         if isinstance(outcome, Refutation):
+            self.is_refuted = True
             is_long = len(calls.kinds) > MAX_EXPLAINED_CALLS and FOREVER not in calls.returns
             # A key that is refuted this quickly has a small witness, which the plain walk explains.
             is_easy = is_ours and share.spent <= self.before_pricing
@@ -135,6 +192,8 @@ class _Key:
         """Run an algorithm with a configuration limit; None if it needs more and there is budget left."""
         from . import configuration_graph, depth_first  # noqa: PLC0415 - often the compiled search is enough
 
+        if algorithm == DEPTH_FIRST and self.optimistic is not None:
+            return None  # the optimistic search finds the same orders sooner
         decide_by = configuration_graph.decide if algorithm == WALK else depth_first.decide
         share = self.budget.part(configurations=configurations_visited)
         outcome = decide_by(self.calls, self.kinds, self.model, self.initial, share)
@@ -152,8 +211,18 @@ class _Key:
         """Decide by pricing crashed calls; None if the model reaches too many states for it."""
         from .lagrangian import pricing  # noqa: PLC0415 - only crashed calls need it
 
-        outcome = pricing.decide(self.calls, self.kinds, self.model, self.initial, self.budget)
-        return self._unless_undecided(outcome, PRICED, spent_up=self.budget.ended)
+        most = PRICING_TURN_FACTOR * self.before_pricing
+        if self.optimistic is None:
+            most = self.budget.remaining  # there is no search to take turns with
+        while True:
+            share = self.budget.part(configurations=most)
+            outcome = pricing.decide(self.calls, self.kinds, self.model, self.initial, share)
+            spent_up = self.budget.absorb(share)
+            if spent_up or not isinstance(outcome, Undecided) or not share.ended:
+                return self._unless_undecided(outcome, PRICED, spent_up=spent_up)
+            if found := self.optimistically(most // PRICING_TURN_FACTOR):
+                return found
+            most *= 4
 
     def by_kernel(self) -> Decided | None:
         """Decide by the compiled search, or by another if too many configurations are alive."""
@@ -165,11 +234,16 @@ class _Key:
         )
         self.greedy = kernel.greedy() if outcome is None or kernel.wide else None
         if outcome is None:
-            found = self.greedily(self.size) or self.attempt(DEPTH_FIRST, self.size)
+            found = self.greedily(self.size) or self.optimistically(self.size)
+            found = found or self.attempt(DEPTH_FIRST, self.size)
             if found is not None:
                 return found
-            outcome = kernel.decide(self.budget)
-        assert outcome is not None
+        most = self.size
+        while outcome is None:
+            most *= 2
+            outcome = kernel.decide(self.budget, steps=STEPS_PER_CALL * most)
+            if outcome is None and (found := self.optimistically(most)):
+                return found
         return self._unless_undecided(outcome, WALK, spent_up=not kernel.wide)
 
     def greedily(self, configurations: int) -> Decided | None:
@@ -187,10 +261,11 @@ class _Key:
         return self._unless_undecided(outcome, GREEDY, spent_up=self.budget.absorb(share))
 
     def by_turns(self) -> Decided:
-        """Alternate the greedy search, the depth-first search and the plain walk, doubling the limit."""
+        """Alternate the searches that can take the key, doubling the limit."""
         most, before = self.size, len(self.tried)
         while True:
-            decided = self.greedily(most) or self.attempt(DEPTH_FIRST, most) or self.attempt(WALK, most)
+            decided = self.greedily(most) or self.optimistically(most)
+            decided = decided or self.attempt(DEPTH_FIRST, most) or self.attempt(WALK, most)
             if decided is not None:
                 return decided
             # Only the last failure of each is worth telling.

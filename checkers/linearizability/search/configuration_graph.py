@@ -178,7 +178,7 @@ class Walk:
             if count <= MAX_EXPLAINED_CALLS:
                 few = len(survivors) <= MAX_KEPT_CONFIGURATIONS
                 self.passed.append((call, survivors) if few else self._passed(call, survivors))
-        return Linearization(_unwind(next(iter(self.alive.values()))))
+        return Linearization(unwind(next(iter(self.alive.values()))))
 
     def _extend_with_crashed(
         self, waiting: list[tuple[int, Trail]], wanted: int, survivors: dict[int, Trail]
@@ -341,7 +341,7 @@ class Walk:
             states=self._states(self.alive),
             open=self.open.calls(),
             passed=tuple(each if isinstance(each, Passed) else self._passed(*each) for each in self.passed),
-            order=_unwind(next(iter(self.alive.values()))),
+            order=unwind(next(iter(self.alive.values()))),
             known=self._known,
         )
         return Refutation("configurations", tuple(range(invoked)), cut)
@@ -374,7 +374,8 @@ class Walk:
         ]
 
 
-def _unwind(trail: Trail) -> list[int]:
+def unwind(trail: Trail) -> list[int]:
+    """Return the calls of a trail, the earliest first."""
     order = []
     while trail is not None:
         call, trail = trail

@@ -2,10 +2,13 @@
 
 The nodes are the configurations of `search/configuration_graph.py`, with the same prunings: observers as soon
 as they are legal, crashed calls counted by kind and taken only on demand, nothing linearized before a return
-requires it. That walk visits all live configurations at one return before the next. This search follows one
-and backtracks when it is stuck, so it may find a linearization where the walk would run out of budget.
-Visited configurations are remembered together with their return (Lowe 2016), so the search terminates. If it
-finds no linearization, the configurations at the furthest return are the cut.
+requires it. The `Walk` of that module is breadth-first: it visits all live configurations at one return
+before the next. This search borrows its moves, but follows one configuration and backtracks when it is stuck.
+So it may find a linearization where the walk would run out of budget. Visited configurations are remembered
+together with their return (Lowe 2016), so the search terminates. If it finds no linearization, the
+configurations at the furthest return are the cut.
+
+A *stage* is the moment just before a return. The call that returns then is the *wanted* one.
 
 *Order.* First the call that must return next, alone; then calls that make it legal (of 100 running writes,
 those of the value that it read); then the others, in each case by earliest return; then runs of crashed
@@ -14,16 +17,18 @@ calls, shortest first.
 
 from __future__ import annotations
 
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...budget import Budget, BudgetExceeded
 from ..calls import FOREVER, Calls, Kinds
 from ..outcome import Cut, Linearization, Outcome, Refutation, Undecided
-from .configuration_graph import Walk
+from .configuration_graph import Walk, unwind
 from .transitions import IMPOSSIBLE, canonical
 
 if TYPE_CHECKING:
     from ...models import Model
+    from .crashed_calls import Run
 
 
 def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Outcome:
@@ -68,6 +73,14 @@ class _Frame(NamedTuple):
     ways: list[_Way]
 
 
+class _Frontier(NamedTuple):
+    """What the search saw at the furthest stage. It becomes the cut of a refutation."""
+
+    states: list[int]
+    open_calls: tuple[int, ...]
+    invoked_calls: int
+
+
 class _Search:
     """One search over the returns of one key."""
 
@@ -75,84 +88,89 @@ class _Search:
         self._walk = walk
         self.stages = _Stages(walk)
         self.furthest = 0
-        self._cut: tuple[dict[int, None], tuple[int, ...], int] = ({}, (), 0)
-        """At the furthest return: the states seen, the open calls, and how many calls had begun."""
+        self._frontier = _Frontier([], (), 0)
         self._order: list[int] = []
         self._seen: set[tuple[int, _Node]] = set()
 
     def run(self) -> Outcome:
         """Search until a linearization is found or all orders are exhausted."""
-        stages, order, frames = self.stages, self._order, list[_Frame]()
-        node: _Node | None = _Node(0, 0, 0)
+        stages = self.stages
+        path: list[_Frame] = []
+        node = _Node(state=0, used=0, mask=0)
         stages.forward()
         while True:
-            node = None if node is None else self._settle(node)
+            node = self._settle(node)
             if stages.stage == len(stages.completed):
-                return Linearization(order)
-            if node is not None and (stages.stage, node) not in self._seen:
+                return Linearization(self._order)
+            if (stages.stage, node) not in self._seen:
                 self._walk.budget.spend()
                 self._seen.add((stages.stage, node))
-                self._look(node)
-                frames.append(_Frame(stages.stage, len(order), self._ways(node)))
-            while frames and not frames[-1].ways:
-                frames.pop()
-            if not frames:
+                self._extend_frontier(node)
+                path.append(_Frame(stages.stage, len(self._order), self._ways(node)))
+            while path and not path[-1].ways:
+                path.pop()
+            if not path:
                 return self._refutation()
-            frame = frames[-1]
-            while stages.stage > frame.stage:
-                stages.back()
-            del order[frame.length :]
-            way = frame.ways.pop()
-            order.extend(way.calls)
-            node = way.node
+            node = self._take_next_way(path[-1])
+
+    def _take_next_way(self, frame: _Frame) -> _Node:
+        """Undo everything that came after a frame, and follow the best of its untried edges."""
+        while self.stages.stage > frame.stage:
+            self.stages.back()
+        del self._order[frame.length :]
+        way = frame.ways.pop()
+        self._order.extend(way.calls)
+        return way.node
 
     def _settle(self, node: _Node) -> _Node:
         """Linearize observers, and let calls return as long as those that are next are linearized."""
         stages, walk = self.stages, self._walk
         state, used, mask = node
         while stages.stage < len(stages.completed):
-            mask, trail = walk.absorb(state, mask, None)
-            absorbed = []
-            while trail is not None:
-                call, trail = trail
-                absorbed.append(call)
-            self._order.extend(reversed(absorbed))
+            mask, observers = walk.absorb(state, mask, None)
+            self._order += unwind(observers)
             if not mask & stages.wanted:
                 break
             mask ^= stages.wanted
             stages.forward()
         return _Node(state, used, mask)
 
-    def _look(self, node: _Node) -> None:
-        """Record the cut to report if the search gets no further."""
+    def _extend_frontier(self, node: _Node) -> None:
         stages = self.stages
-        if stages.stage > self.furthest or not self._cut[0]:
+        is_first_node = not self._frontier.states
+        if stages.stage > self.furthest or is_first_node:
             self.furthest = stages.stage
-            opened = self._walk.open.calls()
-            self._cut = ({}, opened, stages.invoked)
+            self._frontier = _Frontier([], self._walk.open.calls(), stages.invoked)
         if stages.stage == self.furthest:
-            self._cut[0][node.state] = None
+            self._frontier.states.append(node.state)
 
     def _ways(self, node: _Node) -> list[_Way]:
         """Return the outgoing edges, the most promising one last."""
-        walk, supply, wanted = self._walk, self._walk.supply, self.stages.wanted
-        useful = supply.useful(each.kind for each in walk.open.by_bit.values()) if supply.size else ()
-        runs = supply.runs(node.state, node.used, useful, walk.transitions, walk.budget) if useful else ()
-        returns, step = walk.calls.returns, walk.transitions.step
-        sought = walk.open.by_bit[wanted].kind
-        ways = []
-        for state, used, bit, calls in walk.successors(node.state, node.used, node.mask, runs):
-            helps = bit == wanted or step(sought, state) != IMPOSSIBLE
-            rank = (len(calls), bit != wanted, not helps, returns[calls[-1]])
-            ways.append((rank, _Way(_Node(state, used, node.mask | bit), calls)))
-        ways.sort(key=lambda way: way[0], reverse=True)
-        return [way for _, way in ways]
+        walk = self._walk
+        wanted_bit = self.stages.wanted
+        wanted_kind = walk.open.by_bit[wanted_bit].kind
+        ranked = []
+        for state, used, bit, calls in walk.successors(*node, self._runs_of_crashed_calls(node)):
+            is_wanted = bit == wanted_bit
+            enables_wanted = is_wanted or walk.transitions.step(wanted_kind, state) != IMPOSSIBLE
+            # The least rank is the best; see "Order" above. All calls but the last are crashed ones.
+            rank = (len(calls), not is_wanted, not enables_wanted, walk.calls.returns[calls[-1]])
+            ranked.append((rank, _Way(_Node(state, used, node.mask | bit), calls)))
+        ranked.sort(key=itemgetter(0), reverse=True)
+        return [way for _, way in ranked]
+
+    def _runs_of_crashed_calls(self, node: _Node) -> list[Run]:
+        walk = self._walk
+        if not walk.supply.size:
+            return []
+        useful = walk.supply.useful(opening.kind for opening in walk.open.by_bit.values())
+        return walk.supply.runs(node.state, node.used, useful, walk.transitions, walk.budget)
 
     def _refutation(self) -> Refutation:
-        seen, opened, invoked = self._cut
-        states = tuple(self._walk.transitions.states[state] for state in seen)
-        cut = Cut(self.stages.completed[self.furthest], states, opened)
-        return Refutation("configurations", tuple(range(invoked)), cut)
+        frontier = self._frontier
+        states = tuple(self._walk.transitions.states[state] for state in dict.fromkeys(frontier.states))
+        cut = Cut(self.stages.completed[self.furthest], states, frontier.open_calls)
+        return Refutation("configurations", tuple(range(frontier.invoked_calls)), cut)
 
 
 class _Stages:

@@ -86,9 +86,12 @@ class Transitions:
 
     def _asked(self, kind: int, state: int) -> int:
         """Return the state after a call, by asking the model."""
-        result = self._model.step(self.states[state], self._kinds.calls[kind])
+        before = self.states[state]
+        result = self._model.step(before, self._kinds.calls[kind])
         if result is ILLEGAL:
             return IMPOSSIBLE
+        if result is before:  # as after most reads; freezing a state costs more than the step
+            return state
         return self.number(result if self._lens is None else self._lens.state(result))
 
     def number(self, state: Any) -> int:

@@ -1,0 +1,318 @@
+"""A search for any model that expects the history to be valid. It finds orders, and refutes nothing.
+
+A call that timed out may take effect at any later time. An exact search has to keep all of those choices
+open, and with a hundred timeouts it never ends. In a real history, though, most of them took effect soon or
+never, and few are needed at any one place. An order that is found on that assumption is a proof all the same.
+
+The search is depth-first, and orders a call only when a return requires it (Lowe 2016). Its untried moves are
+sorted into *levels*, by how much they assume:
+
+- ordering a completed call assumes nothing, and stays on its level;
+- ordering one of the latest timeouts goes one level up, and an older timeout two;
+- so does a configuration that was reached before with other timeouts: it is probably the same dead end.
+
+A path that gets further than any before returns to level 0. While none does, the levels take turns, and the
+lower ones get more work. So the search widens only where it is stuck, and neither backtracking nor the
+combinations of timeouts can starve the other.
+
+Backtracking can't undo a timeout that was spent long ago, where another would have done. So a search that
+stays stuck starts again from an earlier point, further back each time, and tries the timeouts in another
+order.
+"""
+
+from __future__ import annotations
+
+from bisect import insort
+from heapq import heappop, heappush
+from itertools import islice
+from random import Random
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+
+from splitbrain.histories.gc_pause import collection_paused
+
+from ..calls import FOREVER, Calls, Kinds
+from .configuration_graph import Trail, unwind
+from .transitions import IMPOSSIBLE, canonical
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Container, Iterator, Sequence
+
+    from ...budget import Budget
+    from ...models import Model
+
+    Node: TypeAlias = tuple[int, Any, int, int, Trail]
+    """The returns passed, the state, the open calls that are ordered, the timeouts used, and the order.
+
+    Bit i of the open calls is the call that returns i returns later. Bit i of the timeouts is the i-th one
+    invoked. A named tuple would take a fifth of the search's time.
+    """
+
+RECENT_TIMEOUTS = 3
+"""How many kinds of unused timeouts count as the latest. More than one, as some of them never take effect."""
+STEPS_PER_TURN = 32
+"""Enough to make the choice of a level cheap."""
+HEAD_START_STEPS = 512
+"""How long a level works before the next joins in. With ten clients, most dead ends are left sooner."""
+RESTART_STEPS = 6_000
+RESTART_RETURNS = 256
+"""When the first restart comes, and how far it goes back. Both grow while the search gets no further."""
+RESTART_NODES = 64
+"""A restart begins with this many nodes of the old path, since the last few may be in a dead end."""
+MAX_RESTARTS = 12
+"""By then a search has either tried everything, or has run for minutes."""
+PATIENCE_STEPS = 20_000
+PATIENCE_STEPS_WITH_TIMEOUTS = 300_000
+"""Enough for five restarts. The exact searches are slow with timeouts, so they can wait."""
+PATIENCE_STEPS_PER_CALL = 100
+"""They are quick on a short key, too."""
+MAX_VISITS = 3
+"""How often a configuration is explored with other timeouts. A counter reaches a sum in countless ways."""
+
+
+class Problem(NamedTuple):
+    """Calls in the order of their invocations, and the rules that an order of them has to follow."""
+
+    kinds: Sequence[int]
+    invokes: Sequence[int]
+    returns: Sequence[int]
+    initial: Any
+    step: Callable[[int, Any], Any]
+    """Takes a kind and a hashable state, and returns the next state or `IMPOSSIBLE`."""
+    observers: Container[int]
+    """The kinds that never change the state."""
+    queries: Container[int]
+    """The kinds that are ordered as soon as they leave the state as it is. They include the observers."""
+
+
+def problem_of(calls: Calls, kinds: Kinds, model: Model, initial: Any) -> Problem:
+    """Return the problem of linearizing one key."""
+    calls, transitions, _ = canonical(calls, kinds, model, initial)
+    present = set(calls.kinds)
+    observers = {kind for kind in present if kinds.observer[kind]}
+    queries = set(observers)
+    for kind in present - observers:
+        # Many models declare no observers. A wrong guess can lose an order, but can't invent one.
+        call = kinds.calls[kind]
+        if call.value is None and call.result is not None:
+            queries.add(kind)
+    return Problem(calls.kinds, calls.invokes, calls.returns, 0, transitions.step, observers, queries)
+
+
+def is_worth_trying(budget: Budget) -> bool:
+    """Return False for the small budget of a trial for a witness, which hopes for a refutation."""
+    return budget.remaining > 2 * PATIENCE_STEPS_WITH_TIMEOUTS
+
+
+def first_patience(calls: Calls) -> int:
+    """Return how many steps without progress end the first turn. It is what an invalid key loses by it."""
+    most = PATIENCE_STEPS
+    if FOREVER in calls.returns:
+        most = PATIENCE_STEPS_WITH_TIMEOUTS
+    return min(most, PATIENCE_STEPS_PER_CALL * len(calls.kinds))
+
+
+class _Stage(NamedTuple):
+    """The calls that are open just before a return, each as (bit, kind, call), the first to return first."""
+
+    queries: list[tuple[int, int, int]]
+    mutators: list[tuple[int, int, int]]
+    timeouts: int
+    """How many calls that never return have been invoked."""
+
+
+class _Stages(list[_Stage]):
+    """The stages that the search has reached."""
+
+    def __init__(self, problem: Problem) -> None:
+        self._problem = problem
+        returns = problem.returns
+        completed = (call for call, returned in enumerate(returns) if returned != FOREVER)
+        self.by_return = sorted(completed, key=returns.__getitem__)
+        self.timeouts: list[int] = []
+        self._rank = {call: rank for rank, call in enumerate(self.by_return)}
+        self._open_ranks: list[int] = []
+        self._invoked = 0
+
+    def add_next(self) -> None:
+        problem, number = self._problem, len(self)
+        position = problem.returns[self.by_return[number]]
+        while self._invoked < len(problem.kinds) and problem.invokes[self._invoked] < position:
+            if self._invoked in self._rank:
+                insort(self._open_ranks, self._rank[self._invoked])
+            else:
+                self.timeouts.append(self._invoked)
+            self._invoked += 1
+        stage = _Stage([], [], len(self.timeouts))
+        for rank in self._open_ranks:
+            call = self.by_return[rank]
+            kind = problem.kinds[call]
+            opened = (1 << (rank - number), kind, call)
+            if kind in problem.queries:
+                stage.queries.append(opened)
+            if kind not in problem.observers:
+                stage.mutators.append(opened)
+        self.append(stage)
+        del self._open_ranks[0]
+
+
+class OptimisticSearch:
+    """One search, which can be paused and continued."""
+
+    def __init__(self, problem: Problem) -> None:
+        self._problem = problem
+        self._stages = _Stages(problem)
+        self.completed = len(self._stages.by_return)
+        self.furthest = 0
+        """The most returns that a path has passed."""
+        self._levels: list[list[tuple[int, int, Iterator[Node]]]] = []
+        """For each level a heap of untried moves: the furthest first, and of those the newest."""
+        self._pushed = 0
+        self._steps_since_progress: dict[int, int] = {}
+        self._visits: dict[tuple[int, Any, int], tuple[tuple[int, int], ...]] = {}
+        """By configuration, the level and the timeouts used of each visit."""
+        self._records: list[Node] = [(0, problem.initial, 0, 0, None)]
+        """The nodes that got further than all before them, without those that a restart gave up."""
+        self._fruitless_steps = 0
+        self._restarts = 0
+        """These two are counted since `furthest` last grew."""
+        self._random = Random(0)
+        self._push(0, 0, iter(self._records[:]))
+
+    def run(self, budget: Budget, patience: int) -> list[int] | None:
+        """Return an order, or None after `patience` steps without progress, or when no move is left.
+
+        Raises:
+            BudgetExceeded: a limit is reached.
+        """
+        steps = self._steps_since_progress
+        budget.progress.completed = self.completed
+        with collection_paused():
+            while self._fruitless_steps < patience:
+                budget.charge(STEPS_PER_TURN)
+                self._fruitless_steps += STEPS_PER_TURN
+                is_stuck = not any(self._levels) or sum(steps.values()) > RESTART_STEPS << self._restarts
+                has_spent_timeouts = self._records[-1][3] != 0
+                if is_stuck and (has_spent_timeouts or self._restarts):
+                    self._restart()
+                if not any(self._levels) or self._restarts > MAX_RESTARTS:
+                    break
+                level = min((level for level, heap in enumerate(self._levels) if heap), key=self._due)
+                steps[level] = steps.get(level, 0) + STEPS_PER_TURN
+                order = self._take_turn(level)
+                if order is not None:
+                    return order
+                budget.progress.ordered = self.furthest
+        return None
+
+    def _restart(self) -> None:
+        back_to = max(0, self._records[-1][0] - (RESTART_RETURNS << self._restarts))
+        self._restarts += 1
+        while self._records[-1][0] > back_to:
+            self._records.pop()
+        self._levels.clear()
+        self._visits.clear()
+        self._steps_since_progress.clear()
+        for node in self._records[-RESTART_NODES:]:
+            self._push(0, node[0], iter([node]))
+
+    def _due(self, level: int) -> int:
+        """Return when a level's next turn is. Level n gets 1 / (n + 1) as much work as level 0."""
+        head_start = HEAD_START_STEPS << self._restarts
+        return level * head_start + (level + 1) * self._steps_since_progress.get(level, 0)
+
+    def _take_turn(self, level: int) -> list[int] | None:
+        heap = self._levels[level]
+        for _ in range(STEPS_PER_TURN):
+            while heap and (node := next(heap[0][2], None)) is None:
+                heappop(heap)
+            if not heap:
+                break
+            assert node is not None
+            node = self._pass_returns(node)
+            stage = node[0]
+            if stage == self.completed:
+                return unwind(node[-1])
+            if stage > self.furthest:
+                self.furthest = stage
+                self._fruitless_steps = self._restarts = 0
+            if stage > self._records[-1][0]:
+                self._records.append(node)
+                self._steps_since_progress.clear()
+                level = 0
+                heap = self._levels[0]
+            self._visit(node, level)
+        return None
+
+    def _pass_returns(self, node: Node) -> Node:
+        """Order the queries that fit the state, and pass the returns of all calls that are ordered."""
+        stage, state, ordered, used, trail = node
+        stages, step = self._stages, self._problem.step
+        asked = 0
+        while stage < self.completed:
+            if stage == len(stages):
+                stages.add_next()
+            if not ordered & 1:
+                asked |= ordered
+                for bit, kind, call in stages[stage].queries:
+                    if not asked & bit and step(kind, state) == state:
+                        ordered |= bit
+                        trail = (call, trail)
+                    asked |= bit
+                if not ordered & 1:
+                    break
+            ordered >>= 1
+            asked >>= 1
+            stage += 1
+        return stage, state, ordered, used, trail
+
+    def _visit(self, node: Node, level: int) -> None:
+        """Add the moves from a node, unless an earlier visit covers them."""
+        stage, state, ordered, used, _ = node
+        configuration = (stage, state, ordered)
+        visits = self._visits.get(configuration, ())
+        for earlier_level, earlier_used in visits:
+            if earlier_level <= level:
+                if not earlier_used & ~used or len(visits) >= MAX_VISITS:
+                    return
+                level += 1
+        self._visits[configuration] = (*visits, (level, used))
+        self._push(level, stage, self._completed_moves(node, level))
+
+    def _push(self, level: int, stage: int, moves: Iterator[Node]) -> None:
+        while len(self._levels) <= level:
+            self._levels.append([])
+        self._pushed += 1
+        heappush(self._levels[level], (-stage, -self._pushed, moves))
+
+    def _completed_moves(self, node: Node, level: int) -> Iterator[Node]:
+        """Yield the nodes after each open call. If none leads anywhere, the next level tries timeouts."""
+        stage, state, ordered, used, trail = node
+        step = self._problem.step
+        for bit, kind, call in self._stages[stage].mutators:
+            if not ordered & bit and (after := step(kind, state)) != IMPOSSIBLE:
+                yield stage, after, ordered | bit, used, (call, trail)
+        if self._stages[stage].timeouts:
+            self._push(level + 1, stage, self._recent_timeout_moves(node, level + 1))
+
+    def _recent_timeout_moves(self, node: Node, level: int) -> Iterator[Node]:
+        """Yield the nodes after the latest timeouts, and leave the older ones to the next level."""
+        moves = self._timeout_moves(node)
+        yield from islice(moves, RECENT_TIMEOUTS)
+        self._push(level + 1, node[0], moves)
+
+    def _timeout_moves(self, node: Node) -> Iterator[Node]:
+        """Yield the nodes after one unused timeout of each kind, the latest first."""
+        stage, state, ordered, used, trail = node
+        tried = set()
+        numbers = list(reversed(range(self._stages[stage].timeouts)))
+        if self._restarts:
+            self._random.shuffle(numbers)
+        for number in numbers:
+            call = self._stages.timeouts[number]
+            kind = self._problem.kinds[call]
+            if kind in tried or used >> number & 1:
+                continue
+            tried.add(kind)
+            after = self._problem.step(kind, state)
+            if after not in (IMPOSSIBLE, state):
+                yield stage, after, ordered, used | 1 << number, (call, trail)

@@ -1,0 +1,54 @@
+"""Every registered model decides an ordinary history, and looks at each answer of it."""
+
+import runpy
+from pathlib import Path
+
+import pytest
+
+import splitbrain
+from splitbrain.checkers.budget import Budget
+from splitbrain.checkers.decide import check_history
+from splitbrain.checkers.models import BUILT_IN, WORKLOADS
+from splitbrain.histories.builder import build_history
+
+history_of = runpy.run_path(str(Path(__file__).parents[2] / "benchmarks/made_up_stores.py"))["history_of"]
+MODELS = {model.name: model for model in (*BUILT_IN, *WORKLOADS)}
+
+
+def decided(lines, model):
+    return check_history(build_history(lines), MODELS[model], budget=Budget(configurations=2_000_000))
+
+
+@pytest.mark.parametrize("model", MODELS)
+def test_timeouts_with_late_effects_are_decided_with_a_proof(model):
+    lines = history_of(model, 600, 0.06)
+    result = decided(lines, model)
+    assert result.valid is True, result.reason
+    assert splitbrain.verify(result.certificate, lines).holds is True
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", ["counter", "multi-register", "versioned-register", "bank", "rw-register"])
+@pytest.mark.parametrize("seed", range(3))
+def test_so_are_histories_in_which_a_timeout_is_first_spent_wrongly(model, seed):
+    lines = history_of(model, 3000, 0.02, seed=seed)
+    assert splitbrain.verify(decided(lines, model).certificate, lines).holds is True
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", MODELS)
+def test_a_broken_store_is_convicted(model):
+    assert decided(history_of(model, 600, broken=True), model).valid is False
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", ["counter", "versioned-register"])
+def test_a_violation_after_many_timeouts_is_found(model):
+    assert decided(history_of(model, 3000, 0.05, broken=True), model).valid is False
+
+
+@pytest.mark.parametrize("model", MODELS)
+def test_a_foreign_field_of_an_answer_is_named(model):
+    lines = history_of(model, 60)
+    next(line for line in lines if line["type"] == "ok")["shard"] = 3
+    assert "These fields were not checked: shard." in splitbrain.check(lines, model).remarks
