@@ -19,7 +19,8 @@ if TYPE_CHECKING:
 GETS = frozenset({"get", "read"})
 PUTS = frozenset({"put", "write"})
 FOUND = frozenset({"found", "exists"})
-APPLIED = frozenset({"applied", "swapped", "succeeded", "success", "ok"})
+APPLIED = frozenset({"applied", "swapped"})
+SUCCEEDED = frozenset({"succeeded", "success", "ok"})
 VERSION = frozenset({"version"})
 OF_ANSWERS = ("answer", "entry")
 VERSIONED_PUT = "put-if-version"
@@ -49,16 +50,34 @@ def _take_flags(draft: Draft, functions: Container[str], names: Container[str]) 
     return field.name, [index for index in answered if flags[index] == 0]
 
 
+def _drop_defaults(draft: Draft, functions: Container[str], names: Container[str]) -> None:
+    """Drop a field that these functions leave at zero. Go writes all of a struct, also what others use."""
+    having = [
+        fields for index, fields in draft.unread.items() if draft.functions[draft.f[index]] in functions
+    ]
+    found = [(fields, field) for fields in having if (field := find(fields, names, OF_ANSWERS))]
+    if not any(fields[field] for fields, field in found):
+        for fields, field in found:
+            del fields[field]
+
+
 def read_found(draft: Draft) -> None:
     """A read that says `"found": false` returned null, whatever stands in for its value."""
     _, absent = _take_flags(draft, GETS, FOUND)
+    _drop_defaults(draft, PUTS | COMPARE_AND_SET | {"append"}, FOUND)
     for index in absent:
         draft.results[index] = None
 
 
 def read_applied(draft: Draft) -> str:
     """A cas that says `"swapped": false` compared unequal."""
-    name, unequal = _take_flags(draft, COMPARE_AND_SET, APPLIED)
+    names = APPLIED | SUCCEEDED
+    for index, fields in draft.unread.items():
+        field = find(fields, SUCCEEDED, OF_ANSWERS)
+        if field and fields[field] and draft.functions[draft.f[index]] not in COMPARE_AND_SET:
+            names = APPLIED  # all functions say whether they succeeded, so false may be a timeout
+    name, unequal = _take_flags(draft, COMPARE_AND_SET, names)
+    _drop_defaults(draft, set(draft.functions) - COMPARE_AND_SET, {name.lower(), "swapped"})
     if not name:
         return ""
     draft.unapplied.update(unequal)
@@ -76,6 +95,7 @@ def read_versioned_puts(draft: Draft) -> str:
     field = next(filter(None, (find(draft.unread.get(put, {}), VERSION, ["request"]) for put in puts)), None)
     if field is None:
         return ""
+    _drop_defaults(draft, PUTS, VERSION)
     for put in puts:
         draft.values[put] = [draft.unread.get(put, {}).pop(field, 0), draft.values[put]]
         draft.results[put] = None
@@ -106,10 +126,38 @@ def _take_error(draft: Draft, index: int, error: str) -> bool:
     return True
 
 
+def read_returned_strings(draft: Draft) -> str:
+    """Read an append that returns the string before it, or after it, as a cas from the one to the other."""
+    appends = [index for index in _operations(draft, ["append"]) if draft.status[index] == OK]
+    pairs = [(draft.values[index], draft.results[index]) for index in appends]
+    if not all(type(piece) is str and type(returned) is str for piece, returned in pairs):
+        return ""
+    answers = {returned for piece, returned in pairs if returned != piece}
+    written = tuple(value for value in draft.values if type(value) is str)
+    # Acknowledgements and echoes are not built from what others wrote. An empty piece would hide a null.
+    shows_others = any(answer.startswith(written) for answer in answers)
+    if not shows_others or "" in written or "cas" in draft.functions:
+        return ""
+    returns_new = all(returned.endswith(piece) for piece, returned in pairs)
+    if not returns_new and 2 * sum(piece == returned for piece, returned in pairs) >= len(pairs):
+        return ""  # a damaged log of echoes, which the model refuses
+    draft.functions.append("cas")
+    for index, (piece, returned) in zip(appends, pairs, strict=True):
+        old = returned.removesuffix(piece) if returns_new else returned
+        draft.f[index] = len(draft.functions) - 1
+        draft.values[index] = [old or None, old + piece]
+        draft.results[index] = None
+    for index in _operations(draft, GETS):
+        if draft.results[index] == "":
+            draft.results[index] = None
+    return "each append returned the whole string, so it was read as a cas from the old string to the new one"
+
+
 def read_null_counts(draft: Draft) -> str:
     """A counter that was never added to may read as null. A set has the same functions, but returns lists."""
     reads = [index for index in _operations(draft, GETS) if draft.status[index] == OK]
-    if {type(draft.results[index]) for index in reads} != {int, type(None)}:
+    returned = {type(draft.results[index]) for index in reads}
+    if returned != {int, type(None)}:
         return ""
     for index in reads:
         if draft.results[index] is None:

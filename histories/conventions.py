@@ -88,16 +88,19 @@ def _settle_spelling(draft: Draft) -> list[str]:
 
 
 def _adapt_to_models(draft: Draft, functions: Collection[str]) -> list[str]:
+    notes = []
     if _is_of_etcd(draft):
         from .etcd_json import read_etcd  # noqa: PLC0415 - only for such files
 
-        read_etcd(draft)
-    notes = []
+        notes.append(read_etcd(draft))
+    if "append" in draft.functions and "cas" in functions:
+        notes.append(answers.read_returned_strings(draft))
     if draft.unread and answers.VERSIONED_PUT in functions:
         notes.append(answers.read_versioned_puts(draft))
     if set(draft.functions) in ({"add"}, {"add", "read"}):
+        is_sequential = answers.ADD_AND_GET in functions and not draft.final
         notes.append(answers.read_null_counts(draft))
-        if answers.ADD_AND_GET in functions and not draft.final:
+        if is_sequential:
             notes.append(answers.read_returned_counts(draft))
     notes += [_settle_function(draft, number, name) for number, name in enumerate(draft.functions)]
     if draft.unread:

@@ -13,6 +13,7 @@ import re
 from binascii import a2b_base64
 from typing import TYPE_CHECKING, Any
 
+from .errors import DoubtfulConvention
 from .unread import Field
 
 if TYPE_CHECKING:
@@ -40,24 +41,33 @@ JUDGED = {
     "txn": {"revision", "succeeded", "responses"},
 }
 """The fields that the model compares. Of other answers it compares the revision."""
+NO_KEYS = DoubtfulConvention(
+    'no range has "kvs", which may mean that it found nothing; log "kvs": [] if so, and "kvs": null if you'
+    " don't record them"
+)
 
 
-def read_etcd(draft: Draft) -> None:
-    """Rewrite the requests and answers of a draft in the form that the model takes."""
+def read_etcd(draft: Draft) -> str:
+    """Rewrite the requests and answers of a draft in the form that the model takes. Return any doubt."""
     headers = [answer["header"] for answer in draft.results if _has_header(answer)]
     if headers:
         _respell(draft, is_gateway=any(type(header.get("revision")) is str for header in headers))
     # Without headers, a client may have chosen to log only revisions. Then no range has `kvs`.
     logs_keys = any(type(answer) is dict and "kvs" in answer for answer in draft.results)
+    doubt = ""
     for index, (request, answer) in enumerate(zip(draft.values, draft.results, strict=True)):
         f = draft.functions[draft.f[index]]
         if type(answer) is dict and type(request) is dict:
             unread: dict[Field, Any] = {}
-            is_whole = _has_header(answer) or (logs_keys and f == "range" and "count" not in answer)
+            is_bare_range = f == "range" and not answer.keys() & {"kvs", "count"}
+            is_whole = _has_header(answer) or (logs_keys and is_bare_range)
+            if is_bare_range and not is_whole:
+                doubt = NO_KEYS
             draft.results[index] = _answer(f, request, answer, unread, is_whole=is_whole)
             if unread:
                 draft.unread.setdefault(index, {}).update(unread)
         draft.values[index] = _request(f, request, is_protobuf=bool(headers))
+    return doubt
 
 
 def _has_header(answer: Any) -> bool:
@@ -126,7 +136,7 @@ def _action(step: Any) -> tuple[str, dict[str, Any]] | None:
     if type(step) is dict and len(step) == 1:
         ((name, request),) = step.items()
         if type(request) is dict:
-            return ACTIONS.get(name, name), request
+            return ACTIONS.get(name, str(name)), request
     return None
 
 

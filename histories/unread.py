@@ -13,9 +13,10 @@ if TYPE_CHECKING:
     from collections.abc import Container, Mapping
 
 NATIVE_FIELDS = frozenset(
-    {"process", "type", "f", "key", "value", "time", "index", "node", "applied", "happened", "error"}
+    {"process", "type", "f", "key", "value", "time", "index", "node", "applied", "happened"}
     | {"final", "final?", "seek-to-beginning?"}
 )
+"""The fields of an `ok`. It has no `error`."""
 NO_ANSWER = (
     r"(?i)time.?out|timed.?out|deadline|reset|closed|broken.?pipe|\beof\b|connect|lost|interrupt|cancel"
     r"|indefinite|unavailable|unreachable|leader|quorum|network|maybe|crash|^unknown$|\b5\d\d\b"
@@ -56,7 +57,11 @@ class Translated(dict[str, Any]):
 
 def foreign_fields(entry: Mapping[str, Any]) -> dict[Field, Any]:
     """Return the fields of a native entry that the format doesn't have."""
-    return {Field("entry", str(name)): value for name, value in entry.items() if name not in NATIVE_FIELDS}
+    return {
+        Field("entry", str(name)): value
+        for name, value in entry.items()
+        if name not in NATIVE_FIELDS and value is not None
+    }
 
 
 def find(fields: dict[Field, Any], names: Container[str], parts: Container[str]) -> Field | None:

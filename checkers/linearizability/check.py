@@ -290,13 +290,14 @@ def _earliest_first(
 ) -> list[_KeyOutcome]:
     """Return each key with its first violation, in the order in which these showed."""
     from .explain.earliest import earlier_refutation, end_of  # noqa: PLC0415 - a valid history needs no witness
+    from .explain.second_opinion import GENERAL  # noqa: PLC0415 - as above
 
     def shown_at(key: _KeyOutcome) -> int:
         assert isinstance(key.outcome, Refutation)
         return end_of(key.calls, key.outcome)
 
     def with_first_violation(key: _KeyOutcome) -> _KeyOutcome:
-        if model.fast or key.algorithm not in ("necessary-conditions", "zones"):
+        if key.algorithm in GENERAL or key.view is not None:
             return key
         kinds, state = examined.openings.of(key.calls, examined.columns.kinds)
         earlier = earlier_refutation(key.calls, kinds, model, state, budget, before=shown_at(key))

@@ -18,6 +18,7 @@ class BankTotal(Model):
     """`transfer` anything, and `read` -> {account: balance}: the sum is always the same."""
 
     name: ClassVar[str] = "bank-total"
+    ignores_results: ClassVar[tuple[str, ...]] = ("transfer",)
     summary: ClassVar[str] = "accounts whose total never changes: transfer, read -> balances"
     functions: ClassVar[tuple[str, ...]] = ("transfer", "read")
     explained_by: ClassVar[str] = "splitbrain.checkers.linearizability.explain.bank_totals:BankTotals"

@@ -126,6 +126,8 @@ class Model:
     initial: Any = None
     observers: frozenset[str] = frozenset()
     """Names of operations that never change the state, whatever they return."""
+    ignores_results: ClassVar[tuple[str, ...]] = ()
+    """Names of operations whose results are not judged. If they have any, the verdict says so."""
     by_key: ClassVar[bool] = True
     """Whether each key is a separate object, so that keys can be checked one by one."""
     keys_within: ClassVar[bool] = False

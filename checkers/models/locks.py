@@ -31,6 +31,7 @@ class Mutex(Model):
     """Free or held. An acquire may return anything; who releases doesn't matter."""
 
     name: ClassVar[str] = "mutex"
+    ignores_results: ClassVar[tuple[str, ...]] = ("acquire", "release")
     summary: ClassVar[str] = "a lock that any process may release, as in Knossos: acquire, release"
     functions: ClassVar[tuple[str, ...]] = ("acquire", "release")
     initial: Any = FREE
@@ -108,6 +109,7 @@ class FencedLock(OwnedMutex):
     """
 
     name: ClassVar[str] = "fenced-lock"
+    ignores_results: ClassVar[tuple[str, ...]] = ("release",)
     summary: ClassVar[str] = "a lock with tokens that increase: acquire -> token, release"
     fast: ClassVar[str] = ""
 

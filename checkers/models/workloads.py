@@ -67,6 +67,7 @@ class GSet(WorkloadModel):
     """A grow-only set whose reads may be stale until the end."""
 
     name: ClassVar[str] = "g-set"
+    ignores_results: ClassVar[tuple[str, ...]] = ("add", "broadcast")
     summary: ClassVar[str] = (
         "an eventually consistent set: add v, read -> list; final reads must contain every element"
     )
@@ -91,6 +92,7 @@ class PnCounter(WorkloadModel):
     """A counter that goes up and down, and whose reads may be stale until the end."""
 
     name: ClassVar[str] = "pn-counter"
+    ignores_results: ClassVar[tuple[str, ...]] = ("add",)
     summary: ClassVar[str] = "an eventually consistent counter: add n, read; final reads return the sum"
     functions: ClassVar[tuple[str, ...]] = ("add", *READS)
     checked_by: ClassVar[str] = f"{_CHECKERS}.counters:check_final_sums"
@@ -128,6 +130,7 @@ class TotalQueue(WorkloadModel):
     """A queue that delivers each element at least once, in any order."""
 
     name: ClassVar[str] = "total-queue"
+    ignores_results: ClassVar[tuple[str, ...]] = ("enqueue",)
     summary: ClassVar[str] = (
         "a queue that is drained at the end: each enqueued element is dequeued at least once"
     )
@@ -196,6 +199,7 @@ class Watches(WorkloadModel):
     """Writes that return revisions, and watches that deliver them."""
 
     name: ClassVar[str] = "watch"
+    ignores_results: ClassVar[tuple[str, ...]] = ("watch",)
     summary: ClassVar[str] = (
         "streams of changes: put, delete -> revision; watch from a revision, poll -> events"
     )

@@ -14,7 +14,7 @@ from itertools import compress
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.isolation.levels import BANKS
-from splitbrain.checkers.values import freeze, listed, same, show_name
+from splitbrain.checkers.values import freeze, listed, same, show, show_name
 from splitbrain.histories.conventions import is_transaction
 from splitbrain.histories.history import FAIL, INFO, OK
 
@@ -63,6 +63,18 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
         return valid, [*filter(None, [never, _reads_of_the_past(history) if model.name == "etcd" else ""])]
     reason = f"{untested}, so the history proves nothing, although it shows no violation. {never}".rstrip()
     return replace(valid, valid="unknown", reason=reason, certificate=None), []
+
+
+def unjudged_results(history: History, model: Model) -> list[str]:
+    """Return a remark on each function whose results say something that the model doesn't look at."""
+    remarks = []
+    for number, name in enumerate(history.functions):
+        if name in model.ignores_results:
+            own = compress(zip(history.values, history.results, strict=True), map(number.__eq__, history.f))
+            said = next((result for value, result in own if result not in (None, value)), None)
+            if said is not None:
+                remarks.append(f"The results of {name}, such as {show(said)}, were not checked.")
+    return remarks
 
 
 def _has_no_total_to_compare(history: History, model: Model, valid: CheckResult) -> bool:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.linearizability.check import undecided
 from splitbrain.checkers.models.guess import poor_fit
-from splitbrain.checkers.models.variants import history_for
+from splitbrain.checkers.models.variants import history_for, to_decide
 from splitbrain.checkers.models.workloads import WorkloadModel
 from splitbrain.histories.errors import MemoryLimitError
 
@@ -21,7 +21,7 @@ from ..verdict import Verdict, conclude, failed
 from .deciding import Case, answering_for, choose_model, decide
 from .interpretations.order import needs_time_order
 from .loading import HistorySource, load, path_of, with_remembered
-from .observations import require_observations
+from .observations import require_observations, unjudged_results
 from .options import READING, CheckOptions
 
 if TYPE_CHECKING:
@@ -144,6 +144,8 @@ def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
         result = confirm_by_time(result, case)
     if result.valid is True and not isinstance(model, WorkloadModel):  # those have rules of their own
         result, said = require_observations(result, history, model)
+    if result.valid is True:
+        said += unjudged_results(history, to_decide(model))
     remarks += said
     return _completed(result, options)
 

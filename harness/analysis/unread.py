@@ -1,8 +1,7 @@
 """Names the fields and errors that no model judged, and withholds a verdict that they could change.
 
-A field that is the same in every answer tells no two outcomes apart, and one beside the answer is mostly
-bookkeeping. Those are only named. The verdict depends on a field inside the answers that varies, and on a
-flag anywhere that varies or is false for a cas.
+The verdict depends on a field that differs between answers, or that may say "no" in all of them. Fields
+beside the answer are mostly bookkeeping, so there only flags and fields named like an outcome count.
 
 An unknown error is put to a trial. If the history is valid both with "no answer came" and with "the store
 said no", then it doesn't matter which was meant.
@@ -37,6 +36,7 @@ BOOKKEEPING = re.compile(
     r"|(latency|duration|elapsed|took)([num]?s)?"
 )
 """Names of fields that say who answered and how fast. They are named, but put no verdict in doubt."""
+OUTCOME = re.compile(r"status|code|result|outcome|rows|affected|match|succe|^ok$")
 MAX_OUTCOMES = 4
 """A field with more values than this is data, such as a version, and doesn't mark refused operations."""
 MAX_NAMED = 12
@@ -54,7 +54,6 @@ def account_for_unread(result: CheckResult, case: Case) -> tuple[CheckResult, li
     if doubt:
         result = replace(result, valid="unknown", reason=doubt, violations=(), certificate=None)
     remarks = []
-    # Go writes every field of a struct, so those that a function doesn't use are there with their zero.
     if names := [show_name(field.name) for field, values in fields.items() if _is_used(field, values)]:
         remarks.append(f"These fields were not checked: {_some(names)}.")
     if errors:
@@ -78,7 +77,8 @@ def _by_field(history: History) -> tuple[dict[Field, dict[int, Any]], dict[int, 
 
 
 def _is_used(field: Field, values: Mapping[int, Any]) -> bool:
-    return field.part == "entry" or any(values.values())
+    """Return False for an option that no request sets. Go writes it all the same."""
+    return field.part != "request" or any(values.values())
 
 
 def _some(names: list[str]) -> str:
@@ -90,8 +90,13 @@ def _some(names: list[str]) -> str:
 
 def _doubt_of_field(field: Field, values: Mapping[int, Any], result: CheckResult, case: Case) -> str:
     is_flag = all(type(value) is bool for value in values.values())
-    is_of_answer = field.part == "answer" or (field.part == "entry" and is_flag)
-    if not is_of_answer or BOOKKEEPING.fullmatch(plain(field.name)) or not _tells_apart(values, case.history):
+    is_of_answer = field.part == "answer" or (
+        field.part == "entry" and bool(OUTCOME.search(plain(field.name)))
+    )
+    if field.part == "request" or BOOKKEEPING.fullmatch(plain(field.name)) or not (is_of_answer or is_flag):
+        return ""
+    says_no = is_of_answer and is_flag and not all(values.values())
+    if not says_no and not _tells_apart(values, case.history):
         return ""
     option = shlex.quote(show_name(field.name))
     advice = (
@@ -108,16 +113,17 @@ def _doubt_of_field(field: Field, values: Mapping[int, Any], result: CheckResult
 
 def _tells_apart(values: Mapping[int, Any], history: History) -> bool:
     """Return whether a field differs between answers, or may say that every cas was refused."""
-    if not any(values.values()):
-        functions = {history.functions[history.f[index]] for index in values}
-        if "cas" in functions and any(value is False for value in values.values()):
-            return True
+    distinct = {freeze(value) for value in values.values()}
+    value = next(iter(values.values()))
+    if len(distinct) > 1 or (isinstance(value, dict | list) and value):
+        return True
+    having = Counter(history.f[index] for index in values)
+    functions = {history.functions[f] for f in having}
+    if functions == {"cas"} or ("cas" in functions and value is False):
+        return True
+    # A writer may omit a zero, so a field that some answers lack differs too.
     answers = Counter(f for f, status in zip(history.f, history.status, strict=True) if status == OK)
-    alike = Counter((history.f[index], freeze(value)) for index, value in values.items() if value)
-    # A function with a single answer is compared with the others.
-    is_constant = len({freeze(value) for value in values.values() if value}) <= 1
-    is_data = any(isinstance(value, dict | list) and value for value in values.values())
-    return is_data or not is_constant or any(count < answers[f] for (f, _), count in alike.items())
+    return bool(value) and any(count < answers[f] for f, count in having.items())
 
 
 def _may_mark_refusals(values: Mapping[int, Any], case: Case) -> bool:

@@ -52,3 +52,26 @@ def test_a_foreign_field_of_an_answer_is_named(model):
     lines = history_of(model, 60)
     next(line for line in lines if line["type"] == "ok")["shard"] = 3
     assert "These fields were not checked: shard." in splitbrain.check(lines, model).remarks
+
+
+ANY_ANSWER_IS_RIGHT = {
+    ("g-counter", "read"),
+    ("pn-counter", "read"),
+    ("lease", "grant"),
+    ("unique-ids", "generate"),
+}
+"""Reads that may be stale, and new ids."""
+
+
+@pytest.mark.parametrize("model", MODELS)
+def test_a_changed_answer_changes_the_verdict_or_is_named(model):
+    lines = history_of(model, 60)
+    first_answers = {line["f"]: line for line in reversed(lines) if line["type"] == "ok"}
+    for f, answer in first_answers.items():
+        changed = [{**line, "value": 7777} if line is answer else line for line in lines]
+        try:
+            verdict = splitbrain.check(changed, model)
+        except splitbrain.UsageError:
+            continue
+        is_named = any("7777" in remark for remark in verdict.remarks)
+        assert verdict.valid is not True or is_named or (model, f) in ANY_ANSWER_IS_RIGHT, f

@@ -93,6 +93,9 @@ VALID = {
         ("range", A, header(3)),
     ),
     "increments": native(("get", None, None), ("incr", None, 1), ("incr", 5, 6), ("get", None, 6)),
+    "appends that return the old string": native(
+        ("append", "a", ""), ("append", "b", "a"), ("append", "c", "ab"), ("get", None, "abc")
+    ),
     "fetch and add": native(("add", 2, 0), ("add", 1, 2), ("read", None, 3)),
 }
 
@@ -168,6 +171,11 @@ def test_an_unread_refusal_convicts_nobody():
     lines = go((put("c"), {}), (CAS, {"Won": False}), (GET, {"Value": "c"}))
     assert verified(lines) == "unknown"
     assert verified(lines, map={"applied": "Won"}) is True
+
+
+@pytest.mark.parametrize("answer", [{"Rows": 0}, {"Reason": "conflict"}, {"Conflict": True}])
+def test_anything_that_only_a_cas_answers_may_be_its_outcome(answer):
+    assert verified(go((put("a"), {}), (CAS, answer), (GET, {"Value": "b"}))) == "unknown"
 
 
 def test_bookkeeping_is_named_and_changes_no_verdict():
@@ -253,6 +261,15 @@ def test_the_witness_is_the_first_violation():
     early = [{**line, "key": "b"} for line in lines]
     evidence = splitbrain.check([*late[:4], *early, *late[4:]]).violations[0].evidence
     assert (evidence["key"], evidence["stuck"]) == ("b", 8)
+
+
+@pytest.mark.parametrize(
+    ("write", "read", "stale", "invented"),
+    [("write", "read", None, 9), ("add", "read", [], [9]), ("enqueue", "dequeue", None, 9)],
+)
+def test_a_later_violation_that_is_easier_to_see_is_not_preferred(write, read, stale, invented):
+    lines = native((write, 1, 1), (read, None, stale), (read, None, stale), (read, None, invented))
+    assert "position 2" in splitbrain.check(lines).reason
 
 
 @pytest.mark.parametrize(("outcome", "words"), [("ok", "was overwritten"), ("info", "never acknowledged")])

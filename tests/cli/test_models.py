@@ -22,7 +22,7 @@ def test_the_table_has_every_model_and_every_operation():
     inherited = ("and ", "the same", "as `kv`")
     for model in BUILT_IN:
         row = rows[model.name]
-        named = set(re.findall(r"`([a-z]+)\b", row))
+        named = set(re.findall(r"`([a-z-]+)\b", row))
         if not row.startswith(inherited) and model.name != "kv":
             assert named >= set(model.functions), model.name
 

@@ -9,15 +9,15 @@ from splitbrain.systems.contract import SECOND
 from splitbrain.workloads.background_jobs import BackgroundJobs
 
 
-@pytest.mark.parametrize(("job", "gives_up_after"), [("job-1", 13), ("drain-1", 6)])
-def test_an_old_job_that_runs_again_makes_the_drain_wait_longer_and_a_new_one_does_not(job, gives_up_after):
+@pytest.mark.parametrize(("job", "gives_up_after"), [("job-1{}", 13), ("job-1", 9), ("drain-1", 6)])
+def test_old_jobs_make_the_drain_wait_longer_but_not_one_job_for_ever_nor_new_ones(job, gives_up_after):
     workload, options, context = BackgroundJobs(), {"patience": 5}, Context.start(1)
     submits = workload.generator(options, Random(0))
     submits.after(Completion(Invocation("submit", None, "job-2", 0, 0), "ok", None, 0))
     drain = workload.final_generator(options, Random(0))
     for second in range(1, 20):
         if second <= 8:
-            workload.take_note("worker1", "job-end", {"job": job})
+            workload.take_note("worker1", "job-end", {"job": job.format(second)})
         answer, drain = drain.next(context._replace(time=second * SECOND))
         if getattr(answer, "value", None) == "last":
             break

@@ -1,25 +1,27 @@
-"""Finds the first violation of a register, because the faults near a witness get the blame.
+"""Finds the first violation of a key, because the faults near a witness get the blame.
 
-The general searches stop at the first return that no order explains. The algorithms for unique values look at
-the whole key, and name any contradiction. A refuted prefix stays refuted as it grows, so bisection finds the
+The general searches stop at the first return that no order explains. The near-linear algorithms look at the
+whole key, and name any contradiction. A refuted prefix stays refuted as it grows, so bisection finds the
 shortest.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..calls import FOREVER, Calls, Kinds
 from ..dispatch import decide
-from ..outcome import Decided, Refutation
+from ..outcome import Cut, Decided, Refutation
+from .witness import TRIAL_CONFIGURATIONS, with_crashed
 
 if TYPE_CHECKING:
     from ...budget import Budget
     from ...models import Model
 
-MAX_VISITED_CALLS = 4_000_000
-"""A few seconds. It is enough for the whole bisection of a key with 200,000 calls."""
+MAX_VISITED_CALLS = 1_000_000
+"""A second or two. It is enough for the whole bisection of a key with 50,000 calls."""
 
 
 def end_of(calls: Calls, refutation: Refutation) -> int:
@@ -35,21 +37,37 @@ def earlier_refutation(
 ) -> Decided | None:
     """Return the refutation of the shortest refuted prefix that ends before a position, if there is one."""
     earliest = None
+    crash_shift = 0  # an access to a register is the same with and without its result
+    if model.fast:
+        crash_shift = len(kinds.calls)
+        kinds = with_crashed(kinds)
+    method = "fast" if model.fast else "auto"
     low = 0
     high = before
     end = high - 1  # most keys have one violation, and then this trial is the only one
     visited = 0
     while low < high and visited < MAX_VISITED_CALLS and not budget.ended:
         invoked = range(bisect_right(calls.invokes, end))
-        running = {call for call in invoked if calls.returns[call] > end}
+        running = {call for call in invoked if end < calls.returns[call] != FOREVER}
         members = [call for call in invoked if call not in running or not kinds.observer[calls.kinds[call]]]
         visited += len(members)
-        prefix = calls.restricted(members, running)
-        outcome, algorithm, _ = decide(prefix, kinds, model, initial, budget, method="fast")
-        if isinstance(outcome, Refutation):
-            earliest = Decided(Refutation(outcome.rule, [members[call] for call in outcome.core]), algorithm)
+        prefix = calls.restricted(members, running, crash_shift)
+        share = budget.part(configurations=TRIAL_CONFIGURATIONS)
+        outcome, algorithm, _ = decide(prefix, kinds, model, initial, share, method=method)
+        if isinstance(outcome, Refutation) and outcome.rule.startswith("never-"):
+            high = end  # "never written" may be untrue of the whole key, so it is not reported from a prefix
+        elif isinstance(outcome, Refutation) and outcome.prices is None:
+            earliest = Decided(_renumbered(outcome, members), algorithm)
             high = end
         else:
             low = end + 1
         end = (low + high) // 2
     return earliest
+
+
+def _renumbered(refutation: Refutation, members: list[int]) -> Refutation:
+    """Return the refutation of a prefix, with its calls numbered as in the whole key."""
+    cut = refutation.cut
+    if cut is not None:
+        cut = Cut(members[cut.stuck], cut.states, [members[call] for call in cut.open])
+    return replace(refutation, core=[members[call] for call in refutation.core], cut=cut)
