@@ -76,6 +76,11 @@ def hits_disks(fault: type[Fault]) -> bool:
     return issubclass(fault, PowerCut) or not {"disks", "full-disk", "files"}.isdisjoint(fault.asks)
 
 
+def roles_to_hit(system: type[System]) -> tuple[str, ...]:
+    """Return the roles of an adapter that tolerate any fault. Other systems don't tell their roles apart."""
+    return _tolerating(system, "")
+
+
 def _tolerating(system: type[System], fault: str, *, on_disk: bool = False) -> tuple[str, ...]:
     """Return the roles that tolerate a fault, or else those that tolerate any. Only an adapter's differ."""
     if not issubclass(system, Servers):

@@ -92,12 +92,13 @@ def draw_plan(
     serves: Callable[[Up], bool] = System.serves,
     clock_bound: float = 0.0,
     paced: bool = False,
+    roles: Sequence[str] = (),
 ) -> Plan:
     """Draw a fault plan of `duration` seconds for a system that claims to recover in `recovery`.
 
     `faults` are the kinds to use, under their own names or those of the mapping. `serves` tells whether the
     system claims to serve while only some members are up, `clock_bound` the drift that it tolerates, as a
-    share.
+    share. Faults go round `roles` in an order that is drawn too, or else round all roles in their own order.
 
     Raises:
         UsageError: the cluster is too small for a fault, or the time too short for two of each.
@@ -115,12 +116,16 @@ def draw_plan(
     slots = arrange(named, random, duration, recovery, may_pair=all(room.spare >= 2 for room in rooms))
     entries: list[PlannedFault] = []
     start = QUIET_START_SECONDS + _spread(slots, duration - _total(slots) - 0.001, random, gaps=not paced)
-    kinds = list(named)
+    kinds, lead = list(named), 1
+    if roles and len(rooms) > 1:
+        rooms = [room for room in rooms if room.aim in roles]
+        random.shuffle(rooms)
+        lead = -(-len(rooms) // len(kinds))  # kinds begin far apart, so that together they soon hit all roles
     for slot in slots:
         # Each kind takes turns over the roles; where there is a leader, every other turn is for that.
         first = slot.members[0]
         turn = first.turn // 2 if cluster.leaders else first.turn
-        entries += _fill(slot, start, random, rooms[(turn + kinds.index(first.name)) % len(rooms)])
+        entries += _fill(slot, start, random, rooms[(turn + lead * kinds.index(first.name)) % len(rooms)])
         start += slot.length + slot.gap
     numbers: Counter[str] = Counter()
     named_entries = []
