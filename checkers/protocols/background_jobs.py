@@ -5,6 +5,8 @@ A job's id tells its part in the run (`workloads/background_jobs.py`):
     job-N      submitted under faults. If that was ok, the job is *accepted*
     drain-N    submitted after the faults, to see that the queue works while older jobs are awaited
     last       the drain has waited as long as it should. Without it, a job that is missing may still come
+    filler-N   keeps the queue busy while the drain waits for its own jobs. It need not end
+    very-last  the drain has waited as long for those
     ready      the adapter's own, to see if the workers are up. No property counts it
 """
 
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
 
 START, END = "job-start", "job-end"
 DRAIN, LAST, READY = "drain-", "last", "ready"
+FILLER, VERY_LAST = "filler-", "very-last"
 
 MOST_WITNESSES = 10
 MIN_JOBS_OF_OTHERS = 32
@@ -46,8 +49,10 @@ class _Jobs:
         return [note for note in self.notes.get(job, ()) if note.kind == kind]
 
     def unfinished(self) -> list[str]:
+        """Return the accepted jobs that the drain waited for, and that did not end."""
+        unawaited = (LAST, FILLER, VERY_LAST) if VERY_LAST in self.submitted else (LAST, FILLER, DRAIN)
         accepted = (job for job, call in self.submitted.items() if call.status == "ok")
-        return [job for job in accepted if not job.startswith((DRAIN, LAST)) and not self.of(job, END)]
+        return [job for job in accepted if not job.startswith(unawaited) and not self.of(job, END)]
 
     def life(self, job: str) -> tuple[tuple[NodeNote | ClientOperation, str], ...]:
         """Return all that happened to a job, as citations."""
@@ -60,7 +65,9 @@ class _Jobs:
 
     def drain_seconds(self) -> float:
         """Return how long the drain lasted."""
-        times = [call.time or 0 for job, call in self.submitted.items() if job.startswith((DRAIN, LAST))]
+        times = [
+            call.time or 0 for job, call in self.submitted.items() if job.startswith((DRAIN, LAST, VERY_LAST))
+        ]
         return (max(times) - min(times)) / SECOND
 
 
@@ -87,13 +94,13 @@ class JobsEnd(_JobPromise):
         if missing:
             check_no_bad_event(run, "job-")
         # Workers that never note an end were not taught to, which is no fault of the queue.
-        if LAST not in jobs.submitted or _JobPromise.untested(self, run):
+        if jobs.submitted.keys().isdisjoint((LAST, VERY_LAST)) or _JobPromise.untested(self, run):
             return
         later = f"{len(jobs.drained):,} later jobs ended" if jobs.drained else "no later job ended either"
         for job in missing[:MOST_WITNESSES]:
             others = f", like {len(missing) - 1:,} more" if len(missing) > 1 else ""
             yield Broken(
-                "LOST" if jobs.drained else "LIVE",
+                "LOST",
                 f"The accepted {job} never {'ended' if jobs.of(job, START) else 'started'}{others}. In a "
                 f"drain of {jobs.drain_seconds():.0f} s after the faults, {later}.",
                 jobs.life(job),
@@ -103,6 +110,11 @@ class JobsEnd(_JobPromise):
         """Also require that every accepted job had its time."""
         missing = len(_Jobs(run).unfinished())
         return super().untested(run) or (f"The run ended before {missing:,} jobs did" if missing else "")
+
+    def kept(self, run: Run) -> str:
+        jobs = _Jobs(run)
+        ended = sum(call.status == "ok" and bool(jobs.of(job, END)) for job, call in jobs.submitted.items())
+        return f"All {ended:,} accepted jobs ended."
 
 
 class JobsWereSubmitted(_JobPromise):
@@ -120,6 +132,10 @@ class JobsWereSubmitted(_JobPromise):
         for job in phantoms[:MOST_WITNESSES]:
             why = "its submission failed" if job in jobs.submitted else "nobody submitted it"
             yield Broken("PHANTOM", f"{jobs.notes[job][0].node} ran {job}, although {why}.", jobs.life(job))
+
+    def kept(self, run: Run) -> str:
+        del run
+        return "Only submitted jobs ran."
 
 
 class JobsRunOnce(_JobPromise):
@@ -141,6 +157,10 @@ class JobsRunOnce(_JobPromise):
             check_no_bad_event(run, "job-")
 
     check_so_far = check
+
+    def kept(self, run: Run) -> str:
+        del run
+        return "No job started twice."
 
 
 class JobsExclusive(_JobPromise):
@@ -177,6 +197,10 @@ class JobsExclusive(_JobPromise):
         is_tested = any(len(executions) > 1 for executions in _executions(run).values())
         return "" if is_tested else f"No two jobs with the same `lock` in {START!r} ended"
 
+    def kept(self, run: Run) -> str:
+        del run
+        return "Jobs with the same lock ran one at a time."
+
 
 def _executions(run: Run) -> dict[str, list[tuple[NodeNote, NodeNote]]]:
     """Return the starts and ends under each lock, by the time of the start.
@@ -210,7 +234,7 @@ class WorkersRecover(_JobPromise):
             return
         for node, note in idle.items():
             yield Broken(
-                "IDLE" if jobs.drained else "LIVE",
+                "IDLE",
                 f"{node} ended no job in a drain of {jobs.drain_seconds():.0f} s after the faults, in which "
                 f"other workers ended {len(jobs.drained):,}.",
                 ((note, f"its last job, {note.fields['job']}, ends"),),
@@ -222,6 +246,10 @@ class WorkersRecover(_JobPromise):
         return super().untested(run) or (
             f"The drain had too few jobs to see {idle} work again" if idle else ""
         )
+
+    def kept(self, run: Run) -> str:
+        del run
+        return "Every worker took jobs again after the faults."
 
     @staticmethod
     def _idle(jobs: _Jobs) -> dict[str, NodeNote]:

@@ -25,6 +25,14 @@ class DecidesAlone(Protocol):
         """Decide from the notes of all nodes."""
 
 
+@runtime_checkable
+class SaysWhatItSaw(Protocol):
+    """A built-in property with a sentence of its own for a pass."""
+
+    def kept(self, run: Run) -> str:
+        """Return that sentence."""
+
+
 class _WatchedNotes(Mapping[str, Sequence[NodeNote]]):
     """Notes that remember whether a property looked at them."""
 
@@ -60,20 +68,23 @@ def decide(promise: Promise, run: Run) -> CheckResult:
     if violations:
         certificate = violations[0].evidence["certificate"]
         return CheckResult(promise.name, False, method, violations[0].summary, violations, certificate)
-    noted = sum(counts.values())
     missing = _no_input(method, run) or promise.untested(run)
     if missing:
         return CheckResult(promise.name, "unknown", method, f"{missing}, so nothing was tested.")
-    seen = f"notes of the nodes ({noted:,} lines)" if method == "notes" else "operations of the clients"
-    # Without a model, nothing else in a verdict says what the operations were checked for.
-    of = "" if method == "notes" else f" of {promise.name} ({promise.summary})"
     return CheckResult(
         promise.name,
         valid=True,
         method=method,
-        reason=f"The {seen} show no violation{of}. {promise.unjudged(run)}".strip(),
+        reason=f"{_kept(promise, run)} {promise.unjudged(run)}".strip(),
         certificate={"kind": "promise-kept", "promise": promise.name, "notes": counts},
     )
+
+
+def _kept(promise: Promise, run: Run) -> str:
+    """Say what a run showed, in the words of the property."""
+    if isinstance(promise, SaysWhatItSaw) and type(promise).__module__.startswith("splitbrain."):
+        return promise.kept(run)
+    return f"The run kept {promise.name}: {promise.summary.removesuffix('.')}."
 
 
 def _no_input(method: str, run: Run) -> str:

@@ -2,7 +2,8 @@
 
 The drain then waits for the accepted jobs. It goes on submitting meanwhile, for three reasons: many queues
 recover old jobs only when they are busy, each worker has to show that it works again, and a job is lost, and
-not merely late, only if later ones overtake it. `checkers/protocols/background_jobs.py` has the properties.
+not merely late, only if later ones overtake it. Last it waits for those later jobs, since a fault may have
+left a queue that drops some. `checkers/protocols/background_jobs.py` has the properties.
 """
 
 from collections import Counter
@@ -11,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Any
 
-from splitbrain.checkers.protocols.background_jobs import DRAIN, END, LAST, READY
+from splitbrain.checkers.protocols.background_jobs import DRAIN, END, FILLER, LAST, READY, VERY_LAST
 from splitbrain.systems.contract import SECOND
 
 from ..generators import Answer, Completion, Context, Generator, Pending
@@ -32,6 +33,7 @@ class _Ledger:
     accepted: set[str] = field(default_factory=set)
     probes: set[str] = field(default_factory=set)
     """The accepted jobs of the drain."""
+    fillers: set[str] = field(default_factory=set)
     ended: set[str] = field(default_factory=set)
     workers: set[str] = field(default_factory=set)
     recovered: set[str] = field(default_factory=set)
@@ -42,10 +44,6 @@ class _Ledger:
     def awaited(self) -> int:
         """Return how many jobs and workers the drain is still waiting for."""
         return len(self.accepted - self.ended) + len(self.workers - self.recovered)
-
-    def progress(self) -> tuple[int, int]:
-        """Return a value that changes whenever the drain has reason to wait longer."""
-        return self.awaited(), self.old_ends
 
 
 class BackgroundJobs(Workload):
@@ -82,7 +80,7 @@ class BackgroundJobs(Workload):
             self._ledger.workers.add(node)
             if job.startswith(DRAIN):
                 self._ledger.recovered.add(node)
-            elif self._ledger.ends_in_drain[job] < MAX_AWAITED_ENDS:
+            elif not job.startswith(FILLER) and self._ledger.ends_in_drain[job] < MAX_AWAITED_ENDS:
                 self._ledger.ends_in_drain[job] += 1
                 self._ledger.old_ends += 1
 
@@ -105,37 +103,56 @@ class _Submit(Operations):
 
 @dataclass(frozen=True)
 class _Drain(Operations):
-    """`progress` is the ledger's when it last changed, and `burst` the jobs left to submit at once."""
+    """Waits for the old jobs and the workers, and then, once it `is_closing`, for its own jobs."""
 
     ledger: _Ledger
     patience: int
     count: int = 0
-    progress: tuple[int, int] | None = None
+    is_closing: bool = False
+    awaited: int | None = None
+    """How many jobs and workers were missing when the deadline last moved."""
+    old_ends: int = 0
     deadline: int = 0
     burst: int = 0
+    """The jobs that are left to submit at once."""
     next_burst: int = 0
+    submitting: int = 0
     is_over: bool = False
 
     def next(self, context: Context) -> Answer:
-        ledger, now, drain = self.ledger, context.time, self
-        if self.is_over or not ledger.awaited():
-            return None, self
-        if self.progress is None:  # the drain begins
-            ledger.ends_in_drain.clear()
-        if (progress := ledger.progress()) != self.progress:
-            drain = replace(drain, progress=progress, deadline=now + self.patience)
+        now = context.time
+        drain = self._with_news(now)
+        if drain.is_over or not (drain.awaited or drain.submitting):
+            return None, drain
         if now >= drain.deadline:
-            return context.invocation("submit", None, LAST), replace(drain, is_over=True)
-        if now >= self.next_burst:
+            last = VERY_LAST if drain.is_closing else LAST
+            return context.invocation("submit", None, last), replace(drain, is_over=True)
+        if now >= drain.next_burst:
             # More would build a backlog, behind which a job that is delivered again would seem lost.
-            room = BURST - len(ledger.probes - ledger.ended)
+            submitted = self.ledger.fillers if drain.is_closing else self.ledger.probes
+            room = BURST - len(submitted - self.ledger.ended)
             drain = replace(drain, burst=room, next_burst=now + BURST_INTERVAL_NS)
-        if drain.burst <= 0:
+        if drain.burst <= 0 or not drain.awaited:
             return Pending(now + POLL_NS), drain
-        following = replace(drain, count=self.count + 1, burst=drain.burst - 1)
-        return context.invocation("submit", None, f"{DRAIN}{following.count}"), following
+        drain = replace(drain, count=drain.count + 1, burst=drain.burst - 1, submitting=drain.submitting + 1)
+        prefix = FILLER if drain.is_closing else DRAIN
+        return context.invocation("submit", None, f"{prefix}{drain.count}"), drain
+
+    def _with_news(self, now: int) -> "_Drain":
+        """Return the drain with its deadline moved for what the workers have done meanwhile."""
+        ledger, drain = self.ledger, self
+        if drain.awaited is None:  # the drain begins
+            ledger.ends_in_drain.clear()
+        if not drain.is_closing and not ledger.awaited():
+            drain = replace(drain, is_closing=True, awaited=None, burst=0, next_burst=now + BURST_INTERVAL_NS)
+        awaited = len(ledger.probes - ledger.ended) if drain.is_closing else ledger.awaited()
+        if (awaited, ledger.old_ends) != (drain.awaited, drain.old_ends):
+            drain = replace(drain, awaited=awaited, old_ends=ledger.old_ends, deadline=now + self.patience)
+        return drain
 
     def after(self, done: Completion) -> Generator:
+        job = done.invocation.value
         if done.type == "ok":
-            self.ledger.probes.add(done.invocation.value)
-        return self
+            accepted = self.ledger.probes if job.startswith(DRAIN) else self.ledger.fillers
+            accepted.add(job)
+        return replace(self, submitting=self.submitting - 1)

@@ -22,3 +22,18 @@ def test_old_jobs_make_the_drain_wait_longer_but_not_one_job_for_ever_nor_new_on
         if getattr(answer, "value", None) == "last":
             break
     assert second == gives_up_after
+
+
+@pytest.mark.parametrize(("dropped", "last"), [(None, "drain-1"), ("drain-1", "very-last")])
+def test_the_drain_waits_for_its_own_jobs(dropped, last):
+    workload, context, submitted = BackgroundJobs(), Context.start(1), []
+    workload.take_note("worker1", "job-end", {"job": "job-1"})
+    drain = workload.final_generator({"patience": 5}, Random(0))
+    for second in range(1, 20):
+        answer, drain = drain.next(context._replace(time=second * SECOND))
+        if isinstance(answer, Invocation):
+            submitted.append(answer.value)
+            drain = drain.after(Completion(answer, "ok", None, 0))
+            if answer.value != dropped:
+                workload.take_note("worker1", "job-end", {"job": answer.value})
+    assert (answer, submitted[-1]) == (None, last)

@@ -38,8 +38,10 @@ def _has_waited(evidence: Evidence) -> bool:
 
 def _lost(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
     ended = set(map(_job, _noted(evidence, budget, "job-end")))
-    for job in sorted(_submitted(evidence, "ok") - ended - {"last"}):
-        if not job.startswith("drain-") and _has_waited(evidence):
+    submitted = _submitted(evidence, "ok", "fail", "info")
+    for job in sorted(_submitted(evidence, "ok") - ended - {"last", "very-last"}):
+        was_awaited = "very-last" in submitted or ("last" in submitted and not job.startswith("drain-"))
+        if was_awaited and not job.startswith("filler-"):
             yield job, f"{job} was accepted, and had not ended when the drain gave up"
 
 

@@ -116,3 +116,29 @@ def test_a_job_is_not_called_lost_if_a_bad_line_may_have_been_its_end():
     story.notes["w1"].append(NodeNote("w1", 99, 0, "bad-event", {"why": "it is torn", "hides": ["job-"]}))
     result = decide(registry.find("promises", "jobs-end").make(), Run((), story.history, story.notes))
     assert result.valid == "unknown"
+
+
+def drained(submitted, ended):
+    history = build_history(
+        {"process": 0, "type": kind, "f": "submit", "value": job, "time": 0}
+        for job in submitted.split()
+        for kind in ("invoke", "ok")
+    )
+    events = [(kind, {"job": job}) for job in ended.split() for kind in ("job-start", "job-end")]
+    return Run((), history, {"w1": [NodeNote("w1", line, line, *event) for line, event in enumerate(events)]})
+
+
+@pytest.mark.parametrize(
+    ("name", "submitted", "ended", "kinds"),
+    [
+        ("jobs-end", "job-1 drain-1 drain-2 filler-3 very-last", "job-1 drain-2", ["LOST"]),
+        ("jobs-end", "job-1 drain-1 filler-2", "job-1 drain-1", []),
+        ("jobs-end", "job-1 job-2 drain-1 last", "job-1", ["LOST"]),
+        ("workers-recover", "job-1 drain-1 last", "job-1", ["IDLE"]),
+    ],
+)
+def test_the_drains_own_jobs_count_and_so_does_a_queue_in_which_nothing_moves(name, submitted, ended, kinds):
+    run = drained(submitted, ended)
+    result = decide(registry.find("promises", name).make(), run)
+    assert [violation.kind for violation in result.violations] == kinds
+    assert verify_notes(result.certificate, run.notes, run.operations).holds is True
