@@ -41,6 +41,8 @@ class CheckResult:
     operations: int = 0
     seconds: float = 0.0
     """Time spent deciding, without reading the file, in seconds."""
+    cause: str = ""
+    """Why it is unknown, as a value of `splitbrain.verdict.Cause`, where that was recorded."""
 
 
 def worst(verdicts: Sequence[Valid]) -> Valid:

@@ -8,6 +8,7 @@ run valid but changes the exit code. The JSON form is what `--json` prints and w
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.result import Certificate, CheckResult, Valid, Violation, worst
@@ -29,6 +30,7 @@ KINDS = {
     "BALLOT": "two values were proposed with one ballot",
     "BOUND": "a clock was further from true time than it claimed",
     "CAUSAL": "an effect was dated before its cause",
+    "COMMAND": "a test command that failed",
     "CONV": "replicas still differ after all faults ended",
     "CRASH": "a node exited unexpectedly",
     "DUP": "an effect that happened twice",
@@ -47,7 +49,9 @@ KINDS = {
     "PHANTOM": "a job ran that was never submitted, or was refused",
     "SESSION": "a session saw an older state than before, or missed its own write",
     "SMS": "state-machine safety",
+    "UNHEALTHY": "a service that fails its health check after the faults",
     "UNREADABLE": "a key that was written can't be read any more",
+    "UNWRITABLE": "a key that was written can't be written any more",
     "VALIDITY": "a value was chosen that was never proposed",
 }
 """Descriptions of the kinds of violations. User-defined properties may add other kinds."""
@@ -81,6 +85,48 @@ GATES = {
     "files-complete": "the run's files are complete and unchanged",
 }
 """The condition of each sanity check. All must hold for a run to be valid."""
+
+
+class Cause(StrEnum):
+    """Why a verdict is unknown. It is stored, so that rewording a message changes no result."""
+
+    TESTED_TOO_LITTLE = "tested-too-little"
+    NOT_DECIDED = "not-decided"
+    """The check of the history ran out of time or memory."""
+    BUSY_MACHINE = "busy-machine"
+    DID_NOT_SERVE = "did-not-serve"
+    """Something was silent or down, but that was not shown to be a violation."""
+    BEYOND_FAULT_MODEL = "beyond-fault-model"
+    NOT_CHECKED = "not-checked"
+    """A property or a model lacked the evidence that it needs."""
+    NEVER_CAME_UP = "never-came-up"
+    SET_UP = "set-up"
+    """An adapter, a model or a property has a mistake."""
+    HARNESS_ERROR = "harness-error"
+    INTERRUPTED = "interrupted"
+
+
+GATE_CAUSES = {
+    "operations-overlapped": Cause.TESTED_TOO_LITTLE,
+    "protocol-moved": Cause.TESTED_TOO_LITTLE,
+    "faults-took-effect": Cause.TESTED_TOO_LITTLE,
+    "triggers-fired": Cause.TESTED_TOO_LITTLE,
+    "attempted-during-faults": Cause.TESTED_TOO_LITTLE,
+    "seeded-bug-found": Cause.TESTED_TOO_LITTLE,
+    "faults-ended": Cause.HARNESS_ERROR,
+    "harness-sound": Cause.HARNESS_ERROR,
+    "trace-repeats": Cause.HARNESS_ERROR,
+    "files-complete": Cause.HARNESS_ERROR,
+    "ran-to-its-end": Cause.INTERRUPTED,
+}
+"""The cause that a failed sanity check stands for. Any other says that the system did not serve."""
+
+
+def causes_of(checks: Sequence[CheckResult], gates: Sequence[Gate] = ()) -> tuple[Cause, ...]:
+    """Return each cause for which some checks are unknown, or some sanity checks failed."""
+    causes = {Cause(check.cause or Cause.NOT_CHECKED) for check in checks if check.valid == "unknown"}
+    causes |= {GATE_CAUSES.get(gate.gate, Cause.DID_NOT_SERVE) for gate in gates if not gate.held}
+    return tuple(sorted(causes))
 
 
 @dataclass(frozen=True)
@@ -143,6 +189,11 @@ class Verdict:
         return [violation for check in self.checks for violation in check.violations]
 
     @property
+    def causes(self) -> tuple[Cause, ...]:
+        """Why a run is unknown. Any other verdict has none."""
+        return causes_of(self.checks, self.gates) if self.valid == "unknown" and self.run else ()
+
+    @property
     def exit_code(self) -> int:
         """The exit code of a command that ends with this verdict."""
         if self.error is not None:
@@ -160,7 +211,14 @@ class Verdict:
             # The file doesn't say which check found what, so the first that failed gets all.
             own, violations = (violations, []) if check["valid"] is False else ([], violations)
             checks.append(
-                CheckResult(check["checker"], check["valid"], check["method"], check["reason"], own)
+                CheckResult(
+                    check["checker"],
+                    check["valid"],
+                    check["method"],
+                    check["reason"],
+                    own,
+                    cause=check.get("cause", ""),
+                )
             )
         plain = (
             "valid",
@@ -186,6 +244,7 @@ class Verdict:
         return {
             "valid": self.valid,
             "reason": self.reason,
+            "causes": [cause.value for cause in self.causes],
             "version": VERSION,
             **{name: value for name, value in subject.items() if value is not None},
             "model": self.model,
@@ -200,6 +259,7 @@ class Verdict:
                     "reason": each.reason,
                     "seconds": round(each.seconds, 6),
                     "certificate": self.certificates.get(each.checker),
+                    **({"cause": str(each.cause)} if each.cause else {}),
                 }
                 for each in self.checks
             ],

@@ -179,7 +179,7 @@ class Broken(NamedTuple):
 
     The kind is a short code such as ATOM. LIVE means a lack of progress. In a real run something outside the
     test may have blocked progress, so there a property's LIVE makes the run inconclusive. Only a system that
-    stays down once everything is healed is convicted (`runner.recovery`).
+    stays down once everything is healed is convicted (`judging.service`).
     """
 
     kind: str

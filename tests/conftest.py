@@ -139,6 +139,8 @@ def conclusive():
 
 
 def _reason_to_retry(verdict, stall):
+    if "busy-machine" in verdict.get("causes", ()):
+        return "the run measured that the machine was starved"
     failed = {each["gate"] for each in verdict.get("gates", ()) if not each["held"]}
     if not failed or verdict["valid"] != "unknown":
         return ""

@@ -79,15 +79,15 @@ class NodeDevices:
         self.disk = disk
         self.disk_model: Mapping[str, Any] = {}
         """What makes its power cuts milder (`servers/disk_model.py`)."""
-        self.excuse = ""
-        """Why the current incarnation may stop by itself: its disk was "full", "failing" or "damaged"."""
+        self.had_bad_disk = False
+        """Whether the disk was full or failing at any time of the current incarnation."""
         self._full = self._failing = False
         self._folder = folder
         self.real_folder = folder if disk is None else disk.real_folder
 
     def begin_incarnation(self) -> None:
         """Record that the node is about to start."""
-        self.excuse = "full" if self._full else "failing" if self._failing else ""
+        self.had_bad_disk = self._full or self._failing
 
     def tell_disk(self, order: str, **arguments: Any) -> None:
         """Give the faulty disk, if there is one, an order without a result."""
@@ -132,13 +132,13 @@ class NodeDevices:
 
     def _configure(self, settings: Mapping[str, Any]) -> dict[str, Any]:
         self._full = settings["full"]
-        self.excuse = self.excuse or ("full" if self._full else "")
+        self.had_bad_disk |= self._full
         return self._faulty_disk().order("configure", **settings)
 
     def fail_call(self, error: str) -> dict[str, Any]:
         """Let the next write, sync or rename fail, or with "" none. Return which call has failed."""
         self._failing = bool(error)
-        self.excuse = self.excuse or ("failing" if error else "")
+        self.had_bad_disk |= self._failing
         return self._faulty_disk().order("fail_call", error=error)
 
     def spoil(self, how: str, seed: int, pattern: str | None = None) -> dict[str, Any]:

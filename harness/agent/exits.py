@@ -34,11 +34,17 @@ _ADVICE = re.compile(r"\b(HINT|DETAIL):  ")
 _CRASH = re.compile(
     r"^panic: runtime error|^\[?(signal )?SIG(SEGV|BUS|ILL|FPE)\b|Segmentation fault"
     r"|^Exception in thread \"main\" java\.lang\.(NullPointer|\w*IndexOutOfBounds)Exception"
+    r"|^(AttributeError|TypeError): .*'NoneType'.*\Z|^(NameError|UnboundLocalError): .*\Z"  # as last words
+    r"|^TypeError: Cannot (read|set) propert\w+ .*of (null|undefined)(?s:.*)^Node\.js v[\d.]+\Z"
     r"|(terminated by|crashed by|got) signal:? (4|7|8|11)\b",
     re.MULTILINE,
 )
 # The numbers are those that a shell reports for these signals.
 _CRASH_STATUS = re.compile(r"\(SIG(SEGV|BUS|ILL|FPE)\)|^exit status (132|135|136|139)$")
+_ABORT_STATUS = re.compile(r"\(SIG(ABRT|TRAP|SYS)\)|^exit status 134$")
+_PANIC = re.compile(r"panic: |fatal error: |thread .* panicked at ")
+_INTERRUPTION = re.compile(r"[\w.]*(Interrupt|Exit|Cancel|Shutdown|Terminat|Signal)\w*\b")
+"""The names of the exceptions by which Python programs leave on a signal."""
 
 
 def is_cause(line: str) -> bool:
@@ -94,4 +100,16 @@ def reason(log: str) -> str:
 
 def is_crash(status: str, log: str) -> bool:
     """Tell from an exit status in words and an excerpt whether the exit can't have been deliberate."""
-    return bool(_CRASH_STATUS.search(status) or _CRASH.search(log))
+    return is_fatal_signal(status) or bool(_CRASH.search(log))
+
+
+def is_fatal_signal(status: str) -> bool:
+    """Tell whether an exit status in words is a signal that the processor raised, such as SIGSEGV."""
+    return bool(_CRASH_STATUS.search(status))
+
+
+def is_unclean_stop(status: str, log: str) -> bool:
+    """Tell whether a program that was asked to stop crashed, aborted, panicked or raised instead."""
+    if is_crash(status, log) or _ABORT_STATUS.search(status) or _PANIC.match(log):
+        return True
+    return log.startswith(PYTHON_TRACEBACK) and not _INTERRUPTION.match(reason(log))

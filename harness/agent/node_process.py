@@ -62,6 +62,8 @@ class Incarnation:
     ending: str | None = None
     failure: str = ""
     """The error that stopped it, if the cause is outside the node's own code."""
+    is_overdue: bool = False
+    """Whether it did not come up in time, and is killed for that."""
     raised: str = ""
     """The exception that the node's own code raised."""
     cut: Mapping[str, Any] | None = None
@@ -76,8 +78,6 @@ class NodeProcess:
 
     mode = "node"
     """What the agent's archive is started as."""
-    writes_own_files = False
-    """Whether it uses its disk without our runtime, so that only its exit tells of a failed call."""
 
     def __init__(self, site: Site, launch: Launch, devices: NodeDevices, config: Mapping[str, Any]) -> None:
         self.launch = launch
@@ -199,6 +199,10 @@ class NodeProcess:
         """Save what a strike left of the node's data, if anybody could use that, and return the evidence."""
         return {}
 
+    def report_end(self, **how: Any) -> None:
+        """Tell the controller how the current incarnation ended. Only its first report counts."""
+        self._site.tell({"ended": {"node": self.name, "had_bad_disk": self.devices.had_bad_disk, **how}})
+
     def account_of(self, incarnation: Incarnation, status: int) -> tuple[str, str, str]:
         """Return how an incarnation ended, the end of its log, and any cause outside it and the harness."""
         log, code = self.log_end(incarnation), os.waitstatus_to_exitcode(status)
@@ -251,7 +255,11 @@ def killed(status: int) -> bool:
 
 def describe_status(status: int) -> str:
     """Describe how a process ended, from its wait status."""
-    code = os.waitstatus_to_exitcode(status)
+    return describe_exit(os.waitstatus_to_exitcode(status))
+
+
+def describe_exit(code: int) -> str:
+    """Describe how a process ended, from its exit code. A negative one is a signal."""
     if code >= 0:
         return f"exit status {code}"
     try:

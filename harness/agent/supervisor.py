@@ -12,9 +12,9 @@ It reads commands as JSON lines from its standard input and writes events to its
     {"close": true}                     nodes are asked to stop, then killed
     end of file                         the controller is gone: everything is killed at once
 
-and without being asked: {"up": {node, pid, client}}, {"down": {node}}, {"noted": {node, kind, fields}},
-{"exited": {node, status, log, error}}, {"gave_up": {node, status, disk, reason}},
-{"restarted": {node, status, reason}}, {"triggered": {node, trigger, effect}}, {"points": {node, seen}},
+and without being asked: {"started": {node}}, {"up": {node, pid, client}}, {"down": {node}},
+{"ended": {node, fields of `backends.lives.Life`}}, {"noted": {node, kind, fields}},
+{"triggered": {node, trigger, effect}}, {"points": {node, seen}},
 {"program": {node, path, image, version}}, {"aborted": {sentence, log}}.
 
 What differs between the protocols of nodes is in their subclass of `NodeProcess`.
@@ -38,13 +38,12 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
-from . import exits
 from .actions import Actions
 from .event_loop import CHILD_POLL_INTERVAL_NS, Loop, changed_children
 from .guard import Guard
 from .json_pipe import JsonPipe
 from .launch import LaunchError, Site
-from .node_process import Incarnation, NodeProcess, describe_status, killed
+from .node_process import Incarnation, NodeProcess, killed
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -133,14 +132,16 @@ class Supervisor:
         self._abandoned()
 
     def start(self, node: NodeProcess) -> None:
-        """Start a node. `up` follows, or else `exited` and the failure of the tickets that wait for it."""
+        """Start a node. `up` follows, or else `ended`; either completes the tickets that wait for it."""
         node.is_due = False
         node.first_started = node.first_started or self.loop.clock()
+        self.pipe.write({"started": {"node": node.name}})
         try:
             incarnation = node.start(self.loop.selector, lambda message: self._said(node, message))
         except OSError as error:
             why = f"it could not be started: {error.strerror}"
-            self._lost(node, why, "", f"{node.name} ended: {why}.")
+            self._exited(node, why, "", f"{node.name} ended: {why}.")
+            self._actions.started(node.name, {}, f"{node.name} did not come up: {why}.")
             return
         self._guard.changed(incarnation.pid)
         self.loop.after(node.launch["startup"], lambda: self._overdue(node, incarnation))
@@ -151,6 +152,7 @@ class Supervisor:
         if incarnation.stopped:  # paused while it started: its time does not run
             self.loop.after(node.launch["startup"], lambda: self._overdue(node, incarnation))
             return
+        incarnation.is_overdue = True
         node.overdue(incarnation)
         node.signal(signal.SIGKILL)
 
@@ -211,20 +213,20 @@ class Supervisor:
         node.reaped()
         self.links.locate(node.name, None)
         self.pipe.write({"down": {"node": node.name}})
-        if (
-            self._closing
-            or self._restarts(node, incarnation, status)
-            or (incarnation.failure and self._excused(node, describe_status(status), incarnation.failure))
-        ):
+        if self._closing:
             self._actions.died(node, incarnation)
-        elif incarnation.ending is None:
+            return
+        # The node may have exited, or been exiting, before a kill arrived. The kill must not hide that.
+        if incarnation.ending and killed(status) and not incarnation.raised:
+            node.report_end(asked="kill")
             self._actions.died(node, incarnation)
-            self._lost(node, *node.account_of(incarnation, status))
-        else:
-            if incarnation.raised or not killed(status):
-                # The node had exited, or was exiting, before the kill arrived. The kill must not hide that.
-                self._exited(node, *node.account_of(incarnation, status))
-            self._actions.died(node, incarnation)
+            return
+        account = node.account_of(incarnation, status)
+        restarts = self._restarts(node, incarnation, status)
+        self._exited(node, *account, restarts=restarts, obeyed=status == 0, overdue=incarnation.is_overdue)
+        if incarnation.ending is None:
+            self._actions.started(node.name, {"exited": account[0]})
+        self._actions.died(node, incarnation)
 
     def _restarts(self, node: NodeProcess, incarnation: Incarnation, status: int) -> bool:
         """Apply a node's restart policy, and tell whether that covers this exit."""
@@ -233,40 +235,23 @@ class Supervisor:
         is_late = (
             not self._opened and self.loop.clock() - node.first_started > node.launch["startup"] * SECOND
         )
-        if not is_covered or is_late or incarnation.failure or (incarnation.ending and killed(status)):
+        if not is_covered or is_late or incarnation.failure:
             return False
-        why = {"status": describe_status(status), "reason": exits.reason(node.log_end(incarnation))}
-        self.pipe.write({"restarted": {"node": node.name, **why}})
         node.is_due = incarnation.ending is None
         self.loop.after(
             RESTART_SECONDS, lambda: self.start(node) if node.is_due and not self._closing else None
         )
         return True
 
-    def _lost(self, node: NodeProcess, status: str, log: str, error: str) -> None:
-        """Handle a node that exited unexpectedly, or failed to start."""
-        if self._opened:
-            self._exited(node, status, log, error)
-            self._actions.started(node.name, {}, f"{node.name} did not come up: {status}.")
-        elif not self._closing:
-            self._refuse(node.failed_start(status, log, error))
-
-    def _excused(self, node: NodeProcess, status: str, log: str) -> bool:
-        """Report a deliberate stop on a bad disk, if that is what this exit was, and tell whether it was."""
-        if not node.devices.excuse or exits.is_crash(status, log):
-            return False
-        why = {"status": status, "disk": node.devices.excuse, "reason": exits.reason(log)}
-        self.pipe.write({"gave_up": {"node": node.name, **why}})
-        self._actions.started(node.name, {"gave_up": status})  # which is no error
-        return True
-
-    def _exited(self, node: NodeProcess, status: str, log: str, error: str) -> None:
-        if sentence := node.breach(status, error):
+    def _exited(self, node: NodeProcess, status: str, log: str, error: str, **how: bool) -> None:
+        """Report a node that exited by itself, or could not be started."""
+        if not self._opened and not how.get("restarts"):
+            if not self._closing:
+                self._refuse(node.failed_start(status, log, error))
+        elif sentence := node.breach(status, error):
             self.pipe.write({"aborted": {"sentence": sentence, "log": log}})
-        elif not (node.writes_own_files and self._excused(node, status, log)):
-            # A SIGBUS on a damaged disk is the node's own, not a sign that this machine is short of room.
-            error = "" if node.writes_own_files and node.devices.excuse else error
-            self.pipe.write({"exited": {"node": node.name, "status": status, "log": log, "error": error}})
+        else:
+            node.report_end(status=status, log=log, error=error, **how)
 
     # Shutdown
 

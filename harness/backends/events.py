@@ -56,7 +56,7 @@ class NodeUp(NamedTuple):
 class NodeExited(NamedTuple):
     """A node's process exited without a fault causing it. `log` is the end of its log.
 
-    This is a CRASH, unless `error` names a cause on the machine: a full disk, or lack of memory.
+    `error` names a cause on the machine, such as lack of memory. `judging/exits.py` says if it is a crash.
     """
 
     node: str
@@ -68,7 +68,7 @@ class NodeExited(NamedTuple):
 
 
 class NodeGaveUp(NamedTuple):
-    """A node stopped deliberately because its disk was "full", "failing" or "damaged". This is not a crash.
+    """How runs before 0.5.0 recorded a deliberate stop on a "full", "failing" or "damaged" disk.
 
     `reason` is the log line that explains it.
     """
@@ -120,7 +120,6 @@ BackendEvent: TypeAlias = (
     | NodeNoted
     | NodeUp
     | NodeExited
-    | NodeGaveUp
     | HostLost
     | Aborted
     | Triggered

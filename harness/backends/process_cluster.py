@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Self
 from splitbrain.systems.contract import SECOND, Member, Note
 from splitbrain.systems.runtime.notes_file import NotesFile
 
+from ..agent import exits
 from ..agent.launch import START_SECONDS, Launch
 from ..agent.strikes import dated
 from ..errors import HarnessError, UndecidedError, UsageError
@@ -31,12 +32,12 @@ from .events import (
     DiskPoint,
     HostClock,
     NodeExited,
-    NodeGaveUp,
     NodeNoted,
     NodeUp,
     ServerProgram,
     Triggered,
 )
+from .lives import NodeRecord
 from .orders import Orders
 from .parts import Placement, Setup
 from .probes import Probes
@@ -96,8 +97,15 @@ class ProcessCluster:
         self.probes = Probes(clock, self.events.append)
         self.listening: dict[str, tuple[str, int] | None] = dict.fromkeys(self.nodes)
         """Where each node takes clients, None while it is down."""
-        self.gave_up: list[NodeGaveUp] = []
-        """Deliberate exits caused by disk faults."""
+        self.records = {
+            node: NodeRecord(
+                name=node,
+                protocol=launch["protocol"],
+                startup=launch["startup"],
+                up_when=launch.get("up_when", "ready"),
+            )
+            for node, launch in self.launches.items()
+        }
         self.programs: list[ServerProgram] = []
         self._setup, self._needs = setup, sorted(needs)
         self._came_up: set[str] = set()
@@ -145,7 +153,10 @@ class ProcessCluster:
         except BaseException:
             self.close()
             raise
-        self.origin = self.clock()
+        began = self.now()
+        self.origin += began
+        for record in self.records.values():
+            record.count_from(began)
 
     def _start_roles(self) -> None:
         """Start each node once the roles that it waits for are that far, until all roles serve."""
@@ -377,17 +388,22 @@ class ProcessCluster:
         match kind:
             case "up":
                 self._came_up.add(what["node"])
+                self.records[what["node"]].update({"up": self.now()})
                 self.listening[what["node"]] = (self.placement.address(host), what["client"])
                 self.events.append(NodeUp(what["node"], what["pid"]))
             case "down":
                 self.listening[what["node"]] = None
-            case "exited":
-                self.events.append(NodeExited(**what))
-            case "restarted":
-                self.note(what["node"], RESTARTED, {"status": what["status"], "reason": what["reason"]})
-            case "gave_up":
-                self.gave_up.append(NodeGaveUp(**what))
-                self.events.append(self.gave_up[-1])
+            case "started":
+                self.records[what["node"]].start(self.now())
+            case "ended":
+                self._ended(what.pop("node"), what)
+
+    def _ended(self, node: str, how: Mapping[str, Any]) -> None:
+        life = self.records[node].update({**how, "ended": self.now()})
+        if life is not None and life.restarts:
+            self.note(node, RESTARTED, {"status": life.status, "reason": exits.reason(life.log)})
+        elif life is not None and life.left_node_down:
+            self.events.append(NodeExited(node, life.status, life.log, life.error))
 
     def _given_up(self, host: str, what: Mapping[str, str]) -> None:
         """Record the first reason why an agent can't start its nodes, or has aborted the run."""

@@ -127,8 +127,8 @@ def processes_run(observations: Sequence[Observation]) -> bool | None:
         ended = back[node]
         if ended.error is not None or ended.outcome.get("stopped") is True:
             return False
-        if "gave_up" in ended.outcome:
-            continue  # on a damaged disk
+        if "exited" in ended.outcome:
+            continue  # it was started, and the judge rules on its exit
         killed = began.outcome.get("pid") if isinstance(began.action, Kill | PowerCut) else None
         if killed is not None and ended.outcome.get("pid") in (None, killed):
             return False

@@ -26,7 +26,7 @@ from msgspec import UNSET, structs
 from splitbrain.systems.contract import SECOND
 
 from ..backends.base import Action, Arm, Backend, Disarm, Kill, PowerCut, Release
-from ..backends.events import ActionDone, BackendEvent, NodeExited, NodeGaveUp, NodeNoted, NodeUp, Triggered
+from ..backends.events import ActionDone, BackendEvent, NodeExited, NodeNoted, NodeUp, Triggered
 from .actions import Ask, Performer
 from .crash_points import Series
 from .evidence import Evidence, Observation, Stage, action_to_json, actions_succeeded
@@ -150,12 +150,6 @@ class Nemesis:
         return idle and any(occurrence.phase is Phase.ARMED for occurrence in self._occurrences.values())
 
     @property
-    def all_nodes_run(self) -> bool:
-        """Whether no node crashed or gave up. One whose restart merely took too long counts as running."""
-        hanging = {node for fault in self._occurrences.values() if fault.error for node in fault.nodes}
-        return self._nodes.down <= hanging
-
-    @property
     def records(self) -> list[FaultRecord]:
         """The record of each planned fault in plan order, followed by the strikes of series."""
         return [each.record() for each in self._occurrences.values()]
@@ -215,14 +209,7 @@ class Nemesis:
                     self._arm_on(event.node, each, now)
         elif isinstance(event, NodeExited):
             self._nodes.failed(event.node)
-        elif isinstance(event, NodeGaveUp):
-            self._gave_up(event.node)
         self._refresh()
-
-    def _gave_up(self, node: str) -> None:
-        self._nodes.failed(node)
-        for each in self._occurrences.values():
-            each.lasting |= node in each.damaged
 
     def end_all(self, now: int) -> None:
         """End every fault and begin no more. Idempotent; the cluster is intact once `settled`."""

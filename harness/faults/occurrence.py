@@ -11,7 +11,7 @@ from msgspec import Struct
 
 from splitbrain.systems.contract import SECOND
 
-from ..backends.base import Kill, Pause, PowerCut, SetDisk, SetLinks, SpoilDisk
+from ..backends.base import Kill, Pause, PowerCut, SetDisk, SetLinks
 from .evidence import Link, Observation, observation_to_json
 
 if TYPE_CHECKING:
@@ -91,17 +91,6 @@ class Occurrence:
     has_ended: bool | None = None
     error: str | None = None
     series: str = ""
-    lasting: bool = False
-    """Whether a server stayed down on the disk that it damaged, so that it is never cleared."""
-
-    @property
-    def damaged(self) -> frozenset[str]:
-        """The nodes whose synced data it changed or lost."""
-        return frozenset(
-            action.node
-            for action in (self.injection.begin if self.injection is not None else ())
-            if isinstance(action, SpoilDisk) or (isinstance(action, SetDisk) and action.lose_syncs)
-        )
 
     @property
     def on_disk(self) -> bool:
@@ -150,7 +139,7 @@ class Occurrence:
             triggered=self.entry.when is not None,
             began=self.began,
             ended=self.ended,
-            cleared=None if self.lasting else self.cleared,
+            cleared=self.cleared,
             took_effect=self.took_effect,
             has_ended=self.has_ended,
             evidence=tuple(observation_to_json(each) for each in last.values()),

@@ -1,4 +1,4 @@
-"""Maelstrom's measurements of a run, and sanity checks of replies and final reads."""
+"""Maelstrom's measurements of a run, and the sanity check of its replies."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from splitbrain.systems.contract import MILLISECOND
 
 from ..verdict import Gate
 from .clients import FINAL_READ, MALFORMED_REPLY
-from .workloads import Broadcast, Converging, GSet, MaelstromWorkload
+from .workloads import Broadcast, GSet, MaelstromWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
@@ -87,17 +87,3 @@ def replies(history: History, workload: type[Workload]) -> list[Gate]:
     return [
         Gate("requests-answered", not observed, observed or {"types": len({kind for kind, _ in outcomes})})
     ]
-
-
-def final_reads(history: History, workload: type[Workload], nodes: Sequence[str], threads: int) -> list[Gate]:
-    """Return the sanity check that every node answered a final read, without which it is unchecked."""
-    if not issubclass(workload, Converging):
-        return []
-    answered = {
-        nodes[each.process % threads % len(nodes)]
-        for each in history
-        if each.f == FINAL_READ and each.status == "ok"
-    }
-    missing = [name for name in nodes if name not in answered]
-    observed = {"answered": len(answered), "of": len(nodes)} | ({"missing": missing} if missing else {})
-    return [Gate("final-reads-answered", not missing, observed)]

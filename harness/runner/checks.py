@@ -14,12 +14,15 @@ from splitbrain.checkers.liveness import check_liveness
 from splitbrain.checkers.models import ModelError, ModelMismatch
 from splitbrain.checkers.protocols.assertions import Assertions, has_assertions
 from splitbrain.checkers.protocols.promises import decide
-from splitbrain.checkers.result import CheckResult, Violation
+from splitbrain.checkers.result import CheckResult
 from splitbrain.systems.promise import Disturbance, Exit, FaultSpan, NodeNote, Promise, Run
 
 from ..errors import UsageError
+from ..judging.exits import crash
+from ..judging.healthy_spans import Reach, healthy_spans, membership_changes
+from ..judging.thresholds import simulated_patience
 from ..plugins import registry
-from .healthy_spans import Reach, healthy_spans, membership_changes, patience
+from ..verdict import Cause
 from .resolve import CONSISTENCY, LINEARIZABLE, Resolved
 
 if TYPE_CHECKING:
@@ -123,6 +126,8 @@ def _consistent(
         promised,
         lambda: check_history(history, model, timeout=timeout, max_memory_mb=max_memory_mb, **options),
     )
+    if result.valid == "unknown" and promised in CONSISTENCY:
+        result = replace(result, cause=result.cause or Cause.NOT_DECIDED)
     return replace(result, checker=promised)
 
 
@@ -135,7 +140,9 @@ def _promise(promise: Promise, run: Run, *, certain: bool) -> CheckResult:
         f"{result.reason} On real nodes the cause may lie outside the system, so this is not a violation; a "
         "simulated run could prove one."
     )
-    return replace(result, valid="unknown", reason=reason, violations=(), certificate=None)
+    return replace(
+        result, valid="unknown", reason=reason, violations=(), certificate=None, cause=Cause.DID_NOT_SERVE
+    )
 
 
 def _guarded(owner: type, name: str, check: Callable[[], CheckResult]) -> CheckResult:
@@ -144,19 +151,12 @@ def _guarded(owner: type, name: str, check: Callable[[], CheckResult]) -> CheckR
         with registry.answering_for(owner):
             return check()
     except (UsageError, ModelError, ModelMismatch) as error:
-        return CheckResult(name, "unknown", "none", str(error))
+        return CheckResult(name, "unknown", "none", str(error), cause=Cause.SET_UP)
 
 
 def _crashes(exits: Sequence[NodeExited], excused: Sequence[NodeGaveUp]) -> CheckResult:
     """Report each node that exited without a fault causing it as a violation."""
-    violations = [
-        Violation(
-            "CRASH",
-            f"{each.node} exited unexpectedly: {each.status}.",
-            {"node": each.node, "status": each.status, "log": each.log, "time": each.time},
-        )
-        for each in exits
-    ]
+    violations = [crash(each.node, each.status, each.log, each.time) for each in exits]
     otherwise = f"No node exited unexpectedly{', except on a faulty disk' if excused else ''}."
     reason = violations[0].summary if violations else otherwise
     return CheckResult("crash", not violations, "exit status", reason, violations)
@@ -164,11 +164,14 @@ def _crashes(exits: Sequence[NodeExited], excused: Sequence[NodeGaveUp]) -> Chec
 
 def _liveness(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
     """Ask whether a simulated system served while it was healthy, if the run was long enough."""
-    bound = patience(resolved.system)
+    bound = simulated_patience(resolved.system.recovery)
     if not recorded.certain or recorded.ended < bound:
         return []
     changes, ended = membership_changes(recorded.records, recorded.ended), recorded.ended
     spans = healthy_spans(
         recorded.errors, recorded.members, resolved.system, ended, least=bound, membership=changes
     )
-    return [check_liveness(spans, recorded.history, bound, recorded.waits)] if spans else []
+    if not spans:
+        return []
+    result = check_liveness(spans, recorded.history, bound, recorded.waits)
+    return [replace(result, cause=Cause.TESTED_TOO_LITTLE) if result.valid == "unknown" else result]

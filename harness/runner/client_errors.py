@@ -7,29 +7,14 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
-from ..support.log_lines import kind_of
-from .service import was_served
+from ..judging.attempts import commonest_errors, was_served
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from splitbrain.histories import History
     from splitbrain.histories.history import Operation
 
 MANY_ERRORS, MANY_SHARE = 20, 0.05
-MAX_KINDS = 3
 MAX_ERROR_CHARACTERS = 160
-
-
-def commonest_errors(operations: Iterable[Operation]) -> list[tuple[str, int]]:
-    """Return an example and the count of the commonest kinds of error. Addresses and the like don't count."""
-    texts = Counter(str(op.error).removesuffix(".") for op in operations if op.error is not None)
-    examples: dict[str, str] = {}
-    kinds: Counter[str] = Counter()
-    for text, count in texts.most_common():
-        examples.setdefault(kind_of(text), text)
-        kinds[kind_of(text)] += count
-    return [(examples[kind], count) for kind, count in kinds.most_common(MAX_KINDS)]
 
 
 def many_errors(history: History) -> list[str]:
@@ -40,7 +25,8 @@ def many_errors(history: History) -> list[str]:
     if len(failed) < max(MANY_ERRORS, MANY_SHARE * len(history)) or len(failed) == len(history):
         return []
     kinds = "; ".join(
-        f"{count:,} time{'s' * (count > 1)} {_short(error)}" for error, count in commonest_errors(failed)
+        f"{count:,} time{'s' * (count > 1)} {_short(error)}"
+        for error, count in commonest_errors(op.error for op in failed)
     )
     return [f"{len(failed):,} of {len(history):,} operations ended with an error: {kinds}."]
 
@@ -53,7 +39,7 @@ def nothing_succeeded(history: History) -> list[str]:
     """Return a remark with the commonest error, if no operation succeeded."""
     if not history.errors or any(op.status == "ok" for op in history):
         return []
-    error, count = commonest_errors(history)[0]
+    error, count = commonest_errors(op.error for op in history)[0]
     return [f"No operation succeeded. The most frequent error, {count:,} times: {error}."]
 
 
@@ -63,7 +49,7 @@ def stopped_serving(history: History) -> list[str]:
     later = [op for op in history if last is not None and (op.time or 0) > last]
     if last is None or not later or (later[-1].time or 0) - last < SECOND:
         return []
-    error = next((error for error, _ in commonest_errors(later)), "none")
+    error = next((error for error, _ in commonest_errors(op.error for op in later)), "none")
     after = f"None of the {len(later):,} later operations succeeded; the most frequent error: {error}."
     return [f"The system stopped serving at {last / SECOND:.1f} s. {after}"]
 
@@ -85,5 +71,5 @@ def seldom_succeeded(history: History) -> list[str]:
     return [
         f"{problem}. The most frequent error, {count:,} times: {error}."
         for f, problem in problems.items()
-        for error, count in commonest_errors(failed[f])[:1]
+        for error, count in commonest_errors(op.error for op in failed[f])[:1]
     ]

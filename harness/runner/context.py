@@ -120,8 +120,10 @@ def _operations(
         }
 
 
-def entries_at(history: History, positions: Collection[int]) -> dict[int, Mapping[str, Any]]:
-    """Read some entries again from a file of JSON lines: a `History` doesn't keep their nodes."""
+def entries_at(
+    history: History, positions: Collection[int], only: Collection[str] = ()
+) -> dict[int, Mapping[str, Any]]:
+    """Read some entries again, or `only` some of their fields: a `History` doesn't keep their nodes."""
     entries: dict[int, Mapping[str, Any]] = {}
     if not positions or history.lines is None or history.format != "jsonl":
         return entries
@@ -131,7 +133,9 @@ def entries_at(history: History, positions: Collection[int]) -> dict[int, Mappin
             with Path(history.source).open("rb") as file:
                 for number, line in enumerate(islice(file, max(wanted)), start=1):
                     if number in wanted and isinstance(entry := json.loads(line), dict):
-                        entries[wanted[number]] = entry
+                        entries[wanted[number]] = {
+                            name: entry[name] for name in only or entry if name in entry
+                        }
     return entries
 
 

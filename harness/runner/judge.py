@@ -1,7 +1,7 @@
 """Computes the verdict of a run directory: checks, sanity checks and measurements.
 
 It reads only files, so the same function judges a run that just ended, one that was interrupted, and an old
-one from another machine.
+one from another machine. The rules are in `splitbrain.judging`.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ import shlex
 from collections import Counter
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 from itertools import chain
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -31,7 +30,10 @@ from ..compat.runs import current_notes
 from ..errors import UsageError
 from ..faults.base import not_promised
 from ..faults.lookup import beyond_roles
-from ..maelstrom.results import final_reads, measure_programs, replies
+from ..judging.exits import crashes
+from ..judging.judgement import judge_facts
+from ..judging.timeline import disturbances
+from ..maelstrom.results import measure_programs, replies
 from ..plugins import registry
 from ..servers.adapter import GAVE_UP, LEFT
 from ..support.log_lines import telling_lines
@@ -41,17 +43,15 @@ from .checks import RecordedRun, as_run, check_run
 from .client_errors import many_errors, nothing_succeeded, seldom_succeeded, stopped_serving
 from .context import context_of
 from .events import remarks_on_events
+from .facts import stored_facts
 from .lost_replies import remarks_on_lost_replies
 from .measurements import measure, parse_requirements
 from .record import Outcome, RunRecord, altered, damage, read_record
-from .recovery import check_ending
 from .resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
 from .run_code import find_code
-from .sanity_checks import evaluate_gates, remarks_on_faults
 from .signatures import signed
 from .spec import is_quick, settled_at
 from .strikes import likeliest_strike, remarks_on_exits, remarks_on_strikes
-from .timeline import disturbances
 from .trials.verdict import context_of_trials, gates_for_trials
 
 if TYPE_CHECKING:
@@ -96,12 +96,13 @@ def judge(
         edited = altered(directory, record)
     except OSError as error:
         raise UsageError(f"{error.filename} can't be read: {error.strerror}.") from error
+    facts = stored_facts(spec, resolved, outcome, history, notes)
     recorded = RecordedRun(
         history=history,
         members=members,
         notes={each.name: notes.get(each.name, []) for each in members},
         records=outcome.faults,
-        exits=outcome.exits,
+        exits=outcome.exits or crashes(facts),
         excused=outcome.excused,
         ended=outcome.ended,
         reach=disturbances(outcome.faults) if outcome.reach is None else outcome.reach,
@@ -113,35 +114,21 @@ def judge(
         settled=settled_at(spec),
     )
     timeout = DEFAULT_TIMEOUT if timeout is None else timeout
-    results = check_run(resolved, recorded, timeout=timeout, max_memory_mb=max_memory_mb)
-    served_by = resolved.system.served_by(members)
-    logs = partial(_logs_since, directory, outcome)
-    at_the_end, final_gates = check_ending(history, outcome, resolved.system, served_by, logs)
-    results += at_the_end
+    checked = check_run(resolved, recorded, timeout=timeout, max_memory_mb=max_memory_mb)
+    judgement = judge_facts(facts, checked, recorded.notes, interrupted=outcome.interrupted)
+    results = [_with_logs(result, directory, outcome) for result in judgement.checks]
     if outcome.ending is not None and can(resolved.system, FOREIGN):  # older runs keep their findings' IDs
         results = [signed(result, history, outcome.faults, directory) for result in results]
     if edited:
         results = [_void(each, edited) for each in results]
-    remarks = [*outcome.remarks, *history.notes]
     windows = [(each.began, each.ended) for each in outcome.faults if each.began is not None]
     measurements = {**measure(history, windows), **measure_programs(history, notes, resolved.workload)}
     ended = (
         IN_PROGRESS if going_on else UNFINISHED if record.outcome is None else _how_it_ended(outcome, results)
     )
     gates = [
-        *evaluate_gates(
-            history,
-            outcome.faults,
-            recorded.notes,
-            resolved.system,
-            resolved.workload,
-            members=members,
-            remarks=remarks,
-            until=outcome.ending.final if outcome.ending else None,
-        ),
+        *judgement.gates,
         *replies(history, resolved.workload),
-        *final_reads(history, resolved.workload, served_by, spec.concurrency),
-        *final_gates,
         *_repetition(outcome),
         *_seeded(spec.bugs, results),
         Gate("ran-to-its-end", held=not outcome.interrupted, observed=ended or "to its end"),
@@ -178,14 +165,14 @@ def judge(
         | ({"crash_points": points} if points else {})
         | ({"assertions": covered} if (covered := coverage_of(notes)) else {}),
         remarks=[
-            *remarks,
+            *facts.errors,
             *remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
             *(strike["lost"] if strike else ()),
             *remarks_on_lost_replies(outcome.faults, violations, history),
             *remarks_on_events(notes),
             *remarks_on_exits(outcome.excused),
             *_hints(history, notes),
-            *remarks_on_faults(gates),
+            *judgement.remarks,
             *_on_errors(history, resolved, gates, violations),
         ],
         context=context | context_of_trials(spec.plan, directory) | ({"strike": strike} if strike else {}),
@@ -307,13 +294,18 @@ def _on_errors(
     return specific or many_errors(history)
 
 
-def _logs_since(directory: RunDirectory, outcome: Outcome, time: int) -> dict[str, str]:
-    """Return the lines of each node's log that say most about the time since."""
-    since = time / SECOND - LOG_LEAD_SECONDS
-    return {
-        log.parent.name: "\n".join(telling_lines(log, outcome.wall_clock or 0.0, since, LOG_LINES))
-        for log in sorted(directory.nodes.glob("*/node.log"))
-    }
+def _with_logs(result: CheckResult, directory: RunDirectory, outcome: Outcome) -> CheckResult:
+    """Add to each violation that consists of errors what the nodes logged when those began."""
+    violations = []
+    for violation in result.violations:
+        evidence = dict(violation.evidence)
+        if evidence.keys() >= {"errors", "time"}:
+            since = evidence["time"] / SECOND - LOG_LEAD_SECONDS
+            for log in sorted(directory.nodes.glob("*/node.log")):
+                if lines := telling_lines(log, outcome.wall_clock or 0.0, since, LOG_LINES):
+                    evidence[f"log of {log.parent.name}"] = "\n".join(lines)
+        violations.append(replace(violation, evidence=evidence))
+    return replace(result, violations=violations) if violations else result
 
 
 def _stored_verdict(directory: RunDirectory, record: RunRecord, error: UsageError) -> Verdict:

@@ -204,11 +204,16 @@ class Phases:
             for event in backend.poll(self._wake(now, by)):
                 self._deliver(event)
 
-    def heal(self, timeout: int) -> None:
+    def heal(self, timeout: int, during: Callable[[int], object] = id) -> None:
         """End every fault, also after an interrupt."""
         nemesis, heal_by = self.nemesis, self.backend.now() + timeout
         nemesis.end_all(self.backend.now())
-        self.phase("heal", lambda now: nemesis.settled or now >= heal_by, by=(heal_by,), stop_early=False)
+
+        def ended(now: int) -> bool:
+            during(now)
+            return nemesis.settled or now >= heal_by
+
+        self.phase("heal", ended, by=(heal_by,), stop_early=False)
         if not nemesis.settled:
             self.remarks.append(f"Not every fault had ended after {timeout // SECOND} s.")
 

@@ -1,11 +1,11 @@
-"""Decides when a real run goes on: to its next fault, and from its faults to its final operations.
+"""Hands the faults of a plan to the nemesis when a real run is ready for them.
 
 A system's `recovery` is a bound and no pause. The faults of a *paced* plan come in *slots*, of faults that
-overlap. A slot begins when the one before has ended and clients are served again, after the gap that the
-plan has between the two. Slots that are pushed past the plan's `limit` are left out, unless they have a
-kind of fault that the run has not seen yet.
+overlap. A slot begins when the one before has ended and the system has recovered, after the gap that the plan
+has between the two. Slots that are pushed past the plan's `limit` are left out, unless they have a kind of
+fault that the run has not seen yet, or hit a role that none has.
 
-A system that does not serve again gets no further fault. So the run ends with the fault that broke it.
+Any other plan is one slot, and keeps its own times. Both begin late if the nodes are slow to get to work.
 """
 
 from __future__ import annotations
@@ -18,19 +18,14 @@ from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
-from .service import Service, claims_to_serve, patience
-from .starvation import Starvation
-
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from splitbrain.systems.system import System
+    from collections.abc import Mapping, Sequence
 
     from ..faults.nemesis import Nemesis
     from ..faults.plan import Plan, PlannedFault
-    from .interpreter import Interpreter
 
 SERIES_SECONDS = 1.5
+"""A series may be cut short, so it only needs the time for a few strikes."""
 
 
 def slots_of(faults: Sequence[PlannedFault]) -> list[list[PlannedFault]]:
@@ -43,11 +38,6 @@ def slots_of(faults: Sequence[PlannedFault]) -> list[list[PlannedFault]]:
     return slots
 
 
-def first_slot(plan: Plan) -> Plan:
-    """Return the part of a plan that the nemesis begins with. The `Pacer` gives it the rest."""
-    return replace(plan, faults=tuple(slots_of(plan.faults)[0])) if plan.paced and plan.faults else plan
-
-
 def delayed(fault: PlannedFault, seconds: float) -> PlannedFault:
     """Return a fault that is planned some seconds later."""
     if fault.when is None:
@@ -57,82 +47,83 @@ def delayed(fault: PlannedFault, seconds: float) -> PlannedFault:
 
 
 class Pacer:
-    """Answers the loop's questions about one run. Times are nanoseconds since it began."""
+    """The slots of one run. `roles` has the role of each node. Arguments are nanoseconds since it began."""
 
-    def __init__(
-        self, plan: Plan, system: type[System], nemesis: Nemesis, interpreter: Interpreter, service: Service
-    ) -> None:
-        self.healed: int | None = None
-        """Since when no fault has been on."""
-        self.is_stuck = False
-        """Whether the system did not serve again, although it got all the time that it may take."""
-        self.starvation = Starvation()
-        self._plan, self._nemesis, self._interpreter, self._service = plan, nemesis, interpreter, service
-        self._recovery, self._patience = round(system.recovery * SECOND), patience(system)
-        self._claims_to_serve = claims_to_serve(system)
-        self._slots = deque(slots_of(plan.faults) if plan.paced else ())
-        self._slot = self._slots.popleft() if self._slots else []
+    def __init__(self, plan: Plan, nemesis: Nemesis, roles: Mapping[str, str]) -> None:
+        self._plan, self._nemesis, self._roles = plan, nemesis, roles
+        self._is_paced = bool(plan.paced and plan.faults)
+        self._slots = deque(slots_of(plan.faults) if self._is_paced else [list(plan.faults)])
+        self._begun: list[PlannedFault] = []
+        self._slot: list[PlannedFault] = []
+        self._late_start = self._delay = 0.0
+        """Seconds by which the first slot, and the current one, are later than planned."""
         self._may_be_cut = False
         """Whether the plan's limit may end the current slot: all of it has begun, and nothing new is left."""
-        self._delay = 0.0
-        """Seconds by which the current slot is later than planned."""
-        self._kinds_seen = {fault.fault for fault in self._slot}
 
-    def faults_are_over(self, now: int) -> bool:
-        """Begin the next slot if it is due, and return whether the main phase has ended."""
-        if not self._slot:
-            return now >= self._plan.duration * SECOND
-        if not self._nemesis.is_done and not self._gave_trigger_its_time(now):
-            return self._may_be_cut and self._plan.limit is not UNSET and now >= self._plan.limit * SECOND
-        while self._slots and not self._is_wanted(self._slots[0], now):
-            self._slots.popleft()
-        if self.healed is None and not self._slots:
-            return True
-        if not self.has_recovered(now):
+    @property
+    def end(self) -> int:
+        """When the plan's duration is over."""
+        return round((self._plan.duration + self._late_start) * SECOND)
+
+    @property
+    def kinds_left_out(self) -> tuple[str, ...]:
+        """The kinds of planned faults of which none was handed over."""
+        return tuple(sorted(_kinds(self._plan.faults) - _kinds(self._begun)))
+
+    def begin_slot(self, now: int) -> bool:
+        """Give the nemesis the next slot, and return whether there was one."""
+        if not self.has_more(now):
             return False
-        if self.is_stuck or not self._slots:
-            return True
         slot = self._slots.popleft()
-        self._delay = now / SECOND - max(fault.planned_end for fault in self._slot)
+        if self._slot:
+            self._delay = now / SECOND - max(fault.planned_end for fault in self._slot)
+        elif slot:
+            self._late_start = self._delay = max(0.0, round(now / SECOND - slot[0].instant, 3))
         for fault in slot:
-            self._nemesis.add(delayed(fault, self._delay))
-        self._slot, self.healed = slot, None
-        kinds = {fault.fault for fault in slot}
-        self._may_be_cut = kinds <= self._kinds_seen and all(
-            fault.instant == slot[0].instant for fault in slot
-        )
-        self._may_be_cut &= all(later.fault in self._kinds_seen for rest in self._slots for later in rest)
-        self._kinds_seen |= kinds
-        return False
+            self._nemesis.add(delayed(fault, self._delay) if self._delay else fault)
+        is_simultaneous = all(fault.instant == slot[0].instant for fault in slot)
+        self._may_be_cut = is_simultaneous and not any(map(self._is_new, (slot, *self._slots)))
+        self._slot = slot
+        self._begun += slot
+        return True
 
-    def _gave_trigger_its_time(self, now: int) -> bool:
-        """Return whether only a trigger is left, which may never fire, and the plan would go on by now."""
+    def is_slot_over(self, now: int) -> bool:
+        """Return whether the current slot has ended, or may be ended."""
+        if not self._is_paced:
+            return now >= self.end
+        if self._nemesis.is_done or (self._may_be_cut and not self._fits(now, 0.0)):
+            return True
+        # A trigger may never fire, so it gets only the time until the plan would go on.
         due = self._slots[0][0].instant if self._slots else self._plan.duration
         return now >= (due + self._delay) * SECOND and self._nemesis.only_waits_for_triggers
 
+    def has_more(self, now: int) -> bool:
+        """Return whether a slot is left, after dropping those for which it is too late."""
+        while self._begun and self._slots and not self._is_wanted(self._slots[0], now):
+            self._slots.popleft()
+        return bool(self._slots)
+
     def _is_wanted(self, slot: Sequence[PlannedFault], now: int) -> bool:
         length = max(fault.planned_end for fault in slot) - slot[0].instant
-        # A series may be cut short, so it only needs time for a few strikes.
-        length = min(length, SERIES_SECONDS) if any(fault.when for fault in slot) else length
-        fits = self._plan.limit is UNSET or now / SECOND + length <= self._plan.limit
-        return fits or any(fault.fault not in self._kinds_seen for fault in slot)
+        if any(fault.when for fault in slot):
+            length = min(length, SERIES_SECONDS)
+        return self._fits(now, length) or self._is_new(slot)
 
-    def has_recovered(self, now: int) -> bool:
-        """Return whether to stop waiting for service. The first call says that all faults have ended."""
-        if self.healed is None:
-            self.healed = now
-        waited, service = now - self.healed, self._service
-        if service.is_back(self.healed):
-            return True
-        if waited < self._recovery:
-            return False
-        if (
-            not self._claims_to_serve
-            or self._interpreter.done
-            or not service.is_stuck(self.healed)
-            or not self._nemesis.all_nodes_run
-        ):
-            return True  # the sanity checks decide what that is worth
-        self.starvation.measure(now)
-        self.is_stuck = waited >= self._patience
-        return self.is_stuck
+    def _fits(self, now: int, seconds: float) -> bool:
+        return self._plan.limit is UNSET or now / SECOND + seconds <= self._plan.limit + self._late_start
+
+    def _is_new(self, slot: Sequence[PlannedFault]) -> bool:
+        return not (_kinds(slot) <= _kinds(self._begun) and self._aims(slot) <= self._aims(self._begun))
+
+    def _aims(self, faults: Sequence[PlannedFault]) -> set[str]:
+        """Return the roles that the targets of some faults name, as "one of worker" or "worker1" do."""
+        if len(set(self._roles.values())) == 1:
+            return set()
+        names: list[str] = []
+        for fault in faults:
+            names += fault.target.split()[-1:] if isinstance(fault.target, str) else fault.target or ()
+        return {self._roles.get(name, name) for name in names}.intersection(self._roles.values())
+
+
+def _kinds(faults: Sequence[PlannedFault]) -> set[str]:
+    return {fault.fault for fault in faults}

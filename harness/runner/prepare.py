@@ -33,11 +33,12 @@ from ..backends.external_nodes import prepare_nodes
 from ..errors import UsageError
 from ..faults.base import Fault, check_usable
 from ..faults.crash_points import aim_at_crash_points
-from ..faults.lookup import find_fault
+from ..faults.lookup import find_fault, roles_to_hit
 from ..faults.plan import Plan, read_plan, validate_plan
 from ..faults.random_plan import SLACK_GAP, draw_plan
 from ..faults.targets import Cluster, split_aim
 from ..generators import lift
+from ..judging.facts import claims_to_serve
 from ..plugins import registry
 from ..plugins.source_files import is_ours, source_of
 from ..servers.builds import UPGRADE_TO
@@ -48,7 +49,6 @@ from .measurements import parse_requirements
 from .members import read_members, read_settings
 from .record import read_record
 from .resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
-from .service import claims_to_serve
 from .spec import RunSpec, check_limits, places
 from .trials.prepare import fit_for_trials
 
@@ -377,6 +377,7 @@ def _plan(
             seed=spec.seed,
             serves=system.serves,
             clock_bound=system.clock_bound,
+            roles=roles_to_hit(system),
             paced=can(system, OWN_CLIENT)
             and claims_to_serve(system)
             and not system.defaults.get("end_under_faults"),

@@ -1,86 +1,111 @@
-"""The last phase of a real run: every key is read through each node.
+"""The last phase of a real run: every key is read through each node, and then written.
 
-Linearizability allows any operation to fail. So a store that answers a damaged key with an error, for ever,
-passes unless somebody insists. A client that can't read a key tries again for as long as the system may take
-to recover, and in between reads a key that works. `recovery.py` judges what it saw.
+A client whose key fails tries again for as long as the system may take to recover. In between it uses a key
+that works, the *control*, to tell a damaged key from a node that is out. `judging/keys.py` judges the result.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from splitbrain.systems.contract import SECOND
 
 from ..generators import PENDING, Answer, Completion, Context, Event, Generator, Invocation, Pending
+from ..judging.attempts import was_served
+from ..judging.thresholds import MIN_REFUSALS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from collections.abc import Generator as Coroutine
 
-    Read = Mapping[str, Any]
-    Script = Coroutine[tuple[Read, int], Completion, None]
-    """Yields each read with the time before which it must not begin, and is sent its completion."""
+    Result = TypeVar("Result")
+    Script = Coroutine[tuple[Mapping[str, Any], int], Completion, Result]
+    """Yields each operation with the time before which it must not begin, and is sent its completion."""
 
 RETRY = SECOND // 4
 MAX_FAILING_KEYS = 5
 """With this many, a client stops to see whether they recover. If they don't, more would add nothing."""
-MIN_ROUNDS = 3
 
 
 @dataclass
-class Reader:
-    """One client's part. `control` is a read that is known to work.
+class Round:
+    """One visit to every key. All clients share it."""
 
-    A key gets `patience` nanoseconds while that one succeeds, and the node `node_patience()` while it
-    doesn't.
-    """
-
-    control: Read
+    operation: Callable[[Any], Mapping[str, Any]]
+    control: Any
     patience: int
-    node_patience: Callable[[], int]
+    """The nanoseconds for which a key is tried while its node serves others."""
+    is_service_owed: Callable[[], bool]
+    """Says whether to wait for a node that serves no key at all. A standby is not waited for."""
+    is_divided: bool
+    """Whether it is enough that any one node serves a key."""
+    needs_ok: bool
+    """Whether an operation that the system has aborted is repeated."""
+    served: set[str] = field(default_factory=set)
 
-    def read_all(self, reads: Sequence[Read]) -> Script:
-        """Perform each read until it succeeds, the last first, or give up."""
-        ahead = list(reads)
-        failing: list[Read] = []
-        while ahead and not failing:
-            while ahead and len(failing) < MAX_FAILING_KEYS:
-                failing.append(ahead.pop())
-                done = yield from self._attempt(failing[-1], failing)
-            yield from self._insist(failing, done.time)
+    def is_settled(self, key: Any) -> bool:
+        """Return whether no further node has to serve a key."""
+        return self.is_divided and repr(key) in self.served
 
-    def _attempt(
-        self, read: Read, failing: list[Read]
-    ) -> Coroutine[tuple[Read, int], Completion, Completion]:
-        done = yield read, 0
-        if done.type == "ok":
-            failing.remove(read)
-            self.control = read
-        return done
 
-    def _insist(self, failing: list[Read], now: int) -> Script:
-        """Repeat the reads that failed, until none is left or patience has run out."""
-        began = now
-        while failing:
-            done = yield self.control, now + RETRY
-            now = done.time
-            if done.type == "ok":
+class Visitor:
+    """One client's part of a round."""
+
+    def __init__(self, visits: Round) -> None:
+        self._round, self._control = visits, visits.control
+        self._now = 0
+
+    def visit(self, keys: Sequence[Any]) -> Script[None]:
+        """Try each key until it is served, the last first, or give up."""
+        failing: list[Any] = []
+        was_refused = False
+        for key in reversed(keys):
+            if was_refused and self._round.is_settled(key):
+                continue  # a refusal may cost a whole timeout
+            if not (yield from self._try(key)):
+                failing.append(key)
+                was_refused = True
+            if len(failing) == MAX_FAILING_KEYS:
+                failing = yield from self._insist(failing)
+                if failing:
+                    return
+        yield from self._insist(failing)
+
+    def _try(self, key: Any, pause: int = 0) -> Script[bool]:
+        done = yield self._round.operation(key), self._now + pause
+        self._now = done.time
+        if done.type != "ok" and (self._round.needs_ok or not was_served(done.type, done.error)):
+            return False
+        self._round.served.add(repr(key))
+        self._control = key
+        return True
+
+    def _insist(self, failing: list[Any]) -> Script[list[Any]]:
+        """Repeat the keys that failed until patience has run out, and return those that still do."""
+        began = self._now
+        rounds: list[int] = []  # when each ended, from the first in which the node served the control
+        while failing := [key for key in failing if not self._round.is_settled(key)]:
+            is_serving = yield from self._try(self._control, RETRY)
+            if rounds:
+                has_time = len(rounds) < MIN_REFUSALS or rounds[-2] - rounds[0] < self._round.patience
+            else:
+                # Where keys are divided, the control may be another node's, and that node may be behind.
+                has_time = is_serving or (self._round.is_divided and self._now - began < self._round.patience)
+            if not has_time and (is_serving or not self._round.is_service_owed()):
                 break
-            if now - began >= self.node_patience():
-                return
-        give_up, rounds = now + self.patience, 0
-        while failing and (now <= give_up or rounds < MIN_ROUNDS):
-            for read in list(failing):
-                now = (yield from self._attempt(read, failing)).time
-            if failing:
-                now, rounds = (yield self.control, now + RETRY).time, rounds + 1
+            for key in list(failing):
+                if (yield from self._try(key)):
+                    failing.remove(key)
+            if is_serving or rounds:
+                rounds.append(self._now)
+        return failing
 
 
-class Readers(Generator):
+class Scripts(Generator):
     """Runs `script(thread)` on each thread. Unlike other generators it changes in place."""
 
-    def __init__(self, script: Callable[[int], Script], concurrency: int) -> None:
+    def __init__(self, script: Callable[[int], Script[None]], concurrency: int) -> None:
         self._scripts = {thread: script(thread) for thread in range(concurrency)}
         self._next = {thread: step for thread, own in self._scripts.items() if (step := next(own, None))}
 
@@ -93,12 +118,12 @@ class Readers(Generator):
         due, thread = min(free)
         if due > context.time:
             return Pending(due), self
-        read = self._next[thread][0]
+        call = self._next[thread][0]
         process = context.processes[thread]
-        return Invocation(read["f"], read["key"], read.get("value"), process, context.time), self
+        return Invocation(call["f"], call["key"], call.get("value"), process, context.time), self
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Tell the thread's script how its read ended."""
+        """Tell the thread's script how its operation ended."""
         if isinstance(event, Completion):
             thread = context.thread_of(event.process)
             try:
@@ -108,20 +133,11 @@ class Readers(Generator):
         return self
 
 
-def read_back(
-    reads: Sequence[Read],
-    control: Read,
-    *,
-    concurrency: int,
-    nodes: int,
-    patience: int,
-    node_patience: Callable[[], int],
-) -> Readers:
+def visit_keys(keys: Sequence[Any], visits: Round, *, concurrency: int, nodes: int) -> Scripts:
     """Return the generator. Thread i uses node i mod n, whose threads share the keys among them."""
 
-    def script(thread: int) -> Script:
+    def script(thread: int) -> Script[None]:
         sharing = len(range(thread % nodes, concurrency, nodes))
-        own = reads[thread // nodes :: sharing]
-        return Reader(control, patience, node_patience).read_all(own)
+        return Visitor(visits).visit(keys[thread // nodes :: sharing])
 
-    return Readers(script, concurrency)
+    return Scripts(script, concurrency)

@@ -1,149 +1,300 @@
 """The phases of a real run (`loop.py`), which wait for events where a simulated run waits for the clock.
 
-After the faults it waits until clients are served again (`pacing.py`). The workload's final operations go on
-for as long as they bring new results. Last, every key is read through each node (`read_back.py`).
+    warm-up    operations, until the nodes are at work
+    faults     the plan. A paced one waits for a recovery between its faults (`pacing.py`)
+    recovery   operations, until each node has served again and stayed up
+    final      the workload's final operations, for as long as they bring new results
+    read-back  every key is read and written through each node (`read_back.py`)
+
+This module decides nothing about the system. It asks the judge whether to wait (`judging/waiting.py`), and
+leaves out what remains once the verdict can't change.
 """
 
 from __future__ import annotations
 
 import random
-from typing import TYPE_CHECKING
+from functools import partial
+from itertools import count
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
+from splitbrain.checkers.result import Violation
 from splitbrain.systems.contract import SECOND
 
+from ..backends.lives import KILL
 from ..faults.actions import restart_allowance
+from ..judging import waiting
+from ..judging.attempts import READ_ONLY_TXN
+from ..judging.exits import stay_up_time
+from ..judging.facts import Ending, Facts
+from ..judging.keys import divides_keys
+from ..judging.thresholds import SETTLE, WAIT_FACTOR
+from ..judging.waiting import Next
+from ..plugins.source_files import is_ours
+from ..workloads.final import FIRST_PROBE
 from .loop import HEAL_TIMEOUT_NS, Phases
 from .pacing import Pacer
-from .read_back import read_back
-from .record import Ending
-from .service import Service, patience
+from .read_back import Round, visit_keys
+from .starvation import Starvation
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
-    from splitbrain.systems.system import System
-
+    from ..backends.lives import NodeRecord
     from ..generators import Liftable
     from ..workloads.base import Workload
+    from .facts import FactRecorder
     from .spec import RunSpec
 
 MIN_SLOW_TIMEOUT_SECONDS = 60.0
 """The least time for an operation such as the read of a whole set. A longer run gives it more."""
 MIN_FINAL_LIMIT_SECONDS = 600.0
 """Final operations that never end are cut short after this long, or after twice the run's time."""
-SLOW_READ_BACK = 5 * SECOND
-"""If reading every key takes longer, the history is checked meanwhile."""
+LONG_WAIT = 5 * SECOND
+"""During a longer wait the history is checked, since a violation in it makes waiting pointless."""
+ASK_INTERVAL, WATCH_INTERVAL = SECOND // 50, SECOND // 2
+"""How often the judge is asked during a wait, and otherwise."""
+REST_FACTOR = 10
+"""The controller also sends the requests, so it rests this many times as long as an answer took."""
+
+HAD_A_VIOLATION = "the run had a violation already"
 
 
 class RealRun:
-    """Drives one run."""
+    """Drives one run. `violation` says what a check of its history has found; the first call starts that."""
 
     def __init__(
-        self, phases: Phases, service: Service, spec: RunSpec, system: type[System], workload: Workload
+        self,
+        phases: Phases,
+        recorder: FactRecorder,
+        nodes: Mapping[str, NodeRecord],
+        spec: RunSpec,
+        workload: Workload,
+        *,
+        violation: Callable[[], str | None],
     ) -> None:
-        self._phases, self._service, self._spec, self._system = phases, service, spec, system
+        self.crash: Violation | None = None
+        """The first exit that was a violation."""
+        self._phases, self._recorder, self._nodes, self._spec = phases, recorder, nodes, spec
         self._workload, self._options = workload, workload.settle(spec.workload_options)
-        self._nodes = system.served_by(spec.members_of(system))
-        self._pacer = Pacer(spec.plan, system, phases.nemesis, phases.interpreter, service)
-        self._now = phases.backend.now
+        self._violation, self._now = violation, phases.backend.now
+        self._ending = Ending()
+        self._stopped = ""
+        """Why nothing that remains of the run could change its verdict."""
+        self._next_watch = 0
+        self._forget_starvation()
 
-    def drive(self, violation: Callable[[], str | None]) -> Ending:
-        """Run all phases, and return how the last ones went. The backend stays open.
-
-        `violation` says what a check of the run has found so far. Its first call starts that check.
-        """
-        phases, pacer, plan = self._phases, self._pacer, self._spec.plan
+    def drive(self) -> Ending:
+        """Run all phases, and return how they went. The backend stays open."""
+        phases = self._phases
         final = self._workload.final_generator(self._options, random.Random(f"{self._spec.seed}/final"))
-        phases.phase("main", pacer.faults_are_over, by=(round(plan.duration * SECOND),))
-        phases.heal(HEAL_TIMEOUT_NS + restart_allowance(phases.backend))
-        phases.longest_stall = 0
-        # Final operations that await the nodes' notes, as a drain of jobs does, take the time that they need.
-        self._await_recovery(has_final_read=final is not None and not self._workload.awaited_notes)
-        phases.drain()
-        is_whole = phases.nemesis.settled and phases.nemesis.all_nodes_run
-        ending = Ending(
-            healed=pacer.healed if is_whole else None,
-            stuck=pacer.is_stuck,
-            final=self._now(),
-            usual_nodes=tuple(sorted(self._service.usual_nodes)),
-        )
-        if pacer.is_stuck and not phases.exits:
-            ending = replace(ending, cut="they were left out, because the system did not serve")
+        if self._spec.plan.trials:  # they have run, and each has waited for what it struck
+            self._record(warm=0)
         else:
-            ending = self._read_back(
-                replace(ending, cut="" if final is None else self._final(final)), violation
+            self._inject_faults()
+        phases.heal(HEAL_TIMEOUT_NS + restart_allowance(phases.backend), self._watch)
+        if not self._ending.stuck:
+            # Final operations that await the nodes' notes, as a drain of jobs does, take the time they need.
+            self._await_recovery(has_final_read=final is not None and not self._workload.awaited_notes)
+        phases.drain()
+        self._record(final=self._now())
+        if final is not None:
+            self._final(final)
+        self._read_back()
+        if not self._ending.stuck:  # a node may have exited under those last operations
+            stay_up = stay_up_time(self._facts())
+            self._wait(
+                "final", partial(waiting.after_faults, since=self._now(), stay_up=stay_up, is_asking=False)
             )
-        return replace(ending, starved=pacer.starvation.reason(phases.longest_stall))
+        self._record(cut=self._ending.cut or self._stopped, moves=tuple(self._recorder.moves))
+        return self._ending_so_far()
+
+    # Facts.
+
+    def _record(self, **fields: Any) -> None:
+        self._ending = replace(self._ending, **fields)
+
+    def _ending_so_far(self) -> Ending:
+        return replace(self._ending, starved=self._starvation.reason(self._phases.longest_stall))
+
+    def _facts(self) -> Facts:
+        return self._recorder.facts(
+            self._now(), self._phases.nemesis.records, self._nodes, self._ending_so_far()
+        )
+
+    def _forget_starvation(self) -> None:
+        """Let a busy moment excuse nothing that comes after the system has served again."""
+        self._starvation = Starvation()
+        self._phases.longest_stall = 0
+
+    def _watch(self, now: int) -> bool:
+        """Look for exits, and measure the machine while a node is late. Return whether to stop the run."""
+        if now < self._next_watch or self._stopped:
+            return bool(self._stopped)
+        self._next_watch = now + WATCH_INTERVAL
+        lives = [life for node in self._nodes.values() for life in node.lives]
+        is_starting = any(life.up is None and life.started + SETTLE < now < life.end for life in lives)
+        if is_starting or (self._phases.nemesis.settled and self._recorder.attempts.has_lapsed(now - SETTLE)):
+            self._starvation.measure(now)
+        if any(life.ended is not None and life.asked != KILL for life in lives):
+            objection = waiting.fatal_exit(self._facts())
+            if isinstance(objection, Violation):
+                self.crash, self._stopped = objection, HAD_A_VIOLATION
+            elif objection is not None:
+                self._stopped = "a node never came up"
+        return bool(self._stopped)
+
+    def _is_pointless(self, now: int, waiting_since: int) -> bool:
+        if now > waiting_since + LONG_WAIT and self._violation() is not None:
+            self._stopped = HAD_A_VIOLATION
+        return self._watch(now)
+
+    def _wait(self, phase: str, question: Callable[[Facts], Next]) -> Next:
+        """Go on until the judge says anything but to wait, and return that."""
+        began = ask_at = self._now()
+        answer = Next.WAIT
+
+        def is_over(now: int) -> bool:
+            nonlocal answer, ask_at
+            if self._is_pointless(now, began):
+                return True
+            if now >= ask_at:
+                asked = self._now()
+                answer = question(self._facts())
+                ask_at = asked + max(ASK_INTERVAL, REST_FACTOR * (self._now() - asked))
+            if now > began + SETTLE:
+                self._starvation.measure(now)
+            return answer is not Next.WAIT
+
+        self._phases.phase(phase, is_over, by=())
+        return answer
+
+    def _give_up(self, healed: int) -> None:
+        """Record that the system did not recover. Final reads may still show that it also lost data."""
+        self._record(stuck=True, healed=healed, insisted=not self._phases.interpreter.done)
+        if not waiting.may_get_worse(self._facts()):
+            self._stopped = "they were left out, because the system did not serve"
+
+    # Faults.
+
+    def _inject_faults(self) -> None:
+        phases = self._phases
+        pacer = Pacer(self._spec.plan, phases.nemesis, {name: role for name, role, _ in self._spec.members})
+        healed = 0
+        step = self._wait("main", waiting.before_faults)
+        if step is Next.GO_ON:
+            self._record(warm=self._now())
+        while step is Next.GO_ON and pacer.begin_slot(self._now()):
+            self._forget_starvation()
+            phases.phase("main", lambda now: self._watch(now) or pacer.is_slot_over(now), by=(pacer.end,))
+            healed = self._now()
+            if not pacer.has_more(healed):
+                break
+            is_asking = not phases.interpreter.done
+            step = self._wait("main", partial(waiting.between_faults, since=healed, is_asking=is_asking))
+        if step is Next.STOP:
+            self._give_up(healed)
+        self._record(left_out=pacer.kinds_left_out)
 
     def _await_recovery(self, *, has_final_read: bool) -> None:
-        pacer, service, plan, began = self._pacer, self._service, self._spec.plan, self._now()
-        if pacer.is_stuck or (plan.faults and not plan.recovery):
+        phases, plan, began = self._phases, self._spec.plan, self._now()
+        if not phases.nemesis.settled:
+            return
+        self._record(healed=began)
+        if plan.faults and not plan.recovery:
             return  # a plan without a recovery phase wants no operation after its faults
         # A final read may ask a replica for all that was written, and nobody sees when that has caught up.
         may_hurry = plan.paced and not (has_final_read and len(self._spec.members) > 1)
-        pause_ends = began + (0 if may_hurry else round(plan.recovery * SECOND))
-        self._phases.phase("recovery", lambda now: now >= pause_ends, by=(pause_ends,))
-        # It must serve now, and not only have served: a node that came back broken may take others with it.
-        recent = max(began if plan.faults else 0, pause_ends - SECOND)
-        pacer.healed = recent if not plan.faults or service.is_back(began) else began
-        if service.has_served and not self._phases.interpreter.done:
-            self._phases.phase("recovery", pacer.has_recovered, by=())
+        pause_ends = began if may_hurry else began + round(plan.recovery * SECOND)
+        phases.phase("recovery", lambda now: self._watch(now) or now >= pause_ends, by=(pause_ends,))
+        stay_up = stay_up_time(self._facts())
 
-    def _final(self, operations: Liftable, is_pointless: Callable[[], bool] = lambda: False) -> str:
-        """Run final operations while they bring new results. Return why they were cut short, if they were."""
-        service, began, duration = self._service, self._now(), self._spec.plan.duration
+        def has_recovered(since: int) -> bool:
+            def question(facts: Facts) -> Next:
+                return waiting.after_faults(
+                    facts, since, stay_up=stay_up, is_asking=not phases.interpreter.done
+                )
+
+            step = self._wait("recovery", question)
+            if step is Next.STOP:
+                self._give_up(since)
+            elif step is Next.GO_ON:
+                self._record(healed=since, insisted=not phases.interpreter.done)
+            return step is Next.GO_ON
+
+        if not plan.faults:
+            has_recovered(max(0, self._now() - SETTLE))
+        elif has_recovered(began):
+            # It must serve now, and not only have served: a node may come back and hang a moment later.
+            has_recovered(self._now())
+
+    # The end.
+
+    def _final(self, operations: Liftable) -> None:
+        """Run final operations while they bring new results, and record why they were cut short, if so."""
+        if self._stopped:
+            return
+        recorder, interpreter, facts = self._recorder, self._phases.interpreter, self._facts()
+        began, duration = facts.now, self._spec.plan.duration
         slow = round(max(MIN_SLOW_TIMEOUT_SECONDS, duration) * SECOND)
-        timeouts = self._phases.interpreter.longer_timeouts = dict.fromkeys(
-            self._workload.slow_functions, slow
-        )
-        silence = max(round(self._workload.longest_silence * SECOND), 3 * patience(self._system))
-        silence += max([self._phases.interpreter.timeout, *timeouts.values()])
-        last = began + round(max(MIN_FINAL_LIMIT_SECONDS, 2 * duration) * SECOND)
+        interpreter.longer_timeouts = dict.fromkeys(self._workload.slow_functions, slow)
+        silence = max(round(self._workload.longest_silence * SECOND), WAIT_FACTOR * facts.longest_patience)
+        silence += max([interpreter.timeout, *interpreter.longer_timeouts.values()])
+        limit = round(max(MIN_FINAL_LIMIT_SECONDS, 2 * duration) * SECOND) + WAIT_FACTOR * facts.job_patience
 
         def deadline() -> int:
-            return began if is_pointless() else min(max(began, service.last_news()) + silence, last)
+            if self._is_pointless(self._now(), began):
+                return began
+            return min(max(began, recorder.last_news()) + silence, began + limit)
 
         def measure(now: int) -> None:
-            if now > max(began, service.last_news()) + SECOND:
-                self._pacer.starvation.measure(now)
+            if now > began + SETTLE:
+                self._starvation.measure(now)
 
-        if self._phases.final(operations, deadline, measure):
-            return ""
-        if is_pointless():
-            return "the run had a violation already"
-        if self._now() >= last:
-            return f"they had not ended after {(last - began) // SECOND:,} s"
-        return f"none of them had a new result for {silence // SECOND} s"
+        if self._phases.final(operations, deadline, measure) or self._stopped:
+            return
+        if self._now() >= began + limit:
+            self._record(cut=f"they had not ended after {limit // SECOND:,} s")
+        else:
+            self._record(cut=f"none of them had a new result for {silence // SECOND} s")
 
-    def _read_back(self, ending: Ending, violation: Callable[[], str | None]) -> Ending:
-        service, workload, spec = self._service, self._workload, self._spec
-        reads = [read for key in service.keys.values() if (read := workload.read_back(key, self._options))]
-        if not reads or not service.has_served or self._phases.cut_short:
-            return ending
-        control = next((read for read in reads if read["key"] == service.served_key), reads[-1])
-        waits, began = 0 if ending.healed is None else patience(self._system), self._now()
-        ending = replace(ending, read_back=began, keys=len(reads))
+    def _read_back(self) -> None:
+        workload, options = self._workload, self._options
+        keys = [key for key in self._recorder.keys.values() if workload.read_back(key, options)]
+        if (
+            not keys
+            or not self._recorder.attempts.all.last_served()
+            or self._phases.cut_short
+            or self._stopped
+        ):
+            return
+        self._record(read_back=self._now(), keys=len(keys))
+        self._visit(keys, lambda key: workload.read_back(key, options), reads=True)
+        # A user's subclass may write values of another type than the workload that it is made of.
+        may_write = is_ours(type(workload)) and workload.write_back(keys[0], options, 0) is not None
+        if may_write and waiting.wants_keys_written(self._facts()):
+            numbers = count(FIRST_PROBE)
+            self._visit(keys, lambda key: workload.write_back(key, options, next(numbers)), reads=False)
 
-        def node_patience() -> int:
-            # Where only a leader serves, a silent node is no reason to wait, unless all are silent.
-            return waits if service.usual_nodes >= set(self._nodes) or service.is_stuck(began) else 0
-
-        def is_pointless() -> bool:
-            # To insist on a key can take minutes, and would not change the verdict of such a run.
-            return self._now() > began + SLOW_READ_BACK and violation() is not None
-
-        for first in range(0, len(self._nodes), spec.concurrency):
-            if first and not self._phases.cut_short:
-                self._phases.act(self._phases.interpreter.move_clients())
-            readers = read_back(
-                reads,
-                control,
-                concurrency=spec.concurrency,
-                nodes=len(self._nodes),
-                patience=waits,
-                node_patience=node_patience,
-            )
-            ending = replace(ending, cut=self._final(readers, is_pointless) or ending.cut)
-        return ending
+    def _visit(self, keys: list[Any], operation: Callable[[Any], Any], *, reads: bool) -> None:
+        """Perform an operation on every key, through each node."""
+        facts, interpreter = self._facts(), self._phases.interpreter
+        kind = operation(keys[0])["f"]
+        if reads and kind == "txn":
+            kind = READ_ONLY_TXN
+        last = facts.attempts.all.last_served()
+        visits = Round(
+            operation,
+            control=last.key if last is not None and last.key in keys else keys[-1],
+            patience=waiting.patience_with_keys(facts),
+            is_service_owed=lambda: waiting.is_service_owed(self._facts(), kind, facts.now),
+            is_divided=divides_keys(facts, kind),
+            needs_ok=reads,
+        )
+        nodes = len(facts.system.served_by(facts.members))
+        for first in range(0, nodes, interpreter.concurrency):
+            if first and interpreter.done and not self._phases.cut_short:
+                self._recorder.moves.append(self._now())
+                self._phases.act(interpreter.move_clients())
+            self._final(visit_keys(keys, visits, concurrency=interpreter.concurrency, nodes=nodes))

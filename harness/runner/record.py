@@ -21,15 +21,17 @@ from msgspec.structs import replace
 
 from .. import __version__
 from ..backends.events import DiskPoint, HostClock, NodeExited, NodeGaveUp, ServerProgram
+from ..backends.lives import NodeRecord
 from ..backends.sim.environment import EPOCH
 from ..backends.sim.overrides import CrashPoint
 from ..compat.runs import is_old_run
 from ..compat.versions import version_of
 from ..errors import UsageError
 from ..faults.occurrence import FaultRecord
+from ..judging.facts import Ending
+from ..judging.healthy_spans import Reach
 from ..store.directory import RECORD_VERSION, RunDirectory
 from ..support.typed_json import Count, from_json, load_json, to_json
-from .healthy_spans import Reach
 from .run_code import SourceFile, changed_code, changed_modules, find_code
 from .spec import RunSpec
 
@@ -47,26 +49,6 @@ class FileRecord(Struct, frozen=True, forbid_unknown_fields=True):
     sha256: str
 
 
-class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """What a real run did after its faults. Times are nanoseconds since it began."""
-
-    healed: int | None = None
-    """When all faults had ended; None if one did not."""
-    stuck: bool = False
-    """Whether the run gave up waiting for the system to serve again."""
-    starved: str = ""
-    """How this machine was too busy while the run waited, if it was."""
-    final: int | None = None
-    """When the final operations began."""
-    cut: str = ""
-    """Why they were cut short or left out, if they were."""
-    read_back: int | None = None
-    """When the reads of every key began."""
-    keys: Count = 0
-    usual_nodes: tuple[str, ...] = ()
-    """The nodes that served clients before the first fault."""
-
-
 class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """How a run went, apart from its history and its notes. Times are nanoseconds since it began."""
 
@@ -77,9 +59,12 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     lost: str = ""
     """Which host was lost, if one was; that ended it too."""
     faults: tuple[FaultRecord, ...] = ()
+    nodes: tuple[NodeRecord, ...] = ()
+    """Each start and end of a real process."""
     exits: tuple[NodeExited, ...] = ()
+    """The crashes of a run without `nodes`: one that was simulated, or made before 0.5.0."""
     excused: tuple[NodeGaveUp, ...] = ()
-    """The exits that are no crashes, because the node stopped deliberately on a bad disk."""
+    """Before 0.5.0, the exits by which a node stopped deliberately on a bad disk."""
     ending: Ending | None = None
     crash_points: tuple[DiskPoint, ...] = ()
     """The crash points that the faulty disks of real nodes saw."""

@@ -5,8 +5,9 @@ from __future__ import annotations
 import contextlib
 import shutil
 import signal
+from copy import deepcopy
 from functools import cache
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
@@ -15,21 +16,21 @@ from splitbrain.histories import Journal
 from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError
 from ..plugins.revisions import revision_of
 from ..store.directory import RunDirectory, create_run, withdraw
+from ..verdict import Cause
 from .deployment import cluster_for
+from .facts import FactRecorder
 from .judge import judge_and_keep
 from .live_check import LiveCheckProcess
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
-from .pacing import first_slot
 from .real_phases import RealRun
 from .record import Outcome, RunRecord, finish, write_record
 from .run_code import copy_code
 from .saved_folders import keep_what_matters, write_starts
-from .service import Service
 from .strikes import with_hits
 from .trials.driver import TrialDriver
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from datetime import datetime
     from pathlib import Path
 
@@ -66,6 +67,9 @@ def execute(
     finish(directory, record, outcome)
     verdict = judge_and_keep(directory)
     keep_what_matters(directory, verdict)
+    for check in verdict.checks:
+        if check.cause == Cause.NEVER_CAME_UP and not verdict.violations:
+            raise UsageError(f"{check.reason} Nothing was tested; the nodes' logs are in {directory.nodes}.")
     return verdict, directory
 
 
@@ -121,29 +125,43 @@ def _perform(
     )
 
     def found() -> str | None:
-        return live_check().violation() if fail_fast else None
+        if not fail_fast:
+            return None
+        return run.crash.summary if run.crash else live_check().violation()
 
     try:
         backend.open()
         write_starts(directory, backend.launches)
         workload = resolved.workload()  # one for both phases: its last operations may depend on the others
-        backend.on_note = workload.take_note
-        service = Service(history, workload.functions)
+        recorder = FactRecorder(history, spec, resolved)
+
+        def take_note(node: str, kind: str, fields: Mapping[str, Any]) -> None:
+            workload.take_note(node, kind, fields)
+            recorder.take_note(node, kind, fields, backend.now())
+
+        backend.on_note = take_note
         interpreter = interpreter_for(
-            spec, resolved, paced_operations(spec, workload), trials.recording(service)
+            spec, resolved, paced_operations(spec, workload), trials.recording(recorder)
         )
-        at_first = replace(spec, plan=first_slot(spec.plan))
+        without_faults = replace(spec, plan=replace(spec.plan, faults=()))  # until the nodes are at work
         nemesis = nemesis_for(
-            at_first, resolved, backend, interpreter, faults.append, served=lambda: interpreter.ok
+            without_faults, resolved, backend, interpreter, faults.append, served=lambda: interpreter.ok
         )
         phases = Phases(
-            backend, interpreter, nemesis, lambda: interrupted() or found() is not None, watch, fail_fast
+            backend,
+            interpreter,
+            nemesis,
+            lambda: interrupted() or found() is not None,
+            watch,
+            fail_fast=False,
+        )
+        run = RealRun(
+            phases, recorder, backend.records, spec, workload, violation=lambda: live_check().violation()
         )
         trials.drive(phases, workload)
-        ending = RealRun(phases, service, spec, resolved.system, workload).drive(
-            lambda: live_check().violation()
-        )
+        ending = run.drive()
         course, stopped = phases.course(), found()
+        nodes = deepcopy(tuple(backend.records.values()))  # before the tear-down ends them
     except OSError as error:
         if error.errno in NO_ROOM:
             raise UndecidedError(
@@ -157,17 +175,17 @@ def _perform(
         history.close()
         faults.close()
     trials.write(directory)
+    of_exits = {life.error for node in nodes for life in node.lives}  # a bad disk may excuse these
     return Outcome(
         ended=course.ended,
         interrupted=course.interrupted,
         lost=course.lost,
-        stopped=stopped or (first_crash(course.exits) if fail_fast else None),
+        stopped=stopped,
         faults=(*nemesis.records, *trials.faults),
-        exits=tuple(course.exits),
+        nodes=nodes,
         ending=ending,
-        excused=tuple(backend.gave_up),
         crash_points=with_hits(backend.crash_points, nemesis.records),
-        remarks=(*course.remarks, *interpreter.remarks),
+        remarks=(*(remark for remark in course.remarks if remark not in of_exits), *interpreter.remarks),
         clock=backend.origin,
         hosts=tuple(backend.clocks),
         programs=tuple(backend.programs),

@@ -82,7 +82,7 @@ def _crash(violation: Violation) -> Violation:
     summary = violation.summary
     if cause.title != status:
         ended = "" if cause.message == status else f" ({status})"
-        summary = f"{node} exited unexpectedly{ended}: {cause.title}."
+        summary = f"{node} {violation.evidence.get('how', 'exited unexpectedly')}{ended}: {cause.title}."
     more = {"cause": cause.title, SIGNATURE: {"shape": cause.shape}}
     return Violation(violation.kind, summary, {**violation.evidence, **more})
 

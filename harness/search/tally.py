@@ -12,6 +12,7 @@ from ..simulation.coverage import Coverage, merge
 from .extent import Extent
 from .generate.cases import draw
 from .generate.space import Limits
+from .passing import Undecided
 
 if TYPE_CHECKING:
     from ..runner.spec import RunSpec
@@ -33,7 +34,7 @@ class SearchResult:
     """The runs with a confirmed violation. The kind of the first check is the last of their `kinds`."""
     unrepeated: dict[int, str] = field(default_factory=dict)
     """The violations that did not come back, by seed."""
-    undecided: dict[int, str] = field(default_factory=dict)
+    undecided: dict[int, Undecided] = field(default_factory=dict)
     milestones: dict[str, int] = field(default_factory=dict)
     """How many runs reached each."""
     coverage: Coverage = field(default_factory=Coverage)
@@ -71,8 +72,10 @@ class SearchResult:
         self.failing[run.seed] = run = replace(run, coverage=None, states=())  # there may be many
         if run.verdict == "invalid":
             self.findings.append(run)
+        elif run.verdict == "unknown" and run.repeated:
+            self.undecided[run.seed] = Undecided.of(run)
         elif run.verdict == "unknown":
-            (self.undecided if run.repeated else self.unrepeated)[run.seed] = run.reason
+            self.unrepeated[run.seed] = run.reason
 
     def case(self, seed: int) -> RunSpec:
         """Return the case of a run that did not pass."""

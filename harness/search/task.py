@@ -23,6 +23,7 @@ from ..simulation.coverage import is_initial, measure, milestones_of
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_here, compare_traces
 from ..simulation.simulate import Outcome, simulate
 from ..store.run_journals import Run
+from ..verdict import causes_of
 from .extent import states_of
 from .generate.cases import draw
 from .generate.space import Limits, Space, Vocabulary, open_space
@@ -120,6 +121,7 @@ def summarise(
         bugs=case.bugs,
         verdict=verdict,
         reason=" ".join(broken.values() or undecided[:1]),
+        causes=tuple(map(str, causes_of(assessment.checks))) if verdict == "unknown" else (),
         seed=case.seed,
         ended=outcome.ended,
         steps=outcome.steps,

@@ -27,53 +27,49 @@ SEEDS_SHOWN = 50
 """Maximum failing seeds that a verdict lists for each kind. The others are only counted."""
 
 
-def verdict_of(campaign: SearchResult, files: Mapping[int, str]) -> dict[str, Any]:
+def verdict_of(search: SearchResult, files: Mapping[int, str]) -> dict[str, Any]:
     """Return the verdict of a campaign; `files` are replay files by seed."""
-    valid, reason = judge(campaign)
-    space = campaign.task.space()
+    valid, reason = judge(search)
+    space = search.task.space()
     beyond = not_promised(space.described, [split_aim(name)[0] for name in space.faults])
     return {
         "valid": valid,
         "reason": f"{reason} {beyond}".rstrip(),
-        "system": campaign.task.system,
-        "bugs": list(campaign.task.bugs),
-        "first_seed": campaign.first,
-        "guided": campaign.guided,
-        "runs": campaign.runs,
-        "virtual_hours": round(campaign.virtual / HOUR, 4),
-        "node_steps": campaign.steps,
-        "seconds": round(campaign.seconds, 3),
+        "system": search.task.system,
+        "bugs": list(search.task.bugs),
+        "first_seed": search.first,
+        "guided": search.guided,
+        "runs": search.runs,
+        "virtual_hours": round(search.virtual / HOUR, 4),
+        "node_steps": search.steps,
+        "seconds": round(search.seconds, 3),
         "violations": [
             {
                 "kind": kind,
                 "runs": len(findings),
                 "seeds": [each.seed for each in findings[:SEEDS_SHOWN]],
                 "summary": findings[0].broken[kind],
-                "file": file,
-                "replay": f"splitbrain replay {file}" if file else None,
+                **_replay_of(files.get(findings[0].seed)),
             }
-            for kind, findings in campaign.by_kind().items()
-            for file in (files.get(findings[0].seed),)
+            for kind, findings in search.by_kind().items()
         ],
-        "unrepeated": list(campaign.unrepeated),
-        "divergence": campaign.divergence or None,
+        "unrepeated": list(search.unrepeated),
+        "divergence": search.divergence or None,
         "undecided": {
-            "runs": len(campaign.undecided),
+            "runs": len(search.undecided),
             "seeds": [
-                {"seed": seed, "reason": why, "file": files.get(seed)}
-                for seed, why in list(campaign.undecided.items())[:SEEDS_SHOWN]
+                {"seed": seed, "reason": why.reason, "file": files.get(seed)}
+                for seed, why in list(search.undecided.items())[:SEEDS_SHOWN]
             ],
             "reasons": [
-                {"reason": campaign.undecided[seeds[0]], "runs": len(seeds), "seeds": seeds[:SEEDS_SHOWN]}
-                for seeds in by_reason(campaign.undecided)
+                {**search.undecided[seeds[0]]._asdict(), "runs": len(seeds), "seeds": seeds[:SEEDS_SHOWN]}
+                for seeds in by_reason(search.undecided)
             ],
         },
-        "extent": campaign.extent.to_json(space.described),
-        "milestones": dict(campaign.milestones),
-        "coverage": campaign.coverage.to_json(
-            seen=[name for name, runs in campaign.milestones.items() if runs]
-        ),
-        "interrupted": campaign.interrupted,
+        "extent": search.extent.to_json(space.described),
+        "milestones": dict(search.milestones),
+        "coverage": search.coverage.to_json(seen=[name for name, runs in search.milestones.items() if runs]),
+        "interrupted": search.interrupted,
     }
 
 
@@ -84,6 +80,10 @@ def judge(search: SearchResult) -> tuple[bool | str, str]:
         return False, f"{len(search.findings)} of {search.runs} runs violated a property: {kinds}."
     doubt = next(doubts(search, may_be_short=False), None)
     return ("unknown", doubt) if doubt else (True, f"No violation in {search.runs} runs.")
+
+
+def _replay_of(file: str | None) -> dict[str, str | None]:
+    return {"file": file, "replay": f"splitbrain replay {file}" if file else None}
 
 
 def doubts(search: SearchResult, *, may_be_short: bool) -> Iterator[str]:

@@ -36,7 +36,9 @@ LEADERS = {"leader": Leader(LEADS, {"leads": True}, rank_by="term")}
 GAVE_UP = "server-gave-up"
 """The kind of the note by which earlier releases recorded that a server exited on a damaged disk."""
 LEFT = "server-left"
-"""The kind of the note that a server exited while it was no member of the cluster."""
+"""The same for a server that exited while it was no member of the cluster."""
+ADAPTERS_MISTAKE = "adapter-error"
+"""The field of a history line whose error came from the adapter's own code."""
 
 
 class Failed(Exception):  # noqa: N818  the field's word for this outcome

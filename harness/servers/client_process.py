@@ -31,7 +31,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.contract import Complete
 
 from ..plugins import registry
-from .adapter import Servers
+from .adapter import ADAPTERS_MISTAKE, Servers
 from .administration import Administrator, NotDoneError
 from .connections import watch_connections
 from .launch import TIMEOUT_SHARE, Deployment, blame, error_text
@@ -118,7 +118,7 @@ class SessionPool:
                     reply = _encode({"result": result})
                 except (TypeError, ValueError, RecursionError):
                     why = f"{operation['f']} returned {result.value!r:.80}, which is not a JSON value"
-                    reply = _encode({"result": ["info", None, why, {}]})
+                    reply = _encode({"result": ["info", None, why, {ADAPTERS_MISTAKE: True}]})
                 link.sendall(f"{reply}\n".encode())
         session.disconnect()
         call.close()

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.contract import SECOND
 
 from ..agent.disk.crash_points import is_disk_effect
-from ..agent.exits import is_crash
 from ..agent.json_pipe import JsonPipe
 from ..agent.node_process import with_log
 from ..backends import base
@@ -22,7 +21,7 @@ from ..backends.base import CLIENTS, ChangeMembers
 from ..backends.events import ActionDone, ClientMessage, HostLost, NodeExited, NodeNoted
 from ..backends.parts import Clients
 from ..errors import UndecidedError, UsageError
-from .adapter import LEADS, LEFT
+from .adapter import LEADS
 from .roles import clients_roles, method_of
 
 if TYPE_CHECKING:
@@ -73,8 +72,6 @@ class AdapterClients(Clients):
         self._unformed: Mapping[str, Any] | None = None
         self._terms: dict[str, int | None] = {}
         self._changes: dict[int, ChangeMembers] = {}
-        self._leaving: set[str] = set()
-        """Nodes whose removal was asked for, and which have not served since."""
         self._removed: set[str] = set()
         self._restarts: dict[int, str] = {}
         self._hooks: dict[str, list[Mapping[str, Any]]] = {}
@@ -142,7 +139,6 @@ class AdapterClients(Clients):
             self._restarts[ticket] = action.node
         elif isinstance(action, ChangeMembers):
             self._changes[ticket] = action
-            self._leaving.add(action.node)
         if isinstance(action, base.Maintain | ChangeMembers):
             self._pipe.write({"ticket": ticket, "action": type(action).__name__, **asdict(action)})
             return True
@@ -157,7 +153,7 @@ class AdapterClients(Clients):
         return refuse_for_servers(self._cluster, ticket, action)
 
     def heard(self, kind: str, what: Mapping[str, Any]) -> bool:
-        """Run the hook after a restart, which is not done before that, and excuse a server that has left."""
+        """Run the hook after a restart, which is not done before that."""
         if kind == "up":
             node, role = what["node"], self._cluster.launches[what["node"]]["role"]
             if (
@@ -169,11 +165,6 @@ class AdapterClients(Clients):
                 self._pipe.write({"ticket": node, "action": "Restarted", "node": node})
         elif kind == "done" and (node := self._restarts.pop(what["ticket"], None)) in self._hooks:
             self._hooks[node].append(what)
-            return True
-        elif kind == "exited" and what["node"] in self._leaving and not is_crash(what["status"], what["log"]):
-            self._cluster.note(
-                what["node"], LEFT, {"status": what["status"]}
-            )  # if it was to join, the fault fails
             return True
         return False
 
@@ -208,7 +199,6 @@ class AdapterClients(Clients):
             self._removed.add(change.node)
         elif change is not None and change.step == "await":
             self._removed.discard(change.node)
-            self._leaving.discard(change.node)
         self._cluster.events.append(ActionDone(ticket, outcome, error))
 
     def _ended(self) -> None:

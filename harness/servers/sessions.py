@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.contract import Complete
 from splitbrain.systems.errors import ABORT, refusal
 
-from .adapter import Aborted, Failed
+from .adapter import ADAPTERS_MISTAKE, Aborted, Failed
 from .connections import Connections, is_caused_by
 from .launch import blame, error_text
 from .roles import clients_role, method_of
@@ -185,7 +185,8 @@ class Session:
             # Only an unknown outcome brings a new session, and the library may be left in mid-request.
             self.disconnect()
         if isinstance(error, PROGRAMMING_ERRORS):
-            return Complete(outcome, error=blame(type(self._adapter), method, error))
+            told = blame(type(self._adapter), method, error)
+            return Complete(outcome, error=told, fields={ADAPTERS_MISTAKE: True})
         return Complete(outcome, error=error_text(error))
 
 

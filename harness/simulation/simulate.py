@@ -17,7 +17,7 @@ from ..backends.sim.trace import Keep, Trace, waits
 from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
 from ..generators import Answer, Context, Generator, Invocation, Liftable, Pending
 from ..generators.base import lift
-from ..runner.healthy_spans import Reach
+from ..judging.healthy_spans import Reach
 from ..runner.loop import Watcher, drive, interpreter_for, nemesis_for, paced_operations
 from ..runner.spec import Burst, Operation, RunSpec, is_quick, settled_at
 from ..servers.checks import check_simulable

@@ -14,9 +14,9 @@ from splitbrain.histories import Journal
 from splitbrain.histories.gc_pause import collection_rare
 
 from ..backends.sim.environment import EVEN, Disk, Environment, Network
+from ..judging.healthy_spans import Reach
 from ..replay.file import write_replay
 from ..replay.replay import recorded
-from ..runner.healthy_spans import Reach
 from ..runner.judge import judge_and_keep
 from ..runner.live_check import LiveChecker
 from ..runner.prepare import Prepared, prepare_again

@@ -73,6 +73,8 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
     started: str
     reason: str = ""
     """The reason for the verdict, in a sentence."""
+    causes: tuple[str, ...] = ()
+    """Why it is unknown or failed, as values of `verdict.Cause`."""
     repeated: bool = True
     """False if its violation did not appear in a second run of the case."""
     divergence: str = ""
@@ -104,7 +106,7 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
     def with_verdict(self, verdict: Mapping[str, Any], finding: str = "") -> Self:
         """Return the run with the result that `splitbrain run --json` printed."""
         if verdict.get("error"):
-            return replace(self, verdict=FAILED, reason=verdict["reason"])
+            return replace(self, verdict=FAILED, reason=verdict["reason"], causes=("harness-error",))
         word = {True: "valid", False: "invalid"}.get(verdict["valid"], "unknown")
         return replace(
             self,
@@ -112,6 +114,7 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
             kinds=tuple(dict.fromkeys(violation["kind"] for violation in verdict["violations"])),
             findings=(finding,) if finding else (),
             reason="" if word == "valid" else verdict["reason"],
+            causes=tuple(verdict.get("causes", ())),
         )
 
 

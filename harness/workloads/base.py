@@ -83,6 +83,14 @@ class Workload(ABC):
         f = {"register": "read", "cas-register": "read", "kv": "get"}.get(self.model)
         return {"f": f, "key": key} if f in self.functions else None
 
+    def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> Mapping[str, Any] | None:
+        """Return the operation with which a built-in workload then writes it. No two have one `number`."""
+        if self.model in ("register", "cas-register") and "write" in self.functions:
+            return {"f": "write", "key": key, "value": number}
+        if self.model == "kv" and "put" in self.functions:
+            return {"f": "put", "key": key, "value": f"v{number}"}
+        return None
+
     def settle(self, options: Mapping[str, Any]) -> dict[str, Any]:
         """Return `options` completed by the defaults.
 

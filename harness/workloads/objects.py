@@ -62,6 +62,10 @@ class ObjectsWorkload(Workload):
         """Return a get."""
         return {"f": "get", "key": key}
 
+    def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> Mapping[str, Any]:
+        """Return the put of a small object."""
+        return {"f": "put", "key": key, "value": _value("w", min(options["largest"], 100), number)}
+
 
 class PlainObjectsWorkload(ObjectsWorkload):
     """For stores without conditional puts, or with a known bug in them that would hide others."""

@@ -82,6 +82,9 @@ class ListAppends(OnCells):
             for place, cell in enumerate(chosen)
         ]
 
+    def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> Mapping[str, Any]:
+        return {"f": "txn", "key": key, "value": [["append", cell, number] for cell in self._names(options)]}
+
 
 class RwRegisters(OnCells):
     """Transactions that read each register before they write it; each value is written once.
@@ -103,6 +106,10 @@ class RwRegisters(OnCells):
             if random.random() < 0.5
         ]
         return [*(["r", cell, None] for cell in chosen), *writes]
+
+    def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> Mapping[str, Any]:
+        writes = [["w", cell, number] for cell in self._names(options)]
+        return {"f": "txn", "key": key, "value": [*self.read_back(key, options)["value"], *writes]}
 
 
 class LongForks(OnCells):

@@ -16,9 +16,9 @@ from splitbrain.faults.random_plan import (
     draw_plan,
 )
 from splitbrain.faults.targets import Cluster
+from splitbrain.judging.timeline import stretches
 from splitbrain.plugins.registry import find
 from splitbrain.plugins.registry import names as registered
-from splitbrain.runner.timeline import stretches
 from splitbrain.support.typed_json import from_json, to_json
 from splitbrain.systems.node import Node
 from splitbrain.systems.raft import RaftSystem

@@ -98,10 +98,10 @@ def test_the_correct_queue_keeps_every_property(namespaces, tmp_path, conclusive
         pytest.param("worker-gives-up", "IDLE", marks=pytest.mark.nightly),
     ],
 )
-def test_each_bug_of_the_queue_breaks_its_property(namespaces, tmp_path, bug, kind):
+def test_each_bug_of_the_queue_breaks_its_property(namespaces, tmp_path, conclusive, bug, kind):
     fault = {"fault": "lost-reply", "at": 0.5, "for": 6, "parameters": {"every": 0.02}}
     options = ("--setting", f"bug={bug}", "--plan", plan(tmp_path, fault, duration=7, recovery=2))
-    verdict = verdict_of(tmp_path, TINY_QUEUE, *options)
+    verdict = conclusive(lambda: verdict_of(tmp_path, TINY_QUEUE, *options), dict)
     assert kinds(verdict) - ({"MUTEX"} if kind == "DUP" else set()) == {kind}  # it runs again, unlocked
     assert_verified(tmp_path, verdict)
     assert splitbrain("report", verdict["run"], "--issue", "issue", folder=tmp_path).returncode == 0

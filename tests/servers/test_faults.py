@@ -23,7 +23,7 @@ from splitbrain.backends.base import (
     SetLinks,
     SpoilDisk,
 )
-from splitbrain.backends.events import NodeExited, NodeGaveUp, NodeNoted
+from splitbrain.backends.events import NodeExited, NodeNoted
 
 pytestmark = pytest.mark.cluster
 
@@ -166,9 +166,8 @@ def test_damage_reaches_the_files_and_a_server_may_refuse_to_start_on_them(pair)
     pair.call("n2", "write", "x", "a" * 1000)
     pair.do(Kill("n2"))
     assert pair.do(SpoilDisk("n2", "bit-rot", 1))["spoiled"] == 1
-    assert pair.do(Restart("n2")) == {"pid": None, "gave_up": "exit status 1"}
-    assert pair.once(NodeGaveUp, node="n2")
-    assert not any(isinstance(each, NodeExited) for each in pair.events)
+    assert pair.do(Restart("n2")) == {"pid": None, "exited": "exit status 1"}
+    assert pair.once(NodeExited, node="n2")
     pair.do(SpoilDisk("n2", "wipe"))
     pair.do(Restart("n2"))
     assert pair.state("n2")["files"] == ["log", "prepared-n2"]  # it was set up again

@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from splitbrain.report.verdict import render_verdict, with_witness
-from splitbrain.runner.service import Service
 
 from .test_runs import splitbrain
 
@@ -148,18 +147,3 @@ def test_a_run_is_explained_and_reported_without_its_client_library(tmp_path, mo
     assert json.loads(explained.stdout)["reason"] == verdict["reason"]
     assert "stored verdict" in explained.stdout
     assert splitbrain("report", verdict["run"], folder=tmp_path).returncode == 0
-
-
-def test_service_is_not_back_while_a_kind_of_write_has_never_succeeded():
-    service = Service([], ("read", "write"))
-
-    def call(f, time, outcome):
-        service.append({"process": 0, "type": "invoke", "f": f, "time": time})
-        service.append({"process": 0, "type": outcome, "f": f, "time": time})
-
-    call("write", 1, "info")
-    call("read", 3, "ok")
-    assert not service.is_back(2)
-    assert not service.is_stuck(2)
-    call("write", 4, "ok")
-    assert service.is_back(2)

@@ -5,7 +5,7 @@ import signal
 import subprocess
 import sys
 import time
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 from types import SimpleNamespace
 
 import pytest
@@ -177,6 +177,33 @@ def test_a_generated_fault_hits_only_roles_that_tolerate_it_unless_it_is_aimed(t
         assert {(entry.fault, entry.target.partition(" of ")[2]) for entry in entries} == {
             (fault.split("@")[0], role)
         }
+
+
+def test_faults_go_round_all_roles_in_an_order_that_the_seed_decides(tmp_path):
+    reference = adapter(tmp_path, "nodes = {**dict.fromkeys('abcdef', 1), 'g': ServerRole(tolerates=())}")
+
+    def order(seed):
+        options = RunOptions(reference, faults=("kill", "pause"), time_limit=40, seed=seed)
+        return "".join(entry.target[-1] for entry in prepare(options).spec.plan.faults[:6])
+
+    assert sorted(order(1)) == sorted(order(2)) == list("abcdef")
+    assert len({order(seed)[0] for seed in range(8)}) > 2
+
+
+@pytest.mark.cluster
+def test_the_policy_on_failure_restarts_after_any_status_but_0(toys, tmp_path):
+    body = """nodes = {"db": 1, "worker": ServerRole(restart="on-failure")}
+
+    def start(self, node):
+        script = "until [ -L status ]; do sleep 0.02; done; n=$(readlink status); rm status; exit $n"
+        return super().start(node) if node.role == "db" else ["sh", "-c", script]
+    """
+    with toys(adapter(tmp_path, body), on="local") as driven:
+        for status in ("3", "0"):
+            driven.once(NodeUp, node="worker")
+            Path(driven.cluster.launches["worker"]["folder"], "status").symlink_to(status)
+        assert driven.once(NodeExited).status == "exit status 0"
+        assert [life.restarts for life in driven.cluster.records["worker"].lives] == [True, False]
 
 
 def test_a_fault_is_aimed_at_the_links_between_two_roles_in_a_run_and_in_a_search(tmp_path):

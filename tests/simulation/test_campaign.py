@@ -9,6 +9,7 @@ from splitbrain.search.explore import explore, plan_campaign
 from splitbrain.search.extent import LEAST_RUNS
 from splitbrain.search.generate.cases import draw
 from splitbrain.search.generate.space import Limits, Vocabulary
+from splitbrain.search.passing import Undecided
 from splitbrain.search.tally import SearchResult
 from splitbrain.search.task import Task, repeats
 from splitbrain.search.verdict import judge, verdict_of
@@ -101,7 +102,15 @@ def test_a_run_that_broke_several_promises_counts_under_each(broken):
 
 
 def test_runs_that_decided_nothing_are_named(kv):
-    campaign = SearchResult(kv, 0, runs=200, undecided={7: "out of time", 9: "out of memory"})
+    campaign = SearchResult(
+        kv,
+        0,
+        runs=200,
+        undecided={
+            7: Undecided("out of time", ("not-decided",)),
+            9: Undecided("out of memory", ("not-decided",)),
+        },
+    )
     undecided = verdict_of(campaign, {7: "kept.json"})["undecided"]
     assert undecided["runs"] == 2
     assert undecided["seeds"][0] == {"seed": 7, "reason": "out of time", "file": "kept.json"}

@@ -120,8 +120,6 @@ class _Pipe(JsonPipe):
 class ProgramProcess(NodeProcess):
     """A program that can be started, signalled and restarted."""
 
-    writes_own_files = True
-
     def __init__(
         self, site: Site, launch: Launch, devices: NodeDevices, network: Network, clients: Clients
     ) -> None:

@@ -28,33 +28,19 @@ class ServerDevices(NodeDevices):
         """For the server alone: a clock reading by its launcher would be no evidence."""
         self.blank = True
         """Whether the node has yet to be set up."""
-        self._damaged = False
-        """Whether the disk lost or changed data that was synced, so that the server may refuse to run."""
         self._damage = Damage(self.real_folder)
-        self._lying = False
         self._installed = 0
         """When the server first came up, in nanoseconds of the wall clock."""
-
-    def begin_incarnation(self) -> None:
-        """Record that the server is about to start."""
-        super().begin_incarnation()
-        if self._damaged:
-            self.excuse = "damaged"
 
     def came_up(self, now: int) -> None:
         """Record that the server opened its port."""
         self._installed = self._installed or now
-
-    def was_damaged(self) -> None:
-        """Record that a fault of the user's changes the server's files, so that it may refuse to run."""
-        self._damaged, self.excuse = True, "damaged"
 
     def set_disk(self, **settings: Any) -> dict[str, Any]:
         """Let the disk lose syncs, be slow or be full from now on, and return how it is.
 
         `hits` counts the calls of the server that the disk has delayed or refused so far.
         """
-        self._lying = settings["lose_syncs"]
         return self._configure(settings)
 
     def settle(self, power_cut: Mapping[str, Any] | None) -> dict[str, Any]:
@@ -71,21 +57,18 @@ class ServerDevices(NodeDevices):
             raise OSError("it has no faulty disk, so the power cut was only a kill")
         if not any(files_under(self.real_folder)):
             raise OSError("it keeps no data in node.folder, so the power cut was only a kill")
-        self._damaged |= self._lying
         return self._cut_power(power_cut)
 
     def spoil(self, how: str, seed: int, pattern: str | None = None) -> dict[str, Any]:
         """Flip a bit in a file of a dead server, truncate one, or delete them all. `records` counts files."""
         self.tell_disk("sync")  # or a later power cut would undo writes on top of the damage
         if how not in ("wipe", "replace"):
-            outcome = self._damage.inflict(how, pattern, self._installed, random.Random(seed))
-            self._damaged |= bool(outcome["spoiled"])
-            return outcome
+            return self._damage.inflict(how, pattern, self._installed, random.Random(seed))
         count = sum(1 for _ in files_under(self.real_folder))
         for entry in self.real_folder.iterdir():
             if entry.is_dir() and not entry.is_symlink():
                 shutil.rmtree(entry)
             else:
                 entry.unlink()
-        self.blank, self._damaged = True, how == "wipe"
+        self.blank = True
         return {"records": count, "spoiled": count}

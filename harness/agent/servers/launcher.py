@@ -127,6 +127,9 @@ class Launcher:
             self._fail(f"another program already listens on {config['address']}:{config['port']}")
         self._probes.bind((config["host"], config["ports"][1]))
         self._loop.selector.register(self._probes, selectors.EVENT_READ, self._probed)
+        if config["has_finished"]:  # a job is run once
+            self._up()
+            return
         if config["set_up"]:
             for name, text in config["files"].items():
                 self._account.write(Path(config["home"], name), text)
@@ -290,13 +293,13 @@ class Launcher:
 
     def _terminate(self) -> None:
         """Ask the server to stop, once. Its end is then reported, and this process waits to be killed."""
-        assert self._child is not None
-        if self._child.returncode is not None:
-            self._report_termination(self._termination or "exit status 0")
-        if self._is_terminating or self._child.returncode is not None:
+        if self._child is None or self._child.returncode is not None:
+            self._pipe.write({"terminated": self._termination or "exit status 0"})
             return
-        self._is_terminating, grace = True, self._config["stop_grace"]
-        self._loop.after(grace, lambda: self._report_termination(f"not within {grace:g} s"))
+        if self._is_terminating:
+            return
+        self._is_terminating = True
+        self._loop.after(self._config["stop_grace"], lambda: self._report_termination(None))
         server = (
             process_tree.descendants(self._child.pid)[:1] if self._config["sandbox"] else [self._child.pid]
         )
@@ -304,10 +307,18 @@ class Launcher:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.Signals[self._config["stop_signal"]])
 
-    def _report_termination(self, how: str) -> None:
-        self._termination = self._termination or how
+    def _report_termination(self, code: int | None) -> None:
+        """Report the exit code of a server that was asked to stop, or with None that its time is up."""
         process_tree.kill(os.getpid())  # as when a container ends
+        if not self._termination:
+            late = f"not within {self._config['stop_grace']:g} s"
+            self._termination = late if code is None else _status(code)
+            self._report_end(code)
         self._pipe.write({"terminated": self._termination})
+
+    def _report_end(self, code: int | None) -> None:
+        self._copy_log()
+        self._pipe.write({"ended": code})
 
     def _port_is_open(self) -> bool:
         try:
@@ -325,10 +336,11 @@ class Launcher:
         if self._config["sandbox"] and code - 128 in signal.valid_signals():
             code = 128 - code  # bubblewrap reports a signal as a shell does
         if self._is_terminating:
-            self._report_termination(_status(code))
+            self._report_termination(code)
         elif code == 0 and self._commands:
             self._next()
         elif code == 0 and self._config["may_finish"]:
+            self._report_end(code)
             self._up()  # and this process stays, to answer probes
         else:
             self._exit(code)

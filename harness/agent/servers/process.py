@@ -23,7 +23,7 @@ from .. import process_tree
 from ..json_pipe import JsonPipe
 from ..launch import Launch, LaunchError, Site
 from ..leftovers import OUTSIDE, UNDO
-from ..node_process import Incarnation, NodeProcess
+from ..node_process import Incarnation, NodeProcess, describe_exit
 from .account import Account
 from .backtrace import backtrace
 from .builds import configure_builds, name_of
@@ -78,7 +78,6 @@ class ServerProcess(NodeProcess):
 
     devices: ServerDevices
     mode = "launch"
-    writes_own_files = True
 
     def __init__(
         self, site: Site, launch: Launch, devices: ServerDevices, builds: Sequence[Mapping[str, Any]]
@@ -91,7 +90,7 @@ class ServerProcess(NodeProcess):
         self._unhealthy = ""
         self.running = ""
         """The command that the launcher started last: one of the set-up, or the server."""
-        self._was_up = self._failed = False
+        self._was_up = self._failed = self._has_finished = self._is_stopping = False
         self._executing: dict[int, Callable[[dict[str, Any]], None]] = {}
         self._numbers = itertools.count()
         self._faults: dict[str, list[JsonPipe]] = {}
@@ -114,6 +113,8 @@ class ServerProcess(NodeProcess):
             self._unhealthy = message.get("unhealthy", self._unhealthy)
             if "version" in message:
                 self._versions[build] = message["version"]
+            if "ended" in message:
+                self._server_ended(message["ended"])
             if "terminated" in message and self._terminated is not None:
                 self._terminated(message["terminated"])
             if "executed" in message:
@@ -127,13 +128,29 @@ class ServerProcess(NodeProcess):
         self._config |= {
             "ask_version": build not in self._versions,
             "set_up": self.devices.blank,
+            "has_finished": self._has_finished,
             # A health check may need other nodes, which a fault can still hold.
             **({"up_when": "running"} if self._was_up and self.launch["up_when"] == "healthy" else {}),
             "command": self._config["restart_command" if self._was_up else "start"],
             "clock": self.devices.clock_environment,
         }
         self.running = shlex.join(self._config["command"])
+        self._is_stopping = False
         return super().start(selector, heard)
+
+    def _server_ended(self, code: int | None) -> None:
+        """Report a server whose launcher stays: a job that finished, or one that was asked to stop."""
+        assert self.incarnation is not None
+        log = self.log_end(self.incarnation)
+        if code is None:
+            self.report_end(asked="stop", status=f"after {self.launch['stop_grace']:g} s", overdue=True)
+        elif self._is_stopping:
+            asked_by = signal.Signals[self.launch["stop_signal"]]
+            obeyed = code in (0, -asked_by, 128 + asked_by)  # the last is how a shell reports a signal
+            self.report_end(asked="stop", status=describe_exit(code), log=log, obeyed=obeyed)
+        else:
+            self._has_finished = True
+            self.report_end(status=describe_exit(code), log=log, finished=True)
 
     def came_up(self) -> None:
         """Report what runs, and check that clock faults will reach it."""
@@ -240,8 +257,6 @@ class ServerProcess(NodeProcess):
 
         if "end" in commands:
             undo.write_text(json.dumps({"config": {**self._config, "only": commands["end"]}}))
-        if order["damages"]:
-            self.devices.was_damaged()
         if command is None:
             ran({"code": 0, "status": "nothing to undo", "output": ""})
         elif "container" in self.launch and self.incarnation is not None:
@@ -274,6 +289,8 @@ class ServerProcess(NodeProcess):
         if incarnation is None or incarnation.stopped or incarnation.ready is None:
             done({})
             return
+        if not self._is_stopping:  # what it logged while it worked says nothing about how it stops
+            self._is_stopping, incarnation.log_start = True, self.log.stat().st_size
         self.tell({"terminate": True})
         if not wait:
             done({"signal": self.launch["stop_signal"]})

@@ -20,7 +20,7 @@ from msgspec.structs import replace
 
 from ...backends.capabilities import VIRTUAL_TIME, has
 from ...runner.prepare import RunOptions
-from ...search.passing import doubts_about_runs
+from ...search.passing import Undecided, doubts_about_runs
 from ...search.real.runs import run_words
 from ...store.run_journals import FAILED, Run
 from ...support.subcommand import Subcommand
@@ -88,7 +88,11 @@ def _explore(search: Search, store: Path, jobs: int) -> BugSearchResult:
     if search.bugs or result.error:
         return result
     # A control shows that the system passes without its bugs only by the rule of every other search.
-    reasons = [group["reason"] for group in verdict["undecided"]["reasons"] for _ in range(group["runs"])]
+    reasons = [
+        Undecided(group["reason"], tuple(group["causes"]))
+        for group in verdict["undecided"]["reasons"]
+        for _ in range(group["runs"])
+    ]
     doubts = doubts_about_runs(result.runs, dict(enumerate(reasons)), interrupted=False, missed_bugs=())
     if not result.kinds and (doubt := next(doubts, None)):
         result = replace(result, verdict=FAILED, reason=doubt)

@@ -17,16 +17,17 @@ from splitbrain.systems.contract import SECOND
 
 from ...errors import HarnessError, UndecidedError, UsageError, writing
 from ...findings.fingerprint import Fingerprint, fingerprints
+from ...judging.thresholds import real_patience
 from ...plugins.revisions import revision_of
 from ...runner.judge import judge_and_keep
 from ...runner.run import FAILED_START
-from ...runner.service import patience
 from ...runner.signatures import HEADLINE, hidden_shape
 from ...store.directory import RunDirectory, move_run
 from ...store.run_journals import Run, record_runs
 from ...support.subcommand import Subcommand
 from ...support.typed_json import to_json
 from ...support.workers import cores
+from ..passing import Undecided
 from .coverage import Feature, leader_changes
 from .points import Points
 from .random_cases import RandomCases
@@ -93,10 +94,10 @@ class Progress:
         return found
 
     @property
-    def undecided(self) -> dict[int, str]:
+    def undecided(self) -> dict[int, Undecided]:
         """The reason of each run that decided nothing, by seed."""
         results = (trial.result for trial in self.trials)
-        return {run.seed: run.reason for run in results if run.verdict not in ("valid", "invalid")}
+        return {run.seed: Undecided.of(run) for run in results if run.verdict not in ("valid", "invalid")}
 
 
 @dataclass(frozen=True)
@@ -207,7 +208,9 @@ class Search:
             plan=to_json(plan),
         )
         words = run_words(replace(options, plan=write_plan(folder / "plan.json", plan)))
-        longest = plan.duration + plan.recovery + len(case.episodes) * patience(system) / SECOND
+        # The run may wait for a node before its faults, after each episode, and twice at its end.
+        patience = max(real_patience(system.recovery) / SECOND, getattr(system, "startup", 0.0))
+        longest = plan.duration + plan.recovery + (len(case.episodes) + 3) * patience
         longest += sum(trial.patience for trial in plan.trials or ())
         self._running[Subcommand(words, folder, longest)] = Trial(
             case, plan, result, monotonic() - self._began

@@ -11,7 +11,7 @@ from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
 from ...faults.base import not_promised
-from ..passing import by_reason, doubts_about_runs, is_explained
+from ..passing import by_reason, doubts_about_runs
 from .coverage import ERROR, LOG_LINE, assertions_in
 
 if TYPE_CHECKING:
@@ -42,13 +42,15 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
         "violations": [_violation(name, trials) for name, trials in progress.findings.items()],
         "undecided": {
             "runs": len(undecided),
-            "seeds": [{"seed": seed, "reason": why, "run": run_of(seed)} for seed, why in undecided.items()],
+            "seeds": [
+                {"seed": seed, "reason": why.reason, "run": run_of(seed)} for seed, why in undecided.items()
+            ],
             "reasons": [
                 {
-                    "reason": undecided[seeds[0]],
+                    **undecided[seeds[0]]._asdict(),
                     "runs": len(seeds),
                     "seeds": seeds,
-                    "explained": is_explained(undecided[seeds[0]]),
+                    "explained": not undecided[seeds[0]].suspicious,
                     "run": run_of(seeds[0]),
                 }
                 for seeds in by_reason(undecided)

@@ -34,7 +34,7 @@ def test_a_node_whose_notes_can_not_be_written_has_no_bug(one):
     notes = one.cluster.directory / "n1/notes.jsonl"
     notes.unlink()
     notes.symlink_to("/dev/full")
-    assert "No space left on device" in one.attempt(Restart("n1")).error
+    assert "No space left on device" in one.do(Restart("n1"))["exited"]
     assert one.once(NodeExited).error == (
         "n1 stopped because of an error on this machine: "
         "The notes of n1 can't be written: No space left on device; make room and run again."

@@ -223,8 +223,7 @@ def test_a_damaged_disk_that_prevents_a_restart_is_an_error_of_the_machine(deplo
     log = tmp_path / "nodes/n1/disk/log"
     log.write_bytes(b"0" + log.read_bytes()[1:].replace(b'"a"', b'"z"', 1))
     done = harness.attempt(Restart("n1"))
-    assert done.error is not None
-    assert done.error.startswith("n1 did not come up: Record 1 of the log")
+    assert done.outcome["exited"].startswith("Record 1 of the log")
     (exited,) = exits(harness.events)
     assert exited.log
     assert exited.error.startswith("n1 stopped because of an error on this machine: Record 1 of the log")

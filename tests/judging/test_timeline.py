@@ -1,7 +1,7 @@
-"""The time axis: which faults were on when, and what operations were tried meanwhile."""
+"""The time axis: which faults were on when."""
 
 from splitbrain.faults.occurrence import FaultRecord
-from splitbrain.runner.timeline import FOREVER, Attempts, disturbances, stretches
+from splitbrain.judging.timeline import disturbances, stretches
 from splitbrain.systems.raft import RaftSystem
 
 SECOND = 1_000_000_000
@@ -38,14 +38,3 @@ def test_faults_that_overlap_disturb_together():
         (3, ["n1"]),
         (4, []),
     ]
-
-
-def test_success_counts_only_from_invocation_to_completion_within_the_span():
-    attempts = Attempts([(0, 10, True), (12, FOREVER, False), (20, 40, True), (25, 28, True)])
-    assert attempts.succeeded_during(0, 10)
-    assert not attempts.succeeded_during(1, 24)
-    assert attempts.succeeded_during(18, 30)
-    assert not attempts.succeeded_during(26, 99)
-    assert attempts.open_during(1, 5)
-    assert not Attempts([(0, 10, True)]).open_during(11, 20)
-    assert attempts.open_during(50, 60)

@@ -4,8 +4,10 @@ import pytest
 
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.histories.builder import build_history
-from splitbrain.runner.sanity_checks import evaluate_gates
-from splitbrain.runner.timeline import Attempts, unseen
+from splitbrain.judging.attempts import FOREVER, Attempt, Attempts, Track, unseen
+from splitbrain.judging.facts import Facts
+from splitbrain.judging.sanity_checks import sanity_checks
+from splitbrain.runner.facts import attempt_of
 from splitbrain.systems.contract import BaseNode
 from splitbrain.systems.errors import ABORT, TEMPORARILY_UNAVAILABLE, refusal
 from splitbrain.systems.promise import NodeNote
@@ -67,9 +69,16 @@ def operations(until=16.0, step=0.1, kinds=Registers.functions, outcome=lambda _
 def gates(history=None, records=None, notes=NOTES, system=Available, remarks=()):
     history = operations() if history is None else history
     records = [record()] if records is None else records
-    found = evaluate_gates(
-        history, records, notes, system, Registers, members=system.members(), remarks=remarks
+    facts = Facts(
+        system=system,
+        members=system.members(),
+        functions=Registers.functions,
+        attempts=Attempts(attempt_of(operation, "n1") for operation in history),
+        now=FOREVER,
+        faults=records,
+        errors=remarks,
     )
+    found = sanity_checks(facts, notes)
     return {gate.gate: gate for gate in found}
 
 
@@ -278,11 +287,12 @@ def test_a_short_window_needs_some_operation_and_many_short_ones_every_kind():
 
 
 def test_a_kind_is_excused_only_where_it_may_be_missing_by_chance():
-    kinds = {"read": Attempts([(0, 1, True)] * 95), "delete": Attempts([(0, 1, True)] * 5)}
+    attempt = Attempt(node="n1", f="any", invoked=0, ended=1, status="ok")
+    kinds = {"read": Track([attempt] * 95), "delete": Track([attempt] * 5)}
     assert unseen(kinds, {"read": 14, "delete": 0}) == []
     assert unseen(kinds, {"read": 100, "delete": 0}) == ["delete"]
     assert unseen(kinds, {"read": 0, "delete": 0}) == ["read", "delete"]
-    assert unseen({**kinds, "cas": Attempts([])}, {"read": 3, "delete": 0, "cas": 0}) == ["cas"]
+    assert unseen({**kinds, "cas": Track()}, {"read": 3, "delete": 0, "cas": 0}) == ["cas"]
 
 
 # Served

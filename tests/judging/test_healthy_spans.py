@@ -9,7 +9,7 @@ import pytest
 from splitbrain.backends.base import CLIENTS
 from splitbrain.checkers.liveness import HealthySpan
 from splitbrain.faults.occurrence import FaultRecord
-from splitbrain.runner.healthy_spans import Reach, Serving, healthy_spans, membership_changes
+from splitbrain.judging.healthy_spans import Reach, Serving, healthy_spans, membership_changes
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.node import Node

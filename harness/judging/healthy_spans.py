@@ -17,7 +17,7 @@ out.
 
 Only simulation knows reachability for certain, so only there is a missing answer a violation. On real nodes
 the spans are derived from the faults, and a missing answer makes the run inconclusive, unless it lasts
-through the final phase, which `recovery` judges.
+for as long as `service.py` allows.
 """
 
 from __future__ import annotations
@@ -27,7 +27,6 @@ from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.checkers.liveness import HealthySpan
-from splitbrain.systems.contract import SECOND, Member
 from splitbrain.systems.topology import Up
 
 from ..backends.base import CLIENTS
@@ -35,6 +34,7 @@ from ..backends.base import CLIENTS
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from splitbrain.systems.contract import Member
     from splitbrain.systems.system import System
 
     from ..faults.occurrence import FaultRecord
@@ -52,15 +52,6 @@ class Reach(NamedTuple):
     silent: Collection[str]
     impaired: Collection[Link]
     strained: Collection[Link] = ()
-
-
-def patience(system: type[System]) -> int:
-    """Return the nanoseconds within which a healthy system has to serve: three times its own claim.
-
-    Split votes and the like happen by chance. A correct Raft misses its claim of 3 s about once in 10,000
-    runs.
-    """
-    return round(3 * system.recovery * SECOND)
 
 
 class Serving:

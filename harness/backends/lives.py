@@ -1,0 +1,101 @@
+"""Each start and each end of a node's process, as its agent reported it. `judging/exits.py` judges them.
+
+Times are nanoseconds since the run began, by the controller's clock. Nodes first start before that.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+KILL, STOP = "kill", "stop"
+_FOREVER = 2**63 - 1
+
+
+class Life(Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown_fields=True):
+    """One process of a node."""
+
+    started: int
+    up: int | None = None
+    ended: int | None = None
+    status: str = ""
+    log: str = ""
+    """The lines of its log that say why it ended."""
+    asked: str = ""
+    """`KILL` or `STOP` if a fault ended it. Otherwise it ended by itself."""
+    obeyed: bool = False
+    """Whether it ended with status 0, or by the signal with which it was asked to stop."""
+    overdue: bool = False
+    """Whether it was killed because it took too long to come up, or to stop."""
+    restarts: bool = False
+    """Whether its restart policy starts another."""
+    finished: bool = False
+    """Whether it may be a job, and ended with status 0. It is then never run again."""
+    had_bad_disk: bool = False
+    """Whether a fault made its disk full or failing while it ran."""
+    error: str = ""
+    """A cause outside the node's code: a failed call of our runtime, or a signal that we did not send."""
+
+    @property
+    def end(self) -> int:
+        """`ended`, or later than any time."""
+        return _FOREVER if self.ended is None else self.ended
+
+    @property
+    def left_node_down(self) -> bool:
+        """Whether it ended by itself, and nothing but the end of a fault would start another."""
+        return self.ended is not None and not (self.asked or self.restarts or self.finished)
+
+
+class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
+    """The processes of a node, and what its launch says of them."""
+
+    name: str
+    protocol: str
+    startup: float
+    up_when: str = "ready"
+    lives: list[Life] = []
+
+    @property
+    def is_server(self) -> bool:
+        """Whether it is an unmodified program, which doesn't tell us when it is ready."""
+        return self.protocol == "own"
+
+    @property
+    def writes_own_files(self) -> bool:
+        """Whether it uses its disk without our runtime, so that only its exit tells of a failed call."""
+        return self.protocol != "steps"
+
+    @property
+    def is_down(self) -> bool:
+        """Whether it has exited by itself, and was not started again."""
+        return bool(self.lives) and self.lives[-1].left_node_down
+
+    @property
+    def has_finished(self) -> bool:
+        """Whether it has ended as a job does."""
+        return bool(self.lives) and self.lives[-1].finished
+
+    def start(self, now: int) -> None:
+        """Record a new process. That of a finished job only answers probes."""
+        if not self.has_finished:
+            self.lives.append(Life(started=now))
+
+    def update(self, fields: Mapping[str, Any]) -> Life | None:
+        """Record news of the current process, and return it. After its end there is none."""
+        if not self.lives or self.lives[-1].ended is not None:
+            return None
+        self.lives[-1] = replace(self.lives[-1], **fields)
+        return self.lives[-1]
+
+    def count_from(self, origin: int) -> None:
+        """Date everything from a later time, at which the run begins."""
+        for number, life in enumerate(self.lives):
+            times = {"started": life.started, "up": life.up, "ended": life.ended}
+            shifted = {name: time - origin for name, time in times.items() if time is not None}
+            self.lives[number] = replace(life, **shifted)

@@ -1,0 +1,61 @@
+"""Every threshold by which a run is judged, each with its reason. Times are nanoseconds."""
+
+from splitbrain.checkers.protocols import background_jobs
+from splitbrain.systems.contract import SECOND
+
+# Service.
+
+PATIENCE_FACTOR = 3
+"""A system gets this many times its claim to recover: a correct Raft misses that once in 10,000 runs."""
+MIN_EXTRA_PATIENCE = 10 * SECOND
+"""Real processes get at least this on top of the claim, because TCP and client libraries back off."""
+MIN_REFUSALS = 3
+"""Fewer failures in a row may be one broken connection for each of a node's clients."""
+ASKED_SHARE_OF_OLD_RUNS = 0.8
+"""Runs before 0.5.0 stopped asking by the clock, so their attempts span only this share of their wait."""
+MIN_JOBS_OF_OTHERS = background_jobs.MIN_JOBS_OF_OTHERS
+"""The same as for `workers-recover`. A worker that got none of fewer jobs may just have had no turn."""
+
+# Processes.
+
+SETTLE = 2 * SECOND
+"""The time in which a process fails on a wrong import or setting, or finishes an exit that it has begun."""
+MAX_STAY_UP = 10 * SECOND
+"""A node has to stay up for the system's `recovery`, but for no longer than Docker asks of a container."""
+OUTLIVE_FACTOR = 2
+"""A node that has exited by itself must then last this many times as long, to show that it is in no loop."""
+MIN_EXITS_OF_A_LOOP = 3
+"""A restart policy is there to cover an exit, and another while what the node depends on comes back."""
+
+# Sanity checks.
+
+SIGNIFICANCE_LEVEL = 0.01
+"""A kind of operation that is missing from a span is put down to chance only if that is this probable."""
+LONG_FAULT = SECOND
+"""A fault that lasts this long has to meet every kind of operation. A shorter one may be one message wide."""
+IN_FLIGHT = SECOND // 2
+"""An operation that is sent less than this before a fault begins may be lost to it."""
+
+# A starved machine.
+
+MIN_SHARE_OF_A_CORE = 0.1
+"""With a tenth of a core, the wait for a recovery still has a second of work in it."""
+MAX_STALL = 3 * SECOND
+"""A controller that did not run for this long has let operations time out by itself."""
+MAX_PRESSURE_PERCENT = 40.0
+"""If all processes wait for memory or a disk for more of the time, a single sync can take seconds."""
+
+# Bounds on waiting.
+
+WAIT_FACTOR = 3
+"""No wait lasts longer than this many times the longest patience, even if service comes and goes."""
+
+
+def simulated_patience(recovery: float) -> int:
+    """Return how long a simulated system that claims to recover in so many seconds may fail to serve."""
+    return round(PATIENCE_FACTOR * recovery * SECOND)
+
+
+def real_patience(recovery: float) -> int:
+    """Return the same for real processes."""
+    return max(simulated_patience(recovery), round(recovery * SECOND) + MIN_EXTRA_PATIENCE)

@@ -1,0 +1,206 @@
+"""Gathers the facts by which a run is judged: while it goes on, and again from its files."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.protocols.background_jobs import END, READY
+from splitbrain.systems.contract import SECOND
+
+from ..backends.capabilities import OWN_CLIENT, can
+from ..compat.verdicts import was_adapters_mistake
+from ..judging.attempts import FOREVER, Attempt, Attempts
+from ..judging.facts import Ending, Facts
+from ..maelstrom.workloads import Converging
+from ..servers.adapter import ADAPTERS_MISTAKE
+from .context import entries_at, injection_times
+from .interpreter import NEMESIS, Recorder
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.histories import History
+    from splitbrain.histories.history import Operation
+    from splitbrain.systems.promise import NodeNote
+
+    from ..backends.lives import NodeRecord
+    from ..faults.occurrence import FaultRecord
+    from .record import Outcome
+    from .resolve import Resolved
+    from .spec import RunSpec
+
+
+def _claims(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
+    """Return the fields of `Facts` that follow from what was run."""
+    workload, members = resolved.workload, resolved.members(spec)
+    claims: dict[str, Any] = {"system": resolved.system, "members": members, "functions": workload.functions}
+    claims["strikes_messages"] = bool(spec.plan.trials)
+    if END in workload.awaited_notes:
+        options = {**workload.options, **spec.workload_options}
+        claims["job_patience"] = round(options.get("patience", 0) * SECOND)
+    if issubclass(workload, Converging):
+        claims["must_converge"] = resolved.system.served_by(members)
+    return claims
+
+
+class _Homes:
+    """Tells through which node an operation was tried.
+
+    An adapter's session stays with one node, which its history line names. Our own clients may follow a
+    redirection, so their operations count for the node that they were given, whoever answered.
+    """
+
+    def __init__(self, spec: RunSpec, resolved: Resolved, moves: Sequence[int]) -> None:
+        self.are_named = can(resolved.system, OWN_CLIENT)
+        self._nodes = resolved.system.served_by(resolved.members(spec))
+        self._threads, self._moves = spec.concurrency, moves
+
+    def of(self, process: int, invoked: int, completion: Mapping[str, Any]) -> str:
+        if self.are_named and "node" in completion:
+            return str(completion["node"])
+        place = process % self._threads + self._threads * bisect_right(self._moves, invoked)
+        return self._nodes[place % len(self._nodes)]
+
+
+def _only_reads(f: str, steps: Any) -> bool:
+    if f != "txn" or not isinstance(steps, list | tuple):
+        return False
+    return all(isinstance(step, list | tuple) and "r" in step[:1] for step in steps)
+
+
+def _is_end_of_job(kind: str, fields: Mapping[str, Any]) -> bool:
+    return kind == END and fields.get("job") != READY
+
+
+class FactRecorder:
+    """Stands between the interpreter and the journal of a real run, and keeps what the judge will need."""
+
+    def __init__(self, journal: Recorder, spec: RunSpec, resolved: Resolved) -> None:
+        self.attempts = Attempts()
+        self.keys: dict[str, Any] = {}
+        """The keys of all operations by their `repr`, in the order of their first use."""
+        self.moves: list[int] = []
+        self._journal, self._claims = journal, _claims(spec, resolved)
+        self._homes = _Homes(spec, resolved, self.moves)
+        self._open: dict[int, Mapping[str, Any]] = {}
+        self._injected: dict[str, int] = {}
+        self._jobs: dict[str, list[int]] = {}
+        self._results: set[int] | None = None
+        self._last_news = 0
+
+    def append(self, line: Mapping[str, Any], /) -> int:
+        """Journal a line of the history, take note of it, and return its position."""
+        position = self._journal.append(line)
+        if line["process"] == NEMESIS:
+            if isinstance(line["value"], dict) and line["value"].get("phase") == "begin":
+                self._injected[line["value"]["id"]] = line["time"]
+        elif line["type"] == "invoke":
+            self._open[line["process"]] = line
+            if "key" in line:
+                self.keys.setdefault(repr(line["key"]), line["key"])
+        else:
+            self._completed(self._open.pop(line["process"]), line)
+        return position
+
+    def _completed(self, invocation: Mapping[str, Any], line: Mapping[str, Any]) -> None:
+        attempt = Attempt(
+            node=self._homes.of(line["process"], invocation["time"], line),
+            f=line["f"],
+            key=line.get("key"),
+            invoked=invocation["time"],
+            ended=line["time"],
+            status=line["type"],
+            error=line.get("error"),
+            only_reads=_only_reads(line["f"], invocation["value"]),
+            applied=line.get("applied") is not False,
+            is_adapters_mistake=ADAPTERS_MISTAKE in line,
+        )
+        self.attempts.add(attempt)
+        if self._results is not None and attempt.served:
+            result = hash(repr((attempt.f, attempt.node, attempt.key, line["value"])))
+            if result not in self._results:
+                self._results.add(result)
+                self._last_news = attempt.ended
+
+    def take_note(self, node: str, kind: str, fields: Mapping[str, Any], now: int) -> None:
+        """Hear a note of a node."""
+        if _is_end_of_job(kind, fields):
+            self._jobs.setdefault(node, []).append(now)
+
+    def last_news(self) -> int:
+        """Return when an operation last had a result that none had before, counting from the first call."""
+        if self._results is None:
+            self._results = set()
+        return self._last_news
+
+    def facts(
+        self, now: int, faults: Sequence[FaultRecord], nodes: Mapping[str, NodeRecord], ending: Ending
+    ) -> Facts:
+        """Return the facts so far."""
+        return Facts(
+            **self._claims,
+            attempts=self.attempts,
+            now=now,
+            faults=faults,
+            injected=self._injected,
+            nodes=nodes,
+            ending=ending,
+            jobs=self._jobs,
+        )
+
+
+def stored_facts(
+    spec: RunSpec,
+    resolved: Resolved,
+    outcome: Outcome,
+    history: History,
+    notes: Mapping[str, Sequence[NodeNote]],
+) -> Facts:
+    """Return the facts of a run that is over."""
+    jobs: dict[str, list[int]] = defaultdict(list)
+    if outcome.nodes and END in resolved.workload.awaited_notes:
+        for node, own in notes.items():
+            for time in sorted(note.time for note in own if _is_end_of_job(note.kind, note.fields)):
+                jobs[node].append(time)
+    homes = _Homes(spec, resolved, outcome.ending.moves if outcome.ending else ())
+    return Facts(
+        **_claims(spec, resolved),
+        attempts=Attempts(_stored_attempts(history, homes, is_old=not outcome.nodes)),
+        now=outcome.ended,
+        faults=outcome.faults,
+        injected=injection_times(outcome.faults, history),
+        nodes={node.name: node for node in outcome.nodes},
+        ending=outcome.ending,
+        jobs=dict(jobs),
+        errors=[*outcome.remarks, *history.notes],
+    )
+
+
+def _stored_attempts(history: History, homes: _Homes, *, is_old: bool) -> Iterator[Attempt]:
+    completions = [position for position in history.complete if position >= 0] if homes.are_named else []
+    lines = entries_at(history, completions, only=("node", ADAPTERS_MISTAKE))
+    for operation in history:
+        line = lines.get(operation.complete or -1, {})
+        is_mistake = ADAPTERS_MISTAKE in line or (is_old and was_adapters_mistake(operation.error))
+        node = homes.of(operation.process, operation.time or 0, line)
+        yield attempt_of(operation, node, is_adapters_mistake=is_mistake)
+
+
+def attempt_of(operation: Operation, node: str, *, is_adapters_mistake: bool = False) -> Attempt:
+    """Return an operation of a history as the judge sees it."""
+    return Attempt(
+        node=node,
+        f=operation.f,
+        key=operation.key,
+        invoked=operation.time or 0,
+        ended=FOREVER if operation.end_time is None else operation.end_time,
+        status=operation.status,
+        error=operation.error,
+        position=operation.invoke,
+        completion=-1 if operation.complete is None else operation.complete,
+        only_reads=_only_reads(operation.f, operation.value),
+        applied=operation.applied,
+        is_adapters_mistake=is_adapters_mistake,
+    )

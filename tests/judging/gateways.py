@@ -1,0 +1,93 @@
+"""Gateways that share a folder of files, and a worker. After a restart, one shows a defect of the model's."""
+
+import ctypes
+import json
+import os
+import signal
+import socket
+import socketserver
+import sys
+import threading
+import time
+from pathlib import Path
+
+PORT = 8412
+
+
+def serve(address, folder, defect):
+    def answer(f, key, value=None):
+        if defect in ("refuses", f"refuses-{f}", f"refuses-{f}-{key}"):
+            return {"error": "500 internal error"}
+        if defect == "hangs":
+            threading.Event().wait()
+        file = Path(folder, key)
+        if f == "write":
+            Path(folder, str(value)).write_text(str(value))
+            Path(folder, str(value)).replace(file)
+        return {"value": int(file.read_text()) if file.exists() else None}
+
+    class Handler(socketserver.StreamRequestHandler):
+        def handle(self):
+            for line in self.rfile:
+                self.wfile.write(json.dumps(answer(*json.loads(line))).encode() + b"\n")
+
+    socketserver.ThreadingTCPServer.allow_reuse_address = True
+    socketserver.ThreadingTCPServer((address, PORT), Handler).serve_forever()
+
+
+def main(role, address, folder, defect):
+    if defect == "segfaults-on-stop":
+        signal.signal(signal.SIGTERM, lambda *_: ctypes.string_at(0))
+    if defect in ("exits", "quits"):
+        threading.Timer(0.7, os._exit, [int(defect == "exits")]).start()
+    if role == "worker":
+        time.sleep(3600)
+    serve(address, folder, defect)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
+
+from splitbrain.servers import Failed, ServerRole, Servers  # noqa: E402  the nodes run without splitbrain
+
+
+class Gateways(Servers):
+    nodes = {
+        "api": ServerRole(2, port=PORT, restart="on-failure"),
+        "worker": ServerRole(restart="on-failure"),
+    }
+    workloads, recovery, startup = ("read-write",), 3, 13
+    settings = {"folder": "", "node": "", "defect": "", "at_once": False}
+    defaults = {"rate": 30, "concurrency": 4}
+
+    def start(self, node):
+        is_due = self.settings["at_once"] or not node.first_incarnation
+        defect = self.settings["defect"] if is_due and node.name == self.settings["node"] else "none"
+        return [
+            sys.executable,
+            "-S",
+            Path(__file__),
+            node.role,
+            node.address,
+            self.settings["folder"],
+            defect,
+        ]
+
+    def connect(self, node, timeout):
+        return socket.create_connection((node.address, node.port), timeout).makefile("rw")
+
+    def ready(self, db):
+        return True
+
+    def read(self, db, key):
+        return self.ask(db, "read", key)
+
+    def write(self, db, key, value):
+        self.ask(db, "write", key, value)
+
+    def ask(self, db, *request):
+        print(json.dumps(request), file=db, flush=True)
+        answer = json.loads(db.readline())
+        if "error" in answer:
+            raise Failed(answer["error"])
+        return answer["value"]

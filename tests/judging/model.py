@@ -1,0 +1,378 @@
+"""A model of a cluster, which produces the facts of a run without any process: the judge's oracle.
+
+It knows what the judge has to guess: who leads, who is merely slow, and whether its one defect has shown. It
+takes the steps of `runner/real_phases.py`, and asks `judging/waiting.py` when to take the next.
+"""
+
+from dataclasses import dataclass, field
+from itertools import count
+from random import Random
+
+from msgspec.structs import replace
+
+from splitbrain.backends.lives import KILL, STOP, Life, NodeRecord
+from splitbrain.faults.occurrence import FaultRecord
+from splitbrain.generators import Completion
+from splitbrain.judging import waiting
+from splitbrain.judging.attempts import Attempt, Attempts
+from splitbrain.judging.exits import stay_up_time
+from splitbrain.judging.facts import Ending, Facts
+from splitbrain.judging.judgement import judge_facts
+from splitbrain.judging.keys import divides_keys
+from splitbrain.judging.waiting import Next
+from splitbrain.runner.read_back import Round, Visitor
+from splitbrain.systems.contract import SECOND, Member
+from splitbrain.systems.system import System
+from splitbrain.verdict import conclude
+
+TICK = SECOND // 4
+RECOVERY, STARTUP, JOB_PATIENCE = 3, 15, 15
+KEYS = (0, 1, 2, 3)
+WORKLOADS = {
+    "registers": ("read", "write"),
+    "queue": ("enqueue", "dequeue"),
+    "set": ("add",),
+    "own": ("buy", "browse"),
+    "jobs": ("submit",),
+}
+LAYOUTS = ("equals", "leader", "leader-writes", "standby", "shards")
+RESTARTING = ("kill", "stop", "wiped-disk", "disk-error")
+FAULTS = (*RESTARTING, "pause", "partition")
+ACTIONS = {"wiped-disk": {"action": "SpoilDisk", "how": "wipe"}, "disk-error": {"action": "FailCall"}}
+SILENT = ("refuses", "hangs")
+SYMPTOMS = (*SILENT, "exits", "segfaults", "quits", "segfaults-on-stop", "never-comes-up")
+SEGFAULT = "signal 11 (SIGSEGV)"
+
+
+class Modelled(System):
+    name, recovery, tolerates = "modelled", RECOVERY, FAULTS
+    skipped_gates = ("operations-overlapped",)
+
+    @classmethod
+    def served_by(cls, members):
+        return tuple(member.name for member in members if member.role == "api")
+
+
+@dataclass(frozen=True)
+class Defect:
+    """From the end of the fault `after`, and `delay` ticks later, a node shows a symptom."""
+
+    node: str
+    symptom: str
+    after: int = 0
+    delay: int = 0
+    f: str | None = None
+    key: int | None = None
+    is_cured_by_restart: bool = False
+
+
+@dataclass(frozen=True)
+class Cluster:
+    """Gateways, their database, and nodes without a port. Durations are ticks."""
+
+    gateways: int = 3
+    layout: str = "equals"
+    workload: str = "registers"
+    portless: int = 0
+    """Workers if there are jobs, and otherwise containers that nobody sees at work."""
+    has_restart_policy: bool = False
+    """With one, the nodes without a port exit when they lose the database."""
+    faults: tuple[tuple[str, str, int], ...] = ()
+    """Kind, node and duration."""
+    start_time: int = 1
+    catch_up_time: int = 0
+    """For how long a worker, or a restarted gateway, is up without working."""
+    election_time: int = 2
+    early_election: int | None = None
+    hiccups: float = 0.0
+    gives_up_on_bad_disk: bool = False
+    is_starved: bool = False
+    """If so, a restarted node takes longer than it may."""
+    defect: Defect | None = None
+    seed: int = 0
+
+    @property
+    def roles(self):
+        apis = {f"api{number + 1}": "api" for number in range(self.gateways)}
+        return {**apis, "db": "db", **{f"worker{number + 1}": "worker" for number in range(self.portless)}}
+
+
+@dataclass
+class Run:
+    cluster: Cluster
+    now: int = 0
+    ending: Ending = field(default_factory=Ending)
+    has_shown: bool = False
+    """Whether the defect has made any difference."""
+
+    def __post_init__(self):
+        cluster = self.cluster
+        self.random, self.attempts, self.faults, self.jobs = Random(cluster.seed), Attempts(), [], {}
+        self.members = [Member(name, role, "", {}) for name, role in cluster.roles.items()]
+        self.apis = Modelled.served_by(self.members)
+        self.nodes = {
+            name: NodeRecord(
+                name=name,
+                protocol="own",
+                startup=STARTUP,
+                up_when="running" if role == "worker" else "listening",
+                lives=[Life(started=-TICK, up=0)],
+            )
+            for name, role in cluster.roles.items()
+        }
+        self.leader, self.elected = 0, 0
+        self.held, self.has_bad_disk = None, None
+        self.defect_from = None
+        self.is_over = False
+
+    # The cluster.
+
+    def is_up(self, node):
+        life = self.nodes[node].lives[-1]
+        return node != self.held and life.up is not None and life.ended is None
+
+    def works(self, node):
+        life, slowness = self.nodes[node].lives[-1], self.cluster.catch_up_time * TICK
+        if life.started > 0 and self.cluster.is_starved:
+            slowness = 2 * STARTUP * SECOND
+        elif node == "db" or (life.started < 0 and node in self.apis):
+            slowness = 0
+        elif node in self.apis and (self.cluster.layout != "equals" or len(self.apis) == 1):
+            slowness = min(slowness, SECOND)  # the system depends on it, and claims to recover
+        return self.is_up(node) and self.now >= life.up + slowness
+
+    def is_in_charge(self, node, f, key):
+        number, layout = self.apis.index(node), self.cluster.layout
+        if layout == "leader" or (layout == "leader-writes" and f not in ("read", "browse", "final-read")):
+            return number == self.leader and self.now >= self.elected
+        if layout == "shards" and key is not None:
+            return key % len(self.apis) == number
+        return layout != "standby" or number != 1
+
+    def elect(self):
+        defect, has_leader = self.cluster.defect, self.cluster.layout.startswith("leader")
+        if has_leader and defect and defect.symptom in SILENT and defect.node == self.apis[self.leader]:
+            self.has_shown = False  # the role is owed by the cluster, which may now fill it well
+        self.leader = (self.leader + 1) % len(self.apis)
+        self.elected = self.now + self.cluster.election_time * TICK
+
+    def shows(self, node, *symptoms, f=None, key=None):
+        defect = self.cluster.defect
+        if self.defect_from is None or self.now < self.defect_from or defect.node != node:
+            return False
+        if defect.symptom in symptoms and defect.f in (None, f) and defect.key in (None, key):
+            self.has_shown = True
+            return True
+        return False
+
+    def ask(self, node, f, key=None):
+        status, lasts = "ok", TICK // 10
+        if not (self.works(node) and self.works("db") and self.is_in_charge(node, f, key)):
+            status = "fail"
+        elif self.shows(node, "hangs", f=f, key=key):
+            status, lasts = "info", TICK - 1
+        elif self.shows(node, "refuses", f=f, key=key) or self.random.random() < self.cluster.hiccups:
+            status = "fail"
+        error = None if status == "ok" else "500 internal error"
+        invoked = self.now + len(self.attempts.all) % 1000  # no two at one instant
+        ended = self.now + lasts
+        self.attempts.add(
+            Attempt(node=node, f=f, key=key, invoked=invoked, ended=ended, status=status, error=error)
+        )
+        return Completion(None, status, None, ended, error)
+
+    def end(self, node, status="", **how):
+        self.nodes[node].update({"ended": self.now, "status": status, **how})
+
+    def move_processes(self):
+        policy = self.cluster.has_restart_policy
+        for name, node in self.nodes.items():
+            life = node.lives[-1]
+            if name == self.held:
+                continue
+            if life.ended is not None:
+                if life.restarts and self.now >= life.ended + 2 * TICK:
+                    node.start(self.now)
+            elif life.up is None:
+                self.come_up(name, life)
+            elif self.now < life.up + self.defect_delay():
+                pass
+            elif self.shows(name, "exits", "segfaults"):
+                is_segfault = self.cluster.defect.symptom == "segfaults"
+                self.end(name, SEGFAULT if is_segfault else "exit status 1", restarts=policy)
+            elif self.shows(name, "quits"):
+                self.end(name, "exit status 0", finished=True)
+            if policy and node.up_when == "running" and self.is_up(name) and not self.is_up("db"):
+                self.end(name, "exit status 1", restarts=True)
+
+    def defect_delay(self):
+        return self.cluster.defect.delay * TICK if self.cluster.defect else 0
+
+    def come_up(self, name, life):
+        if name == self.has_bad_disk and self.cluster.gives_up_on_bad_disk:
+            self.end(name, "exit status 1")
+        elif self.shows(name, "never-comes-up"):
+            if self.now >= life.started + STARTUP * SECOND:
+                self.end(name, "nothing listened", overdue=True)
+        elif self.now >= life.started + self.cluster.start_time * TICK:
+            self.nodes[name].update({"up": self.now})
+
+    def tick(self, *, is_asking=True):
+        if self.now // TICK == self.cluster.early_election:
+            self.elect()
+        self.move_processes()
+        for node in self.apis if is_asking else ():
+            for f in WORKLOADS[self.cluster.workload]:
+                self.ask(node, f, self.random.choice(KEYS) if f in ("read", "write") else None)
+        if is_asking and self.cluster.workload == "jobs" and self.works("db"):
+            for name, role in self.cluster.roles.items():
+                if role == "worker" and self.works(name) and not self.shows(name, *SILENT):
+                    self.jobs.setdefault(name, []).append(self.now + 1)
+        self.now += TICK
+
+    # The nemesis.
+
+    def strike(self, kind, node):
+        if kind == "stop" and self.is_up(node) and self.shows(node, "segfaults-on-stop"):
+            self.end(node, SEGFAULT, asked=STOP)
+        elif kind == "stop":
+            self.end(node, "exit status 0", asked=STOP, obeyed=True)
+        elif kind == "disk-error" and self.cluster.gives_up_on_bad_disk:
+            self.end(node, "exit status 1", had_bad_disk=True)
+        elif kind in RESTARTING:
+            self.end(node, asked=KILL)
+
+    def inject(self, number, kind, node, ticks):
+        defect, began = self.cluster.defect, self.now
+        is_trigger = defect is not None and defect.after == number
+        if is_trigger and defect.symptom == "segfaults-on-stop":
+            self.defect_from = self.now
+        self.strike(kind, node)
+        if node == self.apis[self.leader]:
+            self.elect()
+        self.held = node
+        for _ in range(ticks):
+            self.tick()
+        self.held, ended = None, self.now
+        if kind in RESTARTING and defect is not None and defect.is_cured_by_restart and defect.node == node:
+            self.defect_from = None
+        if is_trigger:
+            self.defect_from = self.now + self.defect_delay()
+        if kind in RESTARTING:
+            self.has_bad_disk = node if kind == "wiped-disk" else None
+            self.nodes[node].start(self.now)
+            while (life := self.nodes[node].lives[-1]).up is None and life.ended is None:
+                self.tick()
+        evidence = ({**ACTIONS[kind], "node": node},) if kind in ACTIONS else ()
+        times = {"began": began, "ended": ended, "cleared": self.now}
+        seen = {"took_effect": True, "has_ended": True, "evidence": evidence}
+        self.faults.append(FaultRecord(f"{kind}-{number}", kind, (node,), (node,), **times, **seen))
+
+    # The runner.
+
+    def facts(self):
+        return Facts(
+            system=Modelled,
+            members=self.members,
+            functions=WORKLOADS[self.cluster.workload],
+            attempts=self.attempts,
+            now=self.now,
+            faults=self.faults,
+            nodes=self.nodes,
+            ending=self.ending,
+            jobs=self.jobs,
+            job_patience=JOB_PATIENCE * SECOND if self.cluster.workload == "jobs" else 0,
+        )
+
+    def record(self, **fields):
+        self.ending = replace(self.ending, **fields)
+
+    def wait(self, question, since=0, *, is_asking=True):
+        for turn in count():
+            assert turn < 300, "a wait without a bound"
+            facts = self.facts()
+            if self.is_over or waiting.fatal_exit(facts):
+                self.is_over = True
+                return Next.STOP
+            if (step := question(facts)) is not Next.WAIT:
+                break
+            for _ in range(1 + turn // 4):  # a long wait needs no fine steps
+                self.tick(is_asking=is_asking)
+        if step is Next.STOP and is_asking:
+            self.record(stuck=True, healed=since, insisted=True)
+            self.is_over = not waiting.may_get_worse(self.facts())
+        return step
+
+    def await_recovery(self, *, is_asking=True):
+        since, stay_up = self.now, stay_up_time(self.facts())
+
+        def question(facts):
+            return waiting.after_faults(facts, since, stay_up=stay_up, is_asking=is_asking)
+
+        if (
+            not self.ending.stuck
+            and self.wait(question, since, is_asking=is_asking) is Next.GO_ON
+            and is_asking
+        ):
+            self.record(healed=since, insisted=True)
+
+    def visit_keys(self, f):
+        facts = self.facts()
+        visits = Round(
+            lambda key: key,
+            control=self.attempts.all.last_served().key,
+            patience=waiting.patience_with_keys(facts),
+            is_service_owed=lambda: waiting.is_service_owed(self.facts(), f, facts.now),
+            is_divided=divides_keys(facts, f),
+            needs_ok=True,
+        )
+        scripts = {node: Visitor(visits).visit(KEYS) for node in self.apis}
+        steps = {node: next(script) for node, script in scripts.items()}
+        while steps:
+            assert self.now - facts.now < 300 * SECOND, "a wait without a bound"
+            answers = {node: self.ask(node, f, key) for node, (key, due) in steps.items() if due <= self.now}
+            self.tick(is_asking=False)
+            for node, answer in answers.items():
+                try:
+                    steps[node] = scripts[node].send(answer)
+                except StopIteration:
+                    del steps[node]
+
+    def final_operations(self):
+        began = self.now
+        if self.cluster.workload == "jobs":
+            while self.now <= began + JOB_PATIENCE * SECOND and any(
+                ends[-1] < began for ends in self.jobs.values()
+            ):
+                self.tick()
+        elif self.cluster.workload == "set":
+            unread = self.apis
+            while unread and self.now < began + 3 * SECOND:
+                unread = [node for node in unread if self.ask(node, "final-read").type != "ok"]
+                self.tick(is_asking=False)
+        elif self.cluster.workload == "registers":
+            self.record(read_back=began, keys=len(KEYS))
+            self.visit_keys("read")
+            if waiting.wants_keys_written(self.facts()):
+                self.visit_keys("write")
+
+    def verdict(self):
+        self.record(starved="a process got 1% of a core" if self.cluster.is_starved else "")
+        step = self.wait(waiting.before_faults)
+        self.record(warm=self.now if step is Next.GO_ON else None)
+        for number, fault in enumerate(self.cluster.faults):
+            if number and step is Next.GO_ON:
+                step = self.wait(lambda facts, since=self.now: waiting.between_faults(facts, since), self.now)
+            if step is Next.GO_ON:
+                for _ in range(1 if number else 16):
+                    self.tick()
+                self.inject(number, *fault)
+        self.await_recovery()
+        self.await_recovery()
+        self.record(final=self.now)
+        if not self.is_over:
+            self.final_operations()
+        self.await_recovery(is_asking=False)
+        # `cut` stays empty: a run that was ended early must fail by the rule that ended it.
+        judgement = judge_facts(self.facts())
+        return conclude(judgement.checks, gates=judgement.gates, remarks=judgement.remarks, run="model")

@@ -1,0 +1,227 @@
+"""Every exit is judged, a node has to stay up, and an excuse ends."""
+
+import pytest
+
+from splitbrain.backends.lives import KILL, STOP
+from splitbrain.judging.exits import crashes, judge_exits, judge_staying_up, stay_up_time
+
+from .stories import ROT, WIPE, Store, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
+
+SEGFAULT = "signal 11 (SIGSEGV)"
+TRACEBACK = 'Traceback (most recent call last):\n  File "a.py", line 1\n'
+BEFORE = asked("n2", 0, 5)
+
+
+def ruled(record, *attempts, **more):
+    rulings = judge_exits(facts(*attempts, changed=[record], **{"now": 60} | more))
+    return outcome(rulings.objections) or " ".join(rulings.remarks)
+
+
+@pytest.mark.parametrize(
+    ("how", "expected"),
+    [
+        ({"asked": KILL}, ""),
+        ({}, "CRASH"),
+        ({"status": "exit status 0", "obeyed": True}, "CRASH"),
+        ({"error": "out of memory"}, "harness-error"),
+        ({"restarts": True}, ""),
+        ({"restarts": True, "status": SEGFAULT}, "CRASH"),
+        ({"asked": STOP, "obeyed": True}, ""),
+        ({"asked": STOP, "status": SEGFAULT}, "CRASH"),
+        ({"asked": STOP, "status": "signal 6 (SIGABRT)"}, "CRASH"),
+        ({"asked": STOP, "log": "panic: close of closed channel"}, "CRASH"),
+        ({"asked": STOP, "log": f"{TRACEBACK}ValueError: closed file"}, "CRASH"),
+        (
+            {"asked": STOP, "log": f"{TRACEBACK}SystemExit"},
+            "n2 stopped with an error when asked, which is not a violation (exit status 1): SystemExit.",
+        ),
+        (
+            {"asked": STOP, "overdue": True, "status": "after 10 s"},
+            "n2 was killed because it did not stop when asked, which is not a violation (after 10 s).",
+        ),
+    ],
+)
+def test_each_way_to_end(how, expected):
+    assert ruled(node("n2", life(-1, 5.5, **how))) == expected
+
+
+def test_the_first_crash_leads_and_says_how_it_came():
+    story = facts(changed=[node("n1", life(-1, 9)), node("n2", life(-1, 5, SEGFAULT, asked=STOP))])
+    first, second = judge_exits(story).objections
+    assert first.summary == f"n2 crashed when it was asked to stop: {SEGFAULT}."
+    assert first.evidence["how"] == "crashed when it was asked to stop"
+    assert second.evidence == {"node": "n1", "status": "exit status 1", "log": "", "time": ns(9)}
+    assert [each.node for each in crashes(story)] == ["n2", "n1"]
+
+
+@pytest.mark.parametrize(
+    ("action", "condition"),
+    [
+        (WIPE, "on its wiped disk"),
+        (ROT, "on its damaged disk"),
+        ({"action": "SetDisk", "lose_syncs": True}, "on its damaged disk"),
+        ({"action": "RunCommand", "damages": True}, "on its damaged disk"),
+        ({"action": "SetDisk", "full": True}, "on its full disk"),
+        ({"action": "FailCall"}, "on its failing disk"),
+        ({"action": "ChangeMembers"}, "after its removal from the cluster"),
+    ],
+)
+def test_a_node_may_stop_deliberately_for_its_own_fault_only(action, condition):
+    def stop(name="n2", at=5.9, **how):
+        return ruled(node(name, life(at - 0.1, at, had_bad_disk=True, **how)), faults=[fault(action=action)])
+
+    assert stop() == f"n2 stopped {condition}, which is not a violation (exit status 1)."
+    assert stop("n1") == stop(at=4) == stop(status=SEGFAULT) == "CRASH"
+    assert stop(status="signal 7 (SIGBUS)", error="the disk may be full") == "CRASH"
+    assert stop(log=f"{TRACEBACK}AttributeError: 'NoneType' object has no attribute 'warning'") == "CRASH"
+
+
+@pytest.mark.parametrize(
+    "action",
+    [
+        {"action": "SpoilDisk", "how": "replace"},
+        {**ROT, "outcome": {"spoiled": 0}},
+        {"action": "SetDisk", "delay": 1},
+        {"action": "FailCall"},  # the disk is sound again for the restart
+    ],
+)
+def test_these_excuse_no_failed_restart(action):
+    assert ruled(node("n2", killed(), life(5.8, 5.9)), faults=[fault(action=action)]) == "CRASH"
+
+
+def test_a_node_that_has_joined_again_has_no_excuse():
+    assert (
+        ruled(node("n2", killed(), life(7, 8)), faults=[fault(action={"action": "ChangeMembers"})]) == "CRASH"
+    )
+
+
+def test_a_wipe_excuses_later_starts_only_until_the_node_has_served_again():
+    record = node("n2", killed(), life(6, 7, asked=KILL), life(7.5, 7.6), life(8, 8.1))
+    faults = [fault(action=WIPE), fault(7, 8)]
+    assert "wiped disk, which is not a violation (2 times, last exit status 1)" in ruled(
+        record, BEFORE, faults=faults
+    )
+    assert ruled(record, BEFORE, asked("n2", 6, 7), faults=faults) == "CRASH CRASH"
+
+
+def test_a_process_that_serves_while_it_shuts_down_keeps_its_excuse_for_a_moment():
+    def stop(at, action=WIPE, **how):
+        record = node("n2", killed(), life(6, at, **how))
+        return ruled(record, BEFORE, asked("n2", 6, 7), faults=[fault(action=action)])
+
+    assert ("wiped" in stop(8.5), stop(8.6)) == (True, "CRASH")
+    assert (stop(20, ROT), stop(20, ROT, status=SEGFAULT)) == ("beyond-fault-model", "CRASH")
+
+
+def test_damage_that_one_process_has_lived_with_excuses_no_later_one():
+    record = node("n2", killed(), life(6, 9, asked=KILL), life(10, 11))
+    assert ruled(record, BEFORE, asked("n2", 6, 7), faults=[fault(action=ROT)]) == "CRASH"
+
+
+def test_a_node_without_clients_has_served_again_when_it_has_stayed_up():
+    def restart_after(end):
+        return ruled(
+            node("n2", killed(), life(6, end, asked=KILL), life(11, 12)), faults=[fault(action=WIPE)]
+        )
+
+    assert ("wiped" in restart_after(9.9), restart_after(10)) == (True, "CRASH")
+
+
+def test_a_node_of_our_runtime_is_excused_only_for_the_failed_call_itself():
+    def stop(action, **how):
+        record = node("n2", life(-1, 5.5, had_bad_disk=True, **how), protocol="steps")
+        return ruled(record, faults=[fault(action=action)])
+
+    assert "failing disk" in stop({"action": "FailCall"}, error="EIO")
+    assert (stop({"action": "FailCall"}), stop(ROT), stop(ROT, error="corrupt")) == (
+        "CRASH",
+        "CRASH",
+        "harness-error",
+    )
+
+
+def test_status_0_is_the_end_of_a_job_only_where_nothing_says_otherwise():
+    early, late = (life(-1, at, "exit status 0", finished=True) for at in (5, 5.5))
+    assert ruled(node("w1", late, up_when="finished")) == ""
+    assert "was taken for a one-off job" in ruled(worker(early))
+    assert "one-off job" in ruled(node("w1", life(-1, 0, up=False, finished=True), up_when="healthy"))
+    assert ruled(worker(late)) == "did-not-serve"
+    assert ruled(worker(early), jobs={"w1": [1]}) == ruled(node("w1", late, up_when="healthy")) == "CRASH"
+
+
+def test_an_exit_before_a_node_has_ever_worked_is_a_mistake_of_set_up():
+    failed = life(-1, 0.5, log="ImportError: no module")
+    (doubt,) = judge_exits(facts(changed=[worker(failed)], ending=ending(warm=None))).objections
+    assert (
+        doubt.sentence
+        == "w1 never came up: it exited before any fault, with exit status 1: ImportError: no module."
+    )
+    assert ruled(worker(failed)) == "never-came-up"
+    assert ruled(worker(life(-1, 2))) == ruled(worker(failed), jobs={"w1": [0.1]}) == "CRASH"
+    assert ruled(node("n2", failed)) == "CRASH"
+
+
+def test_a_restart_that_hangs_is_a_violation_unless_something_may_have_held_it_up():
+    record, kill = node("n2", killed(), life(6, 36, up=False, overdue=True)), fault(5, 36, ended=ns(6))
+    assert ruled(record, faults=[kill, fault(40, 41), fault(5, 8, "n1"), fault(None, None)]) == "LIVE"
+    assert ruled(record, faults=[kill, fault(5, 20, "n1", "partition")]) == "did-not-serve"
+    assert ruled(record, faults=[kill], ending=ending(starved="no core")) == "busy-machine"
+
+
+def stays_up(record, now, *attempts, **more):
+    return outcome(judge_staying_up(facts(*attempts, changed=[record], now=now, **more), ns(4)))
+
+
+def loop(start, end, step=2, **how):
+    return [life(time, time + step, restarts=True, **how) for time in range(start, end, step)]
+
+
+@pytest.mark.parametrize(("recovery", "seconds"), [(0.5, 2), (4, 4), (45, 10)])
+def test_a_node_has_to_stay_up_for_the_time_of_a_recovery_within_bounds(recovery, seconds):
+    assert stay_up_time(facts(system=type("Other", (Store,), {"recovery": recovery}))) == ns(seconds)
+
+
+def test_a_node_that_was_only_seen_alive_has_not_stayed_up():
+    record = node("n2", killed(), life(6))
+    assert (stays_up(record, 9.9), stays_up(record, 10)) == ("did-not-serve?", "")
+    assert stays_up(node("n2", killed(), life(6, up=False)), 20) == "did-not-serve?"
+    assert (stays_up(worker(), 1, faults=[]), stays_up(node("n2"), 1, faults=[])) == ("did-not-serve?", "")
+    assert stays_up(node("n2", killed(), life(6), protocol="steps"), 7) == ""
+
+
+def test_a_node_that_has_exited_must_outlive_its_earlier_self():
+    record = worker(killed(), life(6, 9, restarts=True), life(10))
+    assert (stays_up(record, 15.9), stays_up(record, 16)) == ("did-not-serve?", "")
+    assert stays_up(worker(life(-1, 7, restarts=True), life(8)), 12) == ""
+    assert stays_up(worker(killed(), life(6, 36, restarts=True), life(37)), 41) == ""
+
+
+def test_a_crash_loop_is_a_crash_once_it_has_outlasted_the_nodes_startup():
+    assert stays_up(worker(*loop(0, 34)), 34) == "did-not-serve?"
+    assert stays_up(worker(*loop(6, 36, 15)), 36) == "did-not-serve?"
+    assert stays_up(worker(*loop(6, 36), life(36)), 40) == ""
+    (violation,) = judge_staying_up(facts(changed=[worker(*loop(6, 36, 10))], now=36), 0)
+    assert violation.summary == "w1 is in a crash loop: it exited 3 times in 30.0 s: exit status 1."
+
+
+def test_a_crash_loop_has_the_excuses_of_an_exit_and_of_silence():
+    record = worker(*loop(6, 36))
+    assert stays_up(record, 36, faults=[fault(node="w1", name="wiped-disk", action=WIPE)]) == "did-not-serve"
+    assert stays_up(record, 36, ending=ending(warm=None)) == "never-came-up"
+    assert stays_up(record, 36, ending=ending(warm=None, starved="no core")) == "busy-machine"
+
+
+def test_a_worker_that_makes_way_after_its_jobs_is_in_no_crash_loop():
+    recycled, jobs = worker(*loop(6, 36, obeyed=True)), {"w1": range(36)}
+    assert stays_up(recycled, 36, jobs=jobs) == ""
+    assert (
+        stays_up(recycled, 36, jobs={"w1": [1]}) == stays_up(worker(*loop(6, 36)), 36, jobs=jobs) == "CRASH"
+    )
+    assert stays_up(node("n2", *recycled.lives), 36, asked("n2", 0, 36)) == ""
+
+
+def test_a_container_that_only_passes_its_health_check_may_leave_only_if_it_always_did():
+    def leaving_since(start):
+        return stays_up(node("n2", *loop(start, 36, obeyed=True), up_when="healthy"), 36, asked("n2", 0, 36))
+
+    assert (leaving_since(0), leaving_since(6)) == ("", "CRASH")

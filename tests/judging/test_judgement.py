@@ -1,0 +1,205 @@
+"""The rules together: workers, faults that hit nothing, what is said, and the causes of UNKNOWN."""
+
+import pytest
+
+from splitbrain.backends.lives import KILL
+from splitbrain.checkers.result import CheckResult, Violation
+from splitbrain.judging.attempts import FOREVER, Attempt, Attempts, Track
+from splitbrain.judging.hits import misses
+from splitbrain.judging.judgement import judge_facts
+from splitbrain.judging.workers import judge_workers
+from splitbrain.search.passing import Undecided, doubts_about_runs
+from splitbrain.store.run_journals import Run
+from splitbrain.verdict import conclude
+
+from .stories import WIPE, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
+
+SOUND = asked("n1 n2 n3", 0, 30)
+DRAIN = {"job_patience": ns(20), "ending": ending(final=10)}
+
+
+def verdict(story, *checked, **more):
+    judgement = judge_facts(story, checked, **more)
+    return conclude(judgement.checks, gates=judgement.gates, remarks=judgement.remarks, run="story")
+
+
+def failed_gates(story):
+    return {gate.gate: gate.observed for gate in verdict(story).gates if not gate.held}
+
+
+def test_a_sound_run_passes_without_a_remark():
+    passed = verdict(facts(SOUND))
+    assert (passed.valid, passed.remarks, passed.causes) == (True, [], ())
+
+
+def test_final_operations_that_were_cut_short_are_no_pass():
+    assert failed_gates(facts(SOUND, ending=ending(cut="too slow"))) == {"final-phase-completed": "too slow"}
+
+
+def test_a_kind_of_fault_that_never_had_its_turn_is_no_pass():
+    assert verdict(facts(SOUND, ending=ending(left_out=("pause",)))).causes == ("tested-too-little",)
+
+
+def test_a_crash_is_one_finding_and_not_an_outage_too():
+    story = facts(SOUND, asked("n1 n2 n3", 30, 60, "fail"), changed=[worker(life(-1, 30), life(59))])
+    assert [(check.checker, check.valid) for check in verdict(story).checks] == [("crash", False)]
+
+
+def test_an_interrupted_run_blames_nobody_for_what_it_did_not_wait_for():
+    story = facts(SOUND, asked("n2", 30, 70, "fail"), changed=[worker(life(69))])
+    assert [check.valid for check in verdict(story).checks] == ["unknown", False]
+    assert [check.valid for check in verdict(story, interrupted=True).checks] == [True]
+
+
+def test_a_failed_set_up_is_said_before_what_follows_from_it():
+    nodes = [node("n1", life(-1, 0.2, error="killed")), worker(life(-1, 0.5)), worker(life(29), name="w2")]
+    assert verdict(facts(SOUND, changed=nodes)).causes == ("never-came-up",)
+
+
+def test_standbys_do_not_count_against_availability_but_are_named():
+    passed = verdict(facts(asked("n1", 0, 30), asked("n2 n3", 0, 30, "fail")))
+    assert passed.valid is True
+    assert passed.remarks == [
+        "Not tested: n2 and n3 never served a request, as is normal only for a standby."
+    ]
+
+
+def test_no_service_is_claimed_while_too_many_nodes_have_stopped_on_their_disks():
+    def story(*later):
+        nodes = [node(name, killed(), life(5.5, 6, up=False), *later) for name in ("n1", "n2")]
+        faults = [fault(node=name, action=WIPE) for name in ("n1", "n2")]
+        return facts(asked("n1 n2 n3", 0, 5), asked("n1 n2 n3", 5, 30, "fail"), changed=nodes, faults=faults)
+
+    assert failed_gates(story()) == {}
+    assert "served-after-faults" in failed_gates(story(life(10)))
+
+
+def test_what_no_fault_hit_and_no_client_asked_is_said():
+    others = [worker(), node("d1"), node("m1", life(-2, -1, finished=True), up_when="finished")]
+    story = facts(
+        asked("n1 n2", 0, 30), changed=others, faults=[fault(), fault(7, 8, "d1", took_effect=False)]
+    )
+    assert verdict(story).remarks[1:] == [
+        "Not tested: no fault hit the roles d and w.",
+        "Not tested: no client asked n3 for anything at the end of the run.",
+    ]
+    assert verdict(facts(SOUND, changed=[worker()])).remarks == ["Not tested: no fault hit the role w."]
+    assert verdict(facts(SOUND, changed=[worker()], faults=[])).remarks == []
+
+
+def test_kills_of_a_worker_that_was_still_starting_test_nothing():
+    def story(*jobs):
+        restarted = worker(killed(), life(6, 9, asked=KILL), life(10))
+        return facts(
+            SOUND, changed=[restarted], jobs={"w1": jobs}, faults=[fault(5, 6, "w1"), fault(9, 10, "w1")]
+        )
+
+    assert failed_gates(story(20))["faults-took-effect"]["missing"].keys() == {"kill-5", "kill-9"}
+    assert verdict(story(4, 20)).valid is True
+    assert (
+        "kill-9 tested nothing, unlike others of its kind: it found w1 not at work."
+        in verdict(story(4, 20)).remarks
+    )
+    assert misses(story(5, 8)) == {}
+
+
+def test_a_fault_that_leaves_a_worker_running_may_meet_its_first_job():
+    def missed(job, **more):
+        return misses(facts(changed=[worker()], jobs={"w1": [job]}, faults=[fault(node="w1", **more)]))
+
+    assert (bool(missed(5.5)), bool(missed(5.5, silent=())), bool(missed(7, silent=()))) == (
+        True,
+        False,
+        True,
+    )
+
+
+@pytest.mark.parametrize(
+    ("record", "first_service", "is_hit"),
+    [
+        (worker(life(3)), 0, True),
+        (worker(life(3.1)), 0, False),
+        (worker(life(0, 1, restarts=True), life(4)), 0, False),
+        (worker(life(-1, 4, finished=True)), 0, False),
+        (worker(life(-1, 9, finished=True)), 0, True),
+        (node("w1"), 4.5, True),
+        (node("w1"), 5, False),
+        (node("w1", protocol="steps"), 5, True),
+    ],
+)
+def test_a_fault_counts_only_if_its_node_was_working(record, first_service, is_hit):
+    story = facts(asked("n1", first_service, 9), changed=[record], faults=[fault(node="w1")])
+    assert (not misses(story)) is is_hit
+
+
+@pytest.mark.parametrize(
+    ("jobs", "now", "expected"),
+    [
+        ({"w1": [1, 10], "w2": [1, 11]}, 30, ""),
+        ({"w1": [1], "w2": [11]}, 30, ""),  # a standby has taken over
+        ({"w1": [1], "w2": [1, *[10] * 32]}, 30, "IDLE"),
+        ({"w1": [1], "w2": [1]}, 30, "IDLE"),  # worse, and so no milder
+        ({"w1": [1], "w2": [1, *[11] * 31]}, 30, "did-not-serve"),
+        ({"w1": [1], "w2": [1]}, 29, "did-not-serve"),
+    ],
+)
+def test_each_worker_has_to_take_jobs_again(jobs, now, expected):
+    assert outcome(judge_workers(facts(SOUND, jobs=jobs, now=now, **DRAIN))) == expected
+
+
+def test_an_idle_worker_is_named_once_and_only_if_there_were_jobs():
+    story = facts(SOUND, jobs={"w1": [1, 2]}, **DRAIN)
+    assert (
+        verdict(story).reason
+        == "w1 ended no job after 2.0 s. In a drain of 20.0 s after the faults, other workers ended 0."
+    )
+    assert not verdict(story, CheckResult("workers-recover", "unknown", "notes", "")).violations
+    assert outcome(judge_workers(facts(jobs={"w1": [1]}, **DRAIN))) == "did-not-serve"
+
+
+def test_a_starved_machine_excuses_a_late_job_and_no_wrong_answer():
+    def with_broken(checker, starved):
+        check = CheckResult(
+            checker, valid=False, method="", reason="", violations=[Violation("LOST", "Gone.")]
+        )
+        return verdict(facts(SOUND, ending=ending(starved=starved)), check)
+
+    assert with_broken("jobs-end", "no core").causes == ("busy-machine",)
+    assert with_broken("jobs-end", "").valid is with_broken("linearizable", "no core").valid is False
+
+
+@pytest.mark.parametrize(
+    ("causes", "passes"),
+    [
+        ([("did-not-serve",)], True),
+        ([("did-not-serve",), ("did-not-serve", "harness-error")], False),
+        ([("tested-too-little",), ("tested-too-little",), ("not-decided",), ("not-decided",)], True),
+        ([("busy-machine", "did-not-serve")] * 2, True),
+    ],
+)
+def test_a_search_does_not_pass_while_a_suspicious_cause_recurs_whatever_its_words(causes, passes):
+    undecided = {seed: Undecided("the machine was starved", own) for seed, own in enumerate(causes)}
+    assert (not list(doubts_about_runs(20, undecided, interrupted=False, missed_bugs=()))) is passes
+
+
+@pytest.mark.parametrize(
+    ("gate", "suspicious"), [("protocol-moved", ()), ("faults-ended", ("did-not-serve",))]
+)
+def test_the_journal_of_an_earlier_release_has_its_causes_in_words(gate, suspicious):
+    run = Run(system="kv", started="", reason=f"2 of 13 sanity checks failed (triggers-fired, {gate}).")
+    assert Undecided.of(run).suspicious == suspicious
+
+
+def test_success_counts_only_from_invocation_to_completion_within_the_span():
+    spans = [(0, 10, "ok"), (12, FOREVER, "info"), (25, 28, "ok"), (20, 40, "ok")]
+    track = Track(
+        Attempt(node="n1", f="read", invoked=start, ended=end, status=how) for start, end, how in spans
+    )
+    assert [track.succeeded_during(*span) for span in ((0, 10), (1, 24), (18, 30), (26, 99))] == [1, 0, 1, 0]
+    assert [track.open_during(*span) for span in ((1, 5), (11, 11), (50, 60))] == [1, 0, 1]
+
+
+def test_service_has_lapsed_where_a_node_that_served_now_refuses():
+    served, refused = asked("n1", 0, 5), asked("n1", 5, 9, "fail")
+    stories = ([*served, *refused], served, refused, SOUND)
+    assert [Attempts(story).has_lapsed(ns(7)) for story in stories] == [True, False, False, False]

@@ -1,0 +1,113 @@
+"""What worked before the faults works after them: each key, and the final reads."""
+
+import pytest
+
+from splitbrain.judging.keys import final_reads_answered, judge_keys
+
+from .stories import ROT, asked, ending, facts, fault, outcome
+
+END = ending(final=10, read_back=10, keys=2)
+OTHER_KEY = asked("n1 n2", 0, 40, key="good")
+BEFORE = asked("n1 n2", 0, 5, key="bad")
+THROUGH_N1 = asked("n1", 10, 11, functions="read", key="bad")
+
+
+def refused(until=24, f="read", **more):
+    return asked("n2", 10, until, "fail", f, key="bad", **more)
+
+
+def judged(*attempts, **more):
+    return outcome(judge_keys(facts(*attempts, **{"ending": END} | more)))
+
+
+def test_a_key_that_one_node_keeps_refusing_is_unreadable_although_another_reads_it():
+    (violation,) = judge_keys(facts(OTHER_KEY, BEFORE, THROUGH_N1, refused(), ending=END))
+    assert violation.summary == (
+        "The key bad can't be read through n2 any more: 28 attempts in 14.0 s failed while other keys were "
+        "served, with refused."
+    )
+    assert [each["f"] for each in violation.evidence["cited_operations"]] == ["write", "read", "read"]
+
+
+def test_a_key_gets_the_systems_patience():
+    assert judged(OTHER_KEY, BEFORE, refused(23.5)) == "did-not-serve"
+    assert judged(OTHER_KEY, BEFORE, refused(), asked("n2", 24, 25, key="bad")) == ""
+
+
+def test_a_key_that_takes_no_write_is_unwritable():
+    assert judged(OTHER_KEY, BEFORE, refused(f="write")) == "UNWRITABLE"
+
+
+def test_an_early_error_of_the_same_text_excuses_no_key():
+    hiccup = asked("n2", 1, 1.5, "fail", "read", key="rare")
+    assert judged(OTHER_KEY, BEFORE, THROUGH_N1, refused(), hiccup) == "UNREADABLE"
+
+
+@pytest.mark.parametrize(("redirections", "expected"), [(0, "UNREADABLE"), (2, "did-not-serve"), (3, "")])
+def test_where_nodes_turn_away_the_keys_of_others_any_one_will_do(redirections, expected):
+    before = [*asked("n1", 0, 5, key="bad"), *asked("n2", 1, 1 + redirections / 2, "fail", "read", key="bad")]
+    assert judged(OTHER_KEY, before, THROUGH_N1, refused()) == expected
+    assert judged(OTHER_KEY, before, refused()) == "UNREADABLE"
+
+
+def test_a_node_that_had_no_key_at_first_need_not_have_all_at_the_end():
+    assert judged(asked("n1", 0, 5, key="bad"), asked("n2", 6, 40, key="good"), THROUGH_N1, refused()) == ""
+
+
+def test_time_in_which_the_whole_node_was_out_does_not_count_against_a_key():
+    assert judged(BEFORE, refused()) == ""
+    assert judged(BEFORE, refused(), asked("n2", 20, 40, key="good")) == "did-not-serve"
+    assert judged(BEFORE, refused(), asked("n2", 10, 12, key="good")) == "did-not-serve"
+
+
+@pytest.mark.parametrize(
+    ("at", "status", "expected"),
+    [(7, "ok", ""), (1, "info", ""), (1, "ok", "UNREADABLE"), (7, "fail", "UNREADABLE")],
+)
+def test_a_key_that_may_have_been_deleted_may_fail(at, status, expected):
+    assert (
+        judged(OTHER_KEY, BEFORE, asked("n1", at, at + 1, status, "delete", key="bad"), refused()) == expected
+    )
+
+
+def test_a_key_that_was_never_written_may_fail():
+    assert judged(OTHER_KEY, asked("n1", 0, 1, functions="cas", key="bad", applied=False), refused()) == ""
+    assert judged(OTHER_KEY, asked("n1", 0, 1, "info", key="bad"), refused()) == ""
+
+
+def test_damage_excuses_a_key_until_that_key_was_read_again():
+    rot = [fault(name="bit-rot", action=ROT)]
+    assert judged(OTHER_KEY, BEFORE, refused(), faults=rot) == "beyond-fault-model"
+    assert (
+        judged(OTHER_KEY, BEFORE, asked("n1", 7, 8, key="bad"), refused(), faults=rot) == "beyond-fault-model"
+    )
+    assert judged(OTHER_KEY, BEFORE, asked("n2", 7, 8, key="bad"), refused(), faults=rot) == "UNREADABLE"
+
+
+def test_no_key_is_blamed_for_the_adapter_or_under_a_fault():
+    assert judged(OTHER_KEY, BEFORE, refused(is_adapters_mistake=True)) == "set-up"
+    assert judged(OTHER_KEY, BEFORE, refused(), ending=ending(healed=None, read_back=10)) == ""
+
+
+def answered(*attempts, **more):
+    return [(gate.held, gate.observed) for gate in final_reads_answered(facts(*attempts, **more))]
+
+
+def test_every_key_has_to_be_read_and_a_write_is_no_read():
+    assert answered(OTHER_KEY, THROUGH_N1, ending=END) == [(True, {"keys": 2, "of": 2})]
+    written = asked("n1", 10, 11, functions="write", key="bad")
+    assert answered(OTHER_KEY, written, refused(), ending=END) == [(False, {"keys": 1, "of": 2})]
+
+
+@pytest.mark.parametrize("f", ["final-read", "final-dequeue"])
+def test_each_node_that_serves_has_to_answer_a_final_read_and_no_standby(f):
+    usual = [*asked("n1 n2", 0, 8), *asked("n3", 0, 7), *asked("n3", 7, 8, "fail")]
+    finals = [*asked("n1", 9, 10, functions=f), *asked("n2 n3", 9, 10, "fail", f)]
+    assert answered(usual, finals) == [(False, {"answered": 1, "of": 2, "missing": ["n2"]})]
+    assert answered(usual) == []
+
+
+def test_a_replica_that_has_to_converge_owes_a_final_read_whatever_it_did():
+    assert answered(must_converge=["n1"], ending=None) == [
+        (False, {"answered": 0, "of": 1, "missing": ["n1"]})
+    ]

@@ -1,0 +1,82 @@
+"""The judge against a model that knows the truth."""
+
+from dataclasses import replace
+
+import pytest
+from hypothesis import event, given, settings
+from hypothesis import strategies as st
+
+from .model import FAULTS, KEYS, LAYOUTS, SILENT, SYMPTOMS, WORKLOADS, Cluster, Defect, Run
+
+CLUSTERS = 100
+seldom = st.sampled_from([False, False, False, True])
+
+
+@st.composite
+def correct_clusters(draw):
+    workload = draw(st.sampled_from(["registers", *WORKLOADS]))
+    cluster = Cluster(
+        gateways=draw(st.integers(1, 4)),
+        layout=draw(st.sampled_from(["equals", *LAYOUTS])),
+        workload=workload,
+        portless=draw(st.integers(1 if workload == "jobs" else 0, 2)),
+        has_restart_policy=draw(st.booleans()),
+        start_time=draw(st.integers(1, 12)),
+        catch_up_time=draw(st.sampled_from([0, 0, 2, 20, 55])),
+        election_time=draw(st.integers(0, 6)),
+        early_election=draw(st.none() | st.integers(0, 20)),
+        hiccups=draw(st.sampled_from([0.0, 0.0, 0.01, 0.05])),
+        gives_up_on_bad_disk=draw(seldom),
+        is_starved=draw(seldom),
+        seed=draw(st.integers(0, 2**16)),
+    )
+    fault = st.tuples(st.sampled_from(FAULTS), st.sampled_from(list(cluster.roles)), st.integers(1, 16))
+    return replace(cluster, faults=tuple(draw(st.lists(fault, min_size=1, max_size=3))))
+
+
+@st.composite
+def broken_clusters(draw):
+    cluster = replace(draw(correct_clusters()), gives_up_on_bad_disk=False)
+    after = draw(st.integers(0, len(cluster.faults) - 1))
+    node = draw(st.just(cluster.faults[after][1]) | st.sampled_from(list(cluster.roles)))
+    defect = Defect(node, draw(st.sampled_from([*SILENT, *SYMPTOMS])), after, delay=draw(st.integers(0, 8)))
+    if defect.symptom not in (*SILENT, "segfaults", "segfaults-on-stop"):
+        # On a wiped disk a node may stop, so that would be no defect.
+        kills = [("kill" if kind == "wiped-disk" else kind, *rest) for kind, *rest in cluster.faults]
+        cluster = replace(cluster, faults=tuple(kills))
+    if defect.symptom in SILENT and node.startswith("api"):
+        functions = list(WORKLOADS[cluster.workload])
+        if cluster.workload == "set" and cluster.layout != "leader-writes":  # else it never served anything
+            functions.append("final-read")
+        keys = KEYS if cluster.workload == "registers" else ()
+        f, key = draw(st.sampled_from([None, *functions])), draw(st.sampled_from([None, None, *keys]))
+        defect = replace(defect, f=f, key=key)
+    if defect.symptom in SILENT and defect.key is None and draw(seldom):
+        defect = replace(defect, delay=0, is_cured_by_restart=True)
+    return replace(cluster, defect=defect)
+
+
+def check_correct(cluster):
+    verdict = Run(cluster).verdict()
+    event(f"{verdict.valid} {' '.join(verdict.causes)}")
+    assert verdict.valid is not False, verdict.reason
+    refuses_much = cluster.hiccups or cluster.early_election or cluster.layout == "shards"
+    if not (cluster.is_starved or cluster.gives_up_on_bad_disk or refuses_much):
+        assert verdict.valid is True, verdict.reason  # or UNKNOWN for everything would pass this test
+
+
+def check_broken(cluster):
+    run = Run(cluster)
+    verdict = run.verdict()
+    event(f"shown: {run.has_shown}, {verdict.valid}")
+    assert verdict.valid is not run.has_shown, verdict.reason
+
+
+@pytest.mark.parametrize("many", [CLUSTERS, pytest.param(10_000, marks=pytest.mark.nightly)])
+def test_a_cluster_without_a_defect_is_never_invalid(many):
+    settings(max_examples=many)(given(correct_clusters())(check_correct))()
+
+
+@pytest.mark.parametrize("many", [CLUSTERS, pytest.param(10_000, marks=pytest.mark.nightly)])
+def test_a_cluster_whose_defect_has_shown_is_never_valid(many):
+    settings(max_examples=many)(given(broken_clusters())(check_broken))()

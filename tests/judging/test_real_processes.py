@@ -1,0 +1,66 @@
+"""A sample of the model's defects, on real processes."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+import splitbrain
+from splitbrain.errors import UsageError
+
+pytestmark = pytest.mark.cluster
+slow, nightly = pytest.mark.slow, pytest.mark.nightly
+
+
+@pytest.fixture
+def run(tmp_path_factory, conclusive):
+    def once(node, defect, *, fault="kill", at_once=False):
+        folder = tmp_path_factory.mktemp("gateways")
+        entry = {"id": fault, "fault": fault, "at": 3, "for": 0.5, "target": node}
+        (folder / "plan.json").write_text(
+            json.dumps({"seed": 1, "duration": 3.5, "recovery": 1, "faults": [entry]})
+        )
+        settings = {"folder": str(folder), "node": node, "defect": defect, "at_once": at_once}
+        adapter = f"{Path(__file__).with_name('gateways.py')}:Gateways"
+        return splitbrain.run(
+            adapter, on="local", plan=folder / "plan.json", settings=settings, seed=1, store=folder / "store"
+        ).to_json()
+
+    return lambda *arguments, **options: conclusive(lambda: once(*arguments, **options), dict)
+
+
+@slow
+def test_a_standby_passes_and_what_was_not_tested_is_said(run):
+    verdict = run("api2", "refuses", fault="stop", at_once=True)
+    assert verdict["valid"] is True, verdict["reason"]
+    assert "Not tested: no fault hit the role worker." in verdict["remarks"]
+
+
+@pytest.mark.parametrize(
+    ("node", "defect", "kind", "said"),
+    [
+        pytest.param("api2", "refuses-write", "LIVE", "api2 did not recover", marks=slow),
+        pytest.param("api2", "hangs", "LIVE", "api2 did not recover", marks=nightly),
+        pytest.param("api2", "refuses-read-k0", "UNREADABLE", "through api2", marks=nightly),
+        pytest.param("api2", "refuses-write-k0", "UNWRITABLE", "through api2", marks=slow),
+        pytest.param("api2", "exits", "CRASH", "api2 is in a crash loop", marks=nightly),
+        pytest.param("worker", "exits", "CRASH", "worker is in a crash loop", marks=slow),
+        pytest.param("worker", "quits", "CRASH", "exit status 0", marks=slow),
+    ],
+)
+def test_a_node_that_comes_back_broken_is_convicted(run, node, defect, kind, said):
+    verdict = run(node, defect)
+    assert [violation["kind"] for violation in verdict["violations"]] == [kind], verdict["reason"]
+    assert said in verdict["reason"]
+
+
+@slow
+def test_a_segfault_on_sigterm_is_a_crash(run):
+    verdict = run("api2", "segfaults-on-stop", fault="stop", at_once=True)
+    assert verdict["reason"].startswith("api2 crashed when it was asked to stop: signal 11")
+
+
+@slow
+def test_a_worker_that_never_gets_to_work_is_a_mistake_of_set_up(run):
+    with pytest.raises(UsageError, match=r"worker (never came up|exited before it served)"):
+        run("worker", "quits", at_once=True)

@@ -1,0 +1,124 @@
+"""A run waits for as long as the judge needs, and no longer."""
+
+from splitbrain.judging import waiting
+from splitbrain.judging.waiting import Next
+
+from .stories import ROT, asked, ending, facts, fault, killed, life, node, ns, worker
+
+WAIT, GO_ON, DRAIN, STOP = Next.WAIT, Next.GO_ON, Next.DRAIN, Next.STOP
+BEFORE = asked("n1 n2 n3", 0, 5)
+JOBS = {"job_patience": ns(60), "changed": [worker(), worker(name="w2")]}
+
+
+def at_first(*attempts, **more):
+    return waiting.before_faults(facts(*attempts, faults=[], ending=ending(warm=None), **more))
+
+
+def after(*attempts, **more):
+    return waiting.after_faults(facts(*attempts, **more), ns(6), stay_up=ns(4))
+
+
+def test_the_first_fault_waits_until_each_node_has_served_each_kind():
+    assert (at_first(now=3.9), at_first(now=4)) == (WAIT, GO_ON)
+    assert at_first(asked("n1 n2 n3", 0, 1)) == GO_ON
+    assert (at_first(asked("n1 n2", 0, 2)), at_first(asked("n1 n2", 0, 2.5))) == (WAIT, GO_ON)
+    assert at_first(asked("n1 n2 n3", 0, 1, functions="read")) == WAIT
+    assert at_first(asked("n1 n2", 0, 1), asked("n3", 0, 1, functions="read")) == WAIT
+
+
+def test_a_node_that_goes_on_refusing_is_taken_for_a_standby():
+    assert [at_first(asked("n1 n2", 0, end), asked("n3", 0, end, "fail")) for end in (4, 4.5)] == [
+        WAIT,
+        GO_ON,
+    ]
+
+
+def test_a_plan_for_our_own_nodes_keeps_its_times():
+    assert at_first(now=0, nodes={"n1": node("n1", protocol="steps")}) == GO_ON
+
+
+def test_the_first_fault_waits_for_a_node_without_a_port_to_get_past_its_imports():
+    assert [at_first(asked("n1 n2 n3", 0, end), changed=[worker(life(0))]) for end in (1.5, 2)] == [
+        WAIT,
+        GO_ON,
+    ]
+
+
+def test_the_first_fault_waits_for_the_workers():
+    assert [at_first(BEFORE, now=now, **JOBS) for now in (59, 60)] == [WAIT, GO_ON]
+    assert [at_first(BEFORE, now=now, jobs={"w1": [10, 20]}, **JOBS) for now in (23, 24)] == [WAIT, GO_ON]
+    assert at_first(BEFORE, now=12, jobs={"w1": [10], "w2": [11]}, **JOBS) == GO_ON
+
+
+def test_one_node_is_not_enough_for_service_to_be_back():
+    def with_a_dead_node(until):
+        return after(BEFORE, asked("n1 n3", 6, until), asked("n2", 6, until, "fail"))
+
+    assert (with_a_dead_node(35), with_a_dead_node(36)) == (WAIT, STOP)
+    assert after(BEFORE, asked("n1 n2 n3", 6, 7)) == GO_ON
+
+
+def test_a_node_that_was_not_asked_yet_is_waited_for_but_not_for_ever():
+    assert [after(BEFORE, asked("n1 n3", 6, end)) for end in (35, 36)] == [WAIT, GO_ON]
+    assert [after(BEFORE, asked("n1 n2 n3", 6, end, functions="read")) for end in (19, 20)] == [WAIT, GO_ON]
+
+
+def test_a_write_that_has_never_succeeded_gets_the_time_of_a_recovery():
+    def reads_only(end):
+        return after(asked("n1", 0, end, functions="read"), asked("n1", 0, end, "info", "write"))
+
+    assert (reads_only(9.5), reads_only(10)) == (WAIT, GO_ON)
+
+
+def test_a_doubt_that_nothing_can_settle_ends_the_wait_too():
+    assert [after(asked("n1", 0, end), asked("n2", 6, end, "fail")) for end in (95, 96)] == [WAIT, STOP]
+
+
+def test_without_operations_a_run_waits_only_for_nodes_to_stay_up():
+    def at(now):
+        story = facts(BEFORE, asked("n2", 6, 7, "fail"), now=now, changed=[node("n2", killed(), life(6))])
+        return waiting.after_faults(story, ns(6), stay_up=ns(4), is_asking=False)
+
+    assert (at(9), at(10)) == (WAIT, GO_ON)
+
+
+def test_no_further_fault_comes_while_a_worker_is_idle():
+    def at(now, last_job):
+        story = facts(asked("n1 n2 n3", 0, now), jobs={"w1": [1, 7], "w2": [1, last_job]}, **JOBS)
+        return waiting.between_faults(story, ns(6))
+
+    assert (at(8, 7), at(65, 4), at(66, 4)) == (GO_ON, WAIT, DRAIN)
+
+
+def test_a_crash_ends_the_run_once_no_fault_can_still_excuse_it():
+    crashed = [node("n2", life(-1, 5.5))]
+    assert waiting.fatal_exit(facts(changed=crashed, faults=[fault(), fault(None, None)])).kind == "CRASH"
+    assert not waiting.fatal_exit(
+        facts(changed=crashed, faults=[fault(None, None)], injected={"kill-None": 5})
+    )
+    assert not waiting.fatal_exit(facts(changed=[node("n2", life(-1, 5.5, error="no memory"))]))
+    assert waiting.fatal_exit(facts(changed=[worker(life(-1, 0.5))])).cause == "never-came-up"
+
+
+def test_final_reads_are_worth_it_only_while_the_run_is_unknown_and_somebody_serves():
+    dead, rot = [*BEFORE, *asked("n2", 6, 36, "fail")], [fault(name="bit-rot", action=ROT)]
+    assert waiting.may_get_worse(facts(dead, asked("n1 n3", 6, 36), faults=rot))
+    assert not waiting.may_get_worse(facts(dead, asked("n1 n3", 6, 36)))
+    assert not waiting.may_get_worse(facts(dead, asked("n1 n3", 6, 36, "fail"), faults=rot))
+
+
+def test_the_read_back_waits_for_a_node_until_its_outage_is_proved():
+    def is_owed(end, kind="read"):
+        story = facts(BEFORE, asked("n1 n3", 6, end), asked("n2", 6, end, "fail", "read"))
+        return waiting.is_service_owed(story, kind, ns(6))
+
+    assert (is_owed(35), is_owed(36), is_owed(35, "write")) == (True, False, False)
+    assert not waiting.is_service_owed(facts(asked("n1", 0, 96), asked("n2", 6, 96, "fail")), "read", ns(6))
+
+
+def test_keys_are_written_back_only_after_faults_from_which_the_system_recovered():
+    sound = asked("n1 n2 n3", 0, 8)
+    assert waiting.wants_keys_written(facts(sound))
+    assert not waiting.wants_keys_written(facts(sound, faults=[]))
+    assert not waiting.wants_keys_written(facts(sound, ending=ending(healed=None)))
+    assert not waiting.wants_keys_written(facts(sound, asked("n2", 8, 20, "fail")))

@@ -1,0 +1,37 @@
+"""When the faults of a plan are handed to the nemesis."""
+
+from types import SimpleNamespace
+
+from splitbrain.faults.plan import Plan, PlannedFault
+from splitbrain.runner.pacing import Pacer
+from splitbrain.systems.contract import SECOND
+
+ROLES = {"db": "db", "web1": "web"}
+
+
+def pacer_of(*faults, **more):
+    handed = []
+    entries = [
+        PlannedFault(f"f{number}", fault, 1.0, 1.0 + 2 * number, target=target)
+        for number, (fault, target) in enumerate(faults)
+    ]
+    return Pacer(
+        Plan(1, 9.0, faults=tuple(entries), **more), SimpleNamespace(add=handed.append), ROLES
+    ), handed
+
+
+def test_a_plan_keeps_its_times_unless_the_nodes_are_late_for_its_first_fault():
+    for warm, times, end in ((0, [1, 3], 9), (72, [72, 74], 80)):
+        pacer, handed = pacer_of(("kill", None), ("kill", None))
+        pacer.begin_slot(warm * SECOND)
+        assert ([fault.at for fault in handed], pacer.end) == (times, end * SECOND)
+
+
+def test_past_its_limit_a_paced_plan_goes_on_only_for_a_new_kind_or_role():
+    faults = ("kill", "one of db"), ("kill", ("db",)), ("kill", ("web1",)), ("pause", "db")
+    pacer, handed = pacer_of(*faults, paced=True, limit=9.0)
+    pacer.begin_slot(0)
+    assert pacer.kinds_left_out == ("pause",)
+    while pacer.begin_slot(20 * SECOND):
+        pass
+    assert ([fault.id for fault in handed], pacer.kinds_left_out) == (["f0", "f2", "f3"], ())
