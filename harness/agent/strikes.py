@@ -41,6 +41,8 @@ class Strikes:
     limit: int | None = None
     request_bytes: int | None = None
     seed: int = 0
+    skip: int = 0
+    """Messages that pass before the first strike. With none, even a short fault on a quiet link strikes."""
 
 
 class Striker:
@@ -53,8 +55,7 @@ class Striker:
         self.count = 0
         self._link, self._rule = link, rule
         self._random = Random(f"{rule.seed}:{link}")
-        # The first message is struck, so that even a short fault on a quiet link has an effect.
-        self._paused_until = self._to_skip = 0
+        self._paused_until, self._to_skip = 0, rule.skip
 
     def strikes(self, now: int, *, is_reply: bool, port: int | None, request_bytes: int | None) -> bool:
         """Decide on one message, and record it if it is struck."""

@@ -19,7 +19,7 @@ from splitbrain.search.real.verdict import verdict_of
 from splitbrain.store.run_journals import Run
 from splitbrain.support.log_lines import kind_of
 
-from .test_runs import splitbrain
+from .test_runs import splitbrain, variant
 
 TOY = Path(__file__).with_name("toy.py")
 QUEUE = f"{Path(__file__).parents[2]}/docs/examples/tiny_queue/adapter.py:TinyQueue"
@@ -232,3 +232,35 @@ def test_a_newly_satisfied_assertion_is_news_and_one_that_no_run_satisfied_is_li
     )
     assert second - first
     assert assertions_in(first | second) == {"overdrawn": False, "retried": True}
+
+
+def test_a_search_of_an_application_opens_with_dense_strikes_and_later_ones_vary(etcd):
+    space = open_space(RunOptions(QUEUE, faults=("lost-reply", "kill")))
+    (opening,) = CaseGenerator(space, 0).opening(60).plan(space).faults
+    assert (opening.fault, opening.target, opening.parameters) == ("lost-reply", "all", {})
+    assert CaseGenerator(etcd, 0).opening(60) is None
+    later = [fault for case in cases(space, 20) for fault in case.plan(space).faults if fault.fault != "kill"]
+    assert len({fault.target for fault in later}) > 2
+    assert len({fault.parameters.get("every") for fault in later}) > 2
+    assert any(fault.parameters.get("strikes") == 1 for fault in later)
+
+
+def test_no_pause_is_planned_while_its_node_may_be_dead():
+    space = open_space(RunOptions("etcd", faults=("kill", "pause")))
+    episodes = {tuple(episode.names) for case in cases(space, 30) for episode in case.episodes}
+    assert ("pause", "kill") in episodes
+    assert ("kill", "pause") not in episodes
+
+
+def test_an_aimed_fault_is_within_the_fault_model():
+    space = open_space(RunOptions("etcd", faults=("kill@server",)))
+    assert "beyond" not in verdict_of(space, Progress(), 0)["reason"]
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_a_search_stops_when_its_first_cluster_never_serves(tmp_path):
+    system = variant(tmp_path, "startup, ready = 5, lambda self, db: False")
+    done = splitbrain("explore", system, "--on=local", "--nodes=1", "--jobs=1", "--seeds=3", folder=tmp_path)
+    assert done.returncode == 2
+    assert [path.name for path in tmp_path.glob("store/mine/*")] == ["failed-start"]

@@ -7,13 +7,13 @@ occurrence (`agent/strikes.py`), and so test what a program does when it can't k
 from __future__ import annotations
 
 import shutil
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Annotated, Any
 
 from msgspec import Meta
 
 from ...agent.commands import WHERE
-from ...agent.strikes import Strikes
+from ...agent.strikes import MOST_SKIPPED, Strikes
 from ...backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
 from ...backends.capabilities import NAMESPACES, REMOTE, has
 from ...errors import UsageError
@@ -34,6 +34,8 @@ Positive = Annotated[int, Meta(gt=0)]
 CLIENTS_SLOWER = 5
 """Our clients are struck this much less often, since each operation of unknown outcome weakens the check."""
 
+RATES: tuple[dict[str, float], ...] = ({"every": 0.1}, {"every": 0.3}, {"every": 1.0}, {"strikes": 1})
+
 SILENT_SHARE = 0.25
 """Most generated strikes reset: a silent one keeps its connection waiting, and so leaves time for fewer."""
 
@@ -42,22 +44,31 @@ SILENT_SHARE = 0.25
 class _Striking(Fault):
     """Strikes the links of the target, to nodes and to clients, or else the directed `links`.
 
-    On each link, strikes are about `every` seconds apart, and there are at most `strikes`.
+    On each link, strikes are about `every` seconds apart, and there are at most `strikes`. Before the first,
+    `skip` messages pass.
     """
 
     asks = ("strike",)
     every: Annotated[float, Meta(ge=0.001)] = 0.1
     strikes: Positive | None = None
     links: tuple[tuple[str, str], ...] | None = None
+    skip: Annotated[int, Meta(ge=0)] = field(default=0, kw_only=True)
 
     def rule(self) -> dict[str, Any]:
         """Return the fields of `Strikes` that say what is struck, and how."""
         raise NotImplementedError
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Aim at every link: nobody knows in advance which ones carry requests."""
-        del random, room
-        return Draw("all", {})
+        """Strike every link often at first: nobody knows in advance which ones carry requests.
+
+        Under that, few operations get as far as their late steps. So later occurrences strike the links of
+        one role or node, less often, or just once.
+        """
+        if not room.turn:
+            return Draw("all", {})
+        target = random.choice(["all", room.target("all"), room.target("one")])
+        parameters = {**random.choice(RATES), "skip": random.randint(0, MOST_SKIPPED)}
+        return Draw(target, parameters)
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
         if self.links is not None and (entry.target is not None or not self.links):
@@ -79,7 +90,9 @@ class _Striking(Fault):
 
         def policy(link: tuple[str, str]) -> LinkPolicy:
             every = self.every * (CLIENTS_SLOWER if CLIENTS in link and self.links is None else 1)
-            return LinkPolicy(strikes=Strikes(every=every, limit=self.strikes, seed=seed, **self.rule()))
+            return LinkPolicy(
+                strikes=Strikes(every=every, limit=self.strikes, seed=seed, skip=self.skip, **self.rule())
+            )
 
         return Injection(
             nodes=nodes,
@@ -106,8 +119,11 @@ class LostReply(_Striking):
         return {"silent": self.silent, "request_bytes": self.request_bytes}
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Aim at every link. The first occurrence resets, and some later ones are silent."""
-        return Draw("all", {"silent": True} if room.turn and random.random() < SILENT_SHARE else {})
+        """The first occurrence resets, and some later ones are silent."""
+        target, parameters = super().draw(random, room)
+        if room.turn and random.random() < SILENT_SHARE:
+            parameters = {**parameters, "silent": True}
+        return Draw(target, parameters)
 
 
 class ConnectionReset(_Striking):
