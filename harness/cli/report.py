@@ -25,8 +25,9 @@ if TYPE_CHECKING:
     metavar="DIR",
     help="Write a bug report for the system's maintainers into DIR instead: Markdown, and what repeats it.",
 )
+@click.option("--kind", metavar="K", help="The kind of violation that --issue is about [default: the first].")
 @click.option("--json", "json_output", is_flag=True, help="Print one line of JSON for each run.")
-def report(runs: tuple[Path, ...], *, issue: Path | None, json_output: bool) -> int:
+def report(runs: tuple[Path, ...], *, issue: Path | None, kind: str | None, json_output: bool) -> int:
     """Write report.html into the directory of each RUN: one file that opens in a browser, with no network.
 
     It holds the verdict and its proof, sanity checks, measurements, and a timeline of operations, faults,
@@ -35,10 +36,12 @@ def report(runs: tuple[Path, ...], *, issue: Path | None, json_output: bool) -> 
     if issue is not None:
         if len(runs) > 1:
             raise UsageError("--issue takes one run: a report is about one bug.")
-        path = write_issue(RunDirectory(runs[0]), issue)
+        path = write_issue(RunDirectory(runs[0]), issue, kind)
         document = {"run": str(runs[0]), "report": str(path), "valid": False}
         emit(json.dumps(document) if json_output else str(path))
         return VALID
+    if kind is not None:
+        raise UsageError("--kind is for --issue; the page shows every violation.")
     code = VALID
     for run in runs:
         try:

@@ -8,7 +8,10 @@ import shutil
 import tempfile
 from contextlib import closing, suppress
 from datetime import UTC, datetime
+from itertools import count
+from math import inf
 from pathlib import Path
+from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -24,16 +27,20 @@ from ..faults.kinds.process import PowerCut
 from ..findings.fingerprint import SIGNATURE, blamed_in, fingerprint
 from ..report.real_search import render_shrunk, size_in_words
 from ..runner.judge import judge_and_keep
+from ..runner.lost_files import by_pattern, lost_files
 from ..runner.lost_replies import Strike, aimed_strikes, suspect_strikes
 from ..runner.prepare import prepare_again
 from ..runner.record import read_record
 from ..runner.resolve import resolve
 from ..runner.run import execute
+from ..runner.saved_folders import START
 from ..runner.signatures import HEADLINE, SHRUNK, read_shrunk
 from ..runner.strikes import point_of, suspects
 from ..search.real.runs import write_plan
 from ..search.reproduce_run import violated
-from ..servers.disk_model import DISK
+from ..servers.disk_model import DISK, SPARE
+from ..shrink.files import harmful_files
+from ..shrink.folders import exits_again, fails_again
 from ..shrink.real import DEFAULT_TIME, PlanShrinker, ShrunkPlan
 from ..store.directory import RunDirectory
 from ..store.index import INDEX, Index
@@ -49,6 +56,8 @@ if TYPE_CHECKING:
 
 MAX_POINTS_TRIED = 6
 EXT4_RUNS = 3
+FILES_SHARE = 0.5
+"""The search for the file may add this share to the time of a shrink."""
 
 
 class _Trials:
@@ -64,27 +73,29 @@ class _Trials:
         self._wanted = {anomaly for anomaly in anomalies if cause(anomaly) == cause(anomalies[0])}
         self.failures: dict[str, Path] = {}
         self.interrupted = False
-        self._runs = 0
+        self._numbers = count(1)
 
-    def on_disk(self, disk: str) -> _Trials:
+    def with_setting(self, name: str, value: str) -> _Trials:
         """Return trials of the same failure on another disk."""
-        spec = replace(self.spec, settings={**self.spec.settings, DISK: disk})
-        return _Trials(spec, self._kind, self._anomalies, self._store)
+        spec = replace(self.spec, settings={**self.spec.settings, name: value})
+        trials = _Trials(spec, self._kind, self._anomalies, self._store)
+        trials._numbers = self._numbers
+        return trials
 
-    def __call__(self, plan: Plan) -> bool:
-        self._runs += 1
+    def __call__(self, plan: Plan) -> bool | None:
+        number = next(self._numbers)
         prepared = prepare_again(replace(self.spec, plan=plan))
         alone = self._wanted.issuperset(self._anomalies)  # or else another one might end every run too soon
         try:
             verdict, run = execute(prepared, self._store, datetime.now(UTC), lambda *_: None, fail_fast=alone)
         except (UndecidedError, UsageError) as error:
-            if isinstance(error, UsageError) and self._runs == 1:
+            if isinstance(error, UsageError) and number == 1:
                 raise  # a later error is transient, such as a slow start, and must not lose the result
-            click.echo(f"run {self._runs}: {error}", err=True)
-            return False
+            click.echo(f"run {number}: {error}", err=True)
+            return None
         except KeyboardInterrupt:  # between runs, or while one is checked
             self.interrupted = True
-            return False
+            return None
         outcome = read_record(run).outcome
         assert outcome is not None
         self.interrupted = outcome.interrupted and not (outcome.stopped or outcome.lost)
@@ -98,7 +109,11 @@ class _Trials:
             shutil.rmtree(run.path)
         size = size_in_words(size_of(plan), to_json(plan)["faults"])
         disk = f" on {self.spec.settings[DISK]}" if DISK in self.spec.settings else ""
-        click.echo(f"run {self._runs}: {size}{disk}: {'' if failed else 'no '}{self._kind}", err=True)
+        if SPARE in self.spec.settings:
+            disk += f" with --spare {shlex.quote(self.spec.settings[SPARE])}"
+        click.echo(f"run {number}: {size}{disk}: {'' if failed else 'no '}{self._kind}", err=True)
+        if outcome.interrupted and not failed:
+            return None  # the violation might still have come
         return failed
 
 
@@ -145,11 +160,15 @@ def shrink_run(
             interrupted=lambda: trials.interrupted,
         ).shrink(spec.plan)
         on_ext4 = _on_ext4(trials, shrunk) if can(system, BUILDS) else None
-        example = None
+        example, files, folders = None, None, {}
         if repr(shrunk.plan) in trials.failures:
             example = folder / f"shrunk-{kind}"
             shutil.rmtree(example, ignore_errors=True)
             shutil.move(trials.failures[repr(shrunk.plan)], example)
+            if not trials.interrupted and can(system, BUILDS):
+                files = _harmful_files(trials, shrunk, RunDirectory(example), seconds)
+            if not trials.interrupted and not spec.hosts:
+                folders = _telling_folders(RunDirectory(example), kind)
     write_plan(output, shrunk.plan)
     result = {
         "kind": kind,
@@ -158,6 +177,8 @@ def shrink_run(
         **{name: getattr(shrunk, name) for name in ("failed", "of", "runs", "complete", "original")},
         "reduced": shrunk.plan != spec.plan,
         "on_ext4": on_ext4,
+        "harmful_files": files,
+        "folders": folders,
         "repeated": example is not None,
         "interrupted": trials.interrupted,
         "faults": to_json(shrunk.plan)["faults"],
@@ -176,10 +197,55 @@ def _on_ext4(trials: _Trials, shrunk: ShrunkPlan) -> tuple[int, int] | None:
     has_cuts = any(isinstance(fault, PowerCut) for fault in faults)
     if not (has_cuts and shrunk.failed) or trials.spec.settings.get(DISK) == "ext4" or trials.interrupted:
         return None
-    milder, failed, runs = trials.on_disk("ext4"), 0, 0
+    milder, failed, runs = trials.with_setting(DISK, "ext4"), 0, 0
     while runs < EXT4_RUNS and not failed and not milder.interrupted:
-        failed, runs = milder(shrunk.plan), runs + 1
+        failed, runs = bool(milder(shrunk.plan)), runs + 1
     return None if milder.interrupted else (int(failed), runs)
+
+
+def _harmful_files(
+    trials: _Trials, shrunk: ShrunkPlan, example: RunDirectory, seconds: float | None
+) -> list[str] | None:
+    """Return the patterns of the files whose lost data was shown to bring the failure about."""
+    outcome, evidence = (
+        read_record(example).outcome,
+        example.read("verdict.json")["violations"][0]["evidence"],
+    )
+    assert outcome is not None
+    lost = list(by_pattern(lost_files(outcome.faults), evidence))
+    if not lost or not shrunk.failed or 2 * shrunk.failed < shrunk.of:
+        return None  # where failures are rare, a few passes show nothing
+    deadline = monotonic() + FILES_SHARE * (seconds or inf)
+
+    def fails_losing(patterns: Sequence[str]) -> bool | None:
+        if trials.interrupted or monotonic() > deadline:
+            return None
+        spare = ["*", *(f"!{pattern}" for pattern in patterns), trials.spec.settings.get(SPARE, "")]
+        sparing = trials.with_setting(SPARE, ",".join(filter(None, spare)))
+        failed = sparing(shrunk.plan)
+        trials.interrupted = sparing.interrupted
+        return failed
+
+    return harmful_files(fails_losing, lost)
+
+
+def _telling_folders(example: RunDirectory, kind: str) -> dict[str, dict[str, Any]]:
+    """Return the saved data folders that show the failure by themselves, and the request for each."""
+    spec, verdict = read_record(example).spec, example.read("verdict.json")
+    evidence = next(found["evidence"] for found in verdict["violations"] if found["kind"] == kind)
+    history = read_history(example.history, format="jsonl", tolerate_torn=True)
+    refused = [op for op in history if op.error and str(op.error) in str(evidence.get("errors", ""))]
+    folders = {}
+    for node, name in verdict["context"].get("strike", {}).get("folders", {}).items():
+        archive = example.path / name
+        if not archive.is_file() or "command" not in example.read(f"nodes/{node}/{START}"):
+            continue
+        if kind == "CRASH" and evidence.get("node") == node and exits_again(spec, node, archive, evidence):
+            folders[node] = {"archive": name}
+        # A node whose peers start empty may refuse requests for that reason alone.
+        elif refused and len(spec.members) == 1 and fails_again(spec, node, archive, refused[-1]):
+            folders[node] = {"archive": name, "request": [refused[-1].f, refused[-1].key, refused[-1].value]}
+    return folders
 
 
 def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path | None) -> str:
@@ -194,7 +260,8 @@ def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path 
     if (store / INDEX).exists():
         with closing(Index(store)) as index:
             index.read_again(f"{name}/{directory.path.name}")
-    return fingerprint(name, verdict["violations"]).id if verdict["violations"] else ""
+    of_kind = [violation for violation in verdict["violations"] if violation["kind"] == result["kind"]]
+    return fingerprint(name, of_kind).id if of_kind else ""
 
 
 def _suspects(

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from ..agent.exits import BACKTRACE, PYTHON_TRACEBACK, is_cause, reason
+from ..agent.exits import BACKTRACE, PYTHON_TRACEBACK, is_cause
 
 FRAMES = 3
 """Callers further out differ by chance."""
@@ -33,6 +33,17 @@ _RUNTIME = re.compile(
 )
 """Frames that are the same in every crash."""
 _LOG_PREFIX = re.compile(r"^.{0,40}?\d\d:\d\d:\d\d[\d.,]*Z?\]?\s+(?:[#*|-]\s+)?")
+LAST_LINES = 12
+"""An error further up in the log is one that the program has survived."""
+_ERROR_LEVEL = re.compile(
+    r"\b(FATAL|CRITICAL|ERROR|[EF](?=> ))\b|([Ee]rror|[Ff]atal|Exception): |level\W+(error|fatal)"
+)
+_COMPLAINT = re.compile(
+    r"\b(error|fail|can't|cannot|could not|unable|corrupt|damaged|invalid|bad )", re.IGNORECASE
+)
+_NO_NEWS = re.compile(
+    r"\b(INFO|DEBUG|HINT|DETAIL)\b|(^|[]:>] +|ERROR +|FATAL +)(?i:aborting|exiting|shutting down)\W*$"
+)
 _THREAD = re.compile(r"""^thread '[^']*' (\(\d+\) )?|^Exception in thread "[^"]*" """)
 _VARIABLE = re.compile(r"""0x[0-9a-f]+|"[^"]*"|(?<!\w)'[^']*'|(?<![\w.])/[^\s:,)]+|\b[\w-]*\d[\w.-]*""")
 
@@ -64,11 +75,23 @@ def cause_of(status: str, log: str) -> Cause:
         message = status if lines[0].startswith(BACKTRACE) else _message(lines)
         frames = _frames(lines) or _python_frames(lines) or _erlang_frames(log)
     else:
-        # What a program logged last says why it chose to exit, but not why a signal killed it.
-        said = "" if status.startswith("signal") else _LOG_PREFIX.sub("", reason(log))
+        # What a program logged says why it chose to exit, but not why a signal killed it.
+        said = "" if status.startswith("signal") else _LOG_PREFIX.sub("", _error_in(lines))
         message, frames = said or status, []
     message = re.sub(r" ?\b0x[0-9a-f]+", "", message)[:MAX_MESSAGE_CHARACTERS]
     return Cause(message.strip().removesuffix("."), tuple(frames[:FRAMES]))
+
+
+def _error_in(lines: list[str]) -> str:
+    """Return the line that says what went wrong. A program's last lines are often advice, or its farewell."""
+    said = [line.strip() for line in lines[-LAST_LINES:] if not _NO_NEWS.search(line)]
+    for sign in (_ERROR_LEVEL, _COMPLAINT):
+        if errors := [line for line in said if sign.search(line)]:
+            return errors[-1]
+    # What is printed past the logger, right before the exit, is the reason for it.
+    if said and said[-1] == lines[-1].strip() and not _LOG_PREFIX.match(said[-1]):
+        return said[-1]
+    return ""
 
 
 def _message(lines: list[str]) -> str:

@@ -82,7 +82,7 @@ def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[F
     """Return a finding for each distinct violation of a run, that of `fingerprint` first."""
     distinct: dict[tuple[str, str], Fingerprint] = {}
     has_crashed = any(violation["kind"] == "CRASH" for violation in violations)
-    for violation in sorted(violations, key=_distance):
+    for violation in _leading_first(violations):
         kind, signature = violation["kind"], violation.get("evidence", {}).get(SIGNATURE)
         if distinct and (not signature or (has_crashed and kind in ("LIVE", "UNREADABLE"))):
             continue
@@ -111,7 +111,13 @@ def broader_ids(finding: str) -> list[str]:
 
 def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
     """Return the violation of a run that decides its finding."""
-    return min(violations, key=_distance)
+    return _leading_first(violations)[0]
+
+
+def _leading_first(violations: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
+    if any("seen" in violation.get("evidence", {}).get(SIGNATURE, ()) for violation in violations):
+        return violations  # they are in the order of time
+    return sorted(violations, key=_distance)
 
 
 def _distance(violation: Mapping[str, Any]) -> tuple[int, int]:

@@ -5,9 +5,12 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.checkers.values import listed
+
 from ..runner.events import not_covered
 from ..runner.members import as_typed
 from ..runner.strikes import describe_point
+from ..shrink.files import CONTROL_RUNS
 from ..store.recognise import is_run
 from .explore import with_found
 from .text import GAP, plural, printable, shorten, terminal_width, wrap
@@ -147,9 +150,40 @@ def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time") -> str:
         if shrunk["of"]
         else f"This plan reproduced {kind} during the search; there was no time left to measure how often."
     )
-    lines += filter(None, [on_ext4(shrunk), *map(_fault, faults[:MAX_FAULTS_LISTED])])
+    lines += filter(
+        None,
+        [
+            what_is_needed(shrunk),
+            which_files(shrunk),
+            on_ext4(shrunk),
+            *map(_fault, faults[:MAX_FAULTS_LISTED]),
+        ],
+    )
     more = len(faults) - MAX_FAULTS_LISTED
     return "\n".join([*lines, f"  and {more} more"] if more > 0 else lines)
+
+
+def what_is_needed(shrunk: Mapping[str, Any]) -> str:
+    """Say that each fault of a shrunk plan matters, if that was shown."""
+    if not shrunk.get("needs"):
+        return ""
+    if len(shrunk["faults"]) == 1:
+        return "Without the fault it did not show."
+    return "Each of the faults matters: with any one left out, it did not show."
+
+
+def which_files(shrunk: Mapping[str, Any]) -> str:
+    """Say whose lost data was shown to bring a failure about."""
+    files = shrunk.get("harmful_files")
+    if files is None:
+        return ""
+    if not files:
+        return "It also showed when the power cuts lost no data at all."
+    names = listed([f"`{printable(pattern)}`" for pattern in files])
+    return (
+        f"It showed when only {names} could lose unsynced data, "
+        f"and in none of {CONTROL_RUNS} runs in which no file could."
+    )
 
 
 def on_ext4(shrunk: Mapping[str, Any]) -> str:

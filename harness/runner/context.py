@@ -7,7 +7,8 @@ of a verdict's JSON. Times are seconds since the run began.
                   nodes that it stopped), `effect` (in words), `began`, `ended` (null: never)
     operations    those in the evidence: `position`, `node`, `time`, `end_time`; for a file with a layout of
                   its own also `client` and `line`
-    strike        the kill or power cut that is the likeliest cause, if one is (`strikes.likeliest_strike`)
+    strike        the last kill or power cut before the first violation, if any (`strikes.last_strike`)
+    trial         the only trial with a fault, if the plan has trials (`trials/verdict.py`)
     notes         those in the evidence: `node`, `line`, `time`
 """
 

@@ -49,9 +49,9 @@ from .measurements import measure, parse_requirements
 from .record import Outcome, RunRecord, altered, damage, read_record
 from .resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
 from .run_code import find_code
-from .signatures import signed
+from .signatures import first_in_time, signed
 from .spec import is_quick, settled_at
-from .strikes import likeliest_strike, remarks_on_exits, remarks_on_strikes
+from .strikes import last_strike, remarks_on_exits, remarks_on_strikes
 from .trials.verdict import context_of_trials, gates_for_trials
 
 if TYPE_CHECKING:
@@ -118,7 +118,7 @@ def judge(
     judgement = judge_facts(facts, checked, recorded.notes, interrupted=outcome.interrupted)
     results = [_with_logs(result, directory, outcome) for result in judgement.checks]
     if outcome.ending is not None and can(resolved.system, FOREIGN):  # older runs keep their findings' IDs
-        results = [signed(result, history, outcome.faults, directory) for result in results]
+        results = first_in_time([signed(result, history, outcome.faults, directory) for result in results])
     if edited:
         results = [_void(each, edited) for each in results]
     windows = [(each.began, each.ended) for each in outcome.faults if each.began is not None]
@@ -137,7 +137,7 @@ def judge(
     gates = gates_for_trials(gates, spec.plan, directory)
     points = to_json(outcome.crash_points)
     violations = [each for result in results for each in result.violations]
-    strike = likeliest_strike(outcome.faults, violations, history) if outcome.ending else None
+    strike = last_strike(outcome.faults, violations, history) if outcome.ending else None
     context = context_of(violations, history, notes=notes, faults=outcome.faults, crashes=outcome.crashes)
     return conclude(
         results,

@@ -1,4 +1,4 @@
-"""What power cuts did to a server's files, and which of it most likely caused a violation."""
+"""What power cuts did to a server's files. Which loss matters is for `shrink/files.py` to show."""
 
 from __future__ import annotations
 
@@ -6,12 +6,19 @@ import posixpath
 import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from splitbrain.checkers.values import listed
+
+from ..agent.disk.crash_points import without_numbers
+
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ..faults.occurrence import FaultRecord
 
-TEMPORARY = re.compile(r"te?mp|\.new$|\.part$", re.IGNORECASE)
+MAX_DESCRIBED = 3
+"""Further kinds of files are only named."""
+_UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+"""A UUID, of which a part may have no digit."""
 EXT4_KEEPS = {
     "auto_da_alloc": "it writes a file that replaces another first (auto_da_alloc)",
     "writeback": "it writes data back after about 30 s",
@@ -31,6 +38,11 @@ class LostFile(NamedTuple):
         return str(self.loss["file"])
 
     @property
+    def pattern(self) -> str:
+        """Its path as a pattern that also matches in another run, where its numbers differ."""
+        return "/".join(map(without_numbers, _UUID.sub("0", self.path).split("/"))).replace(",", "?")
+
+    @property
     def is_whole(self) -> bool:
         """Whether nothing is left of it. Servers expect a torn tail, but seldom that."""
         return self.loss.get("left") == 0 or "undone" in self.loss
@@ -47,8 +59,11 @@ class LostFile(NamedTuple):
         age = f"{self.loss['age']:.3f} s"
         if "undone" in self.loss:
             return f"`{self.loss['undone']}` was undone, {age} after it was made without a sync of its folder"
-        lost = f"lost {self.loss['bytes']:,} bytes" if self.loss["bytes"] else "lost a change of its size"
-        left = " and was left empty" if self.is_whole else ""
+        size = self.loss["bytes"]
+        lost = {0: "lost a change of its size", 1: "lost 1 byte"}.get(size, f"lost {size:,} bytes")
+        left = f" and was left {self.loss['left']:,} bytes long"
+        if self.is_whole:
+            left = " and was left empty"
         return f"`{self.path}` {lost}{left}; the data was {age} old and not synced"
 
     def on_ext4(self) -> str:
@@ -66,38 +81,33 @@ def lost_files(records: Iterable[FaultRecord]) -> Iterator[LostFile]:
                 yield LostFile(record, str(seen["node"]), loss)
 
 
-def complained_of(records: Iterable[FaultRecord], evidence: Mapping[str, Any]) -> LostFile | None:
-    """Return the loss behind a crash, a system that stays down or an unreadable key, if one stands out.
+def by_pattern(losses: Iterable[LostFile], evidence: Mapping[str, Any]) -> dict[str, list[LostFile]]:
+    """Group losses by their files' pattern, in the order in which they are worth looking at.
 
-    That is the last loss of a file which the server names. Or else it is the last file that was lost whole:
-    a server that takes an empty file for a missing one has nothing to complain of.
+    Files that a violation's errors or logs mention come first, then those of which nothing is left, then rare
+    ones. That is no claim about the cause.
     """
-    if "errors" not in evidence and "log" not in evidence:
-        return None
-    seen = evidence.get("time")
-    node = evidence.get("node")
-    losses = [
-        loss
-        for loss in lost_files(records)
-        if node in (None, loss.node) and (node is None or seen is None or (loss.fault.began or 0) <= seen)
-    ]
-    losses.sort(key=lambda loss: loss.fault.began or 0)
+    said = "\n".join(str(text) for name, text in evidence.items() if name.startswith(("errors", "log")))
+    groups: dict[str, list[LostFile]] = {}
+    for loss in losses:
+        groups.setdefault(loss.pattern, []).append(loss)
 
-    def said(loss: LostFile) -> str:
-        return "\n".join(str(evidence.get(name, "")) for name in ("errors", "log", f"log of {loss.node}"))
+    def interest(pattern: str) -> tuple[bool, bool, int]:
+        own = groups[pattern]
+        return any(loss.is_named_in(said) for loss in own), any(loss.is_whole for loss in own), -len(own)
 
-    def is_named(loss: LostFile) -> bool:
-        return loss.is_named_in(said(loss))
+    return {pattern: groups[pattern] for pattern in sorted(groups, key=interest, reverse=True)}
 
-    def rank(loss: LostFile) -> tuple[bool, ...]:
-        # A stack often has no path, but a function that is named after the file which it reads.
-        is_hinted = any(
-            part in said(loss) for part in re.findall(r"[a-z]+_\w+", posixpath.basename(loss.path))
-        )
-        return is_named(loss), loss.is_whole, is_hinted, not TEMPORARY.search(loss.path)
 
-    return max(
-        reversed([loss for loss in losses if loss.is_whole or is_named(loss)]),
-        key=rank,
-        default=None,
-    )
+def losses_in_words(groups: Mapping[str, Sequence[LostFile]]) -> list[str]:
+    """Describe the last loss of the first few patterns, and name all other patterns."""
+    sentences = []
+    for pattern, losses in list(groups.items())[:MAX_DESCRIBED]:
+        last = losses[-1]
+        sentence = f"On {last.node}, in {last.fault.id}, {last.in_words()}. {last.on_ext4()}."
+        if len(losses) > 1:
+            sentence += f" That was the last of {len(losses):,} losses in `{pattern}`."
+        sentences.append(sentence)
+    if others := [f"`{pattern}`" for pattern in list(groups)[MAX_DESCRIBED:]]:
+        sentences.append(f"Unsynced data was also lost in {listed(others)}.")
+    return sentences

@@ -1,4 +1,4 @@
-"""The strikes of `lost-reply` and `connection-reset` in a run: which one mattered, and how to repeat it."""
+"""The strikes of `lost-reply` and `connection-reset` in a run: which may matter, and how to repeat one."""
 
 from __future__ import annotations
 
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from ..faults.plan import Plan, PlannedFault
 
 MOST_WITNESSES = 20
+MOST_NAMED = 2
 MOST_AIMS = 8
 """How many kinds of strike a shrinker tries alone."""
 
@@ -119,8 +120,9 @@ def remarks_on_lost_replies(
         return [f"{counted} That lost {suspects[0].describe()}."]
     if not suspects or _moment(violations[0].evidence, history) is None:
         return [counted]
+    named = [strike.describe() for strike in suspects[:MOST_NAMED]]
     return [
-        f"{counted} The likeliest to matter lost {suspects[0].describe()}; `shrink` tries each kind alone."
+        f"{counted} Those nearest to the violation lost {'; '.join(named)}. `shrink` finds out which matter."
     ]
 
 

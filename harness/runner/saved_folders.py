@@ -1,7 +1,7 @@
 """What a failed run of servers keeps for a maintainer: how each node was started, and one struck data folder.
 
     nodes/N/start.json        its command, environment, files and folders
-    nodes/N/struck/PID.tar    its data as the likeliest strike left it (`agent/servers/struck_folders.py`)
+    nodes/N/struck/PID.tar    its data as the last strike left it (`agent/servers/struck_folders.py`)
 
 A valid run keeps neither.
 """
@@ -59,14 +59,14 @@ def write_starts(directory: RunDirectory, launches: Mapping[str, Launch]) -> Non
 
 
 def keep_what_matters(directory: RunDirectory, verdict: Verdict) -> None:
-    """Delete the saved folders that the verdict doesn't blame, and all starts unless the run failed."""
+    """Delete the saved folders that the verdict doesn't name, and all starts unless the run failed."""
     folders = (verdict.context or {}).get("strike", {}).get("folders", {})
-    blamed = {directory.path / path for path in folders.values()}
+    named = {directory.path / path for path in folders.values()}
     for folder in directory.nodes.glob(f"*/{STRUCK}"):
-        if blamed.isdisjoint(archives := set(folder.iterdir())):
+        if named.isdisjoint(archives := set(folder.iterdir())):
             shutil.rmtree(folder, ignore_errors=True)
             continue
-        for archive in archives - blamed:
+        for archive in archives - named:
             archive.unlink()
     for start in directory.nodes.glob(f"*/{START}") if verdict.valid is not False else ():
         start.unlink()

@@ -1,12 +1,15 @@
 """Gives each violation of a real server its signature, which tells its finding from others of that symptom.
 
-`findings/fingerprint.py` makes IDs of them. A signature has a `shape`, and `needs`: the faults without which
-the violation does not show, where that is known.
+`findings/fingerprint.py` makes IDs of them. A signature has a `shape`, and the time by which the violation
+was `seen`. Where a trial has shown them, it has `needs`, the faults without which the violation does not
+show, and the `files` whose lost data brings it about.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from dataclasses import replace
+from math import inf
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.result import CheckResult, Violation
@@ -60,15 +63,23 @@ def signed(
     first_fault = min(injection_times(faults, history).values(), default=None)
     violations = []
     for violation in result.violations:
-        if violation.kind == "CRASH" and "status" in violation.evidence:
-            violations.append(_crash(violation))
+        evidence, known = violation.evidence, shrunk.get(violation.kind, {})
+        signature: dict[str, Any] = {"shape": _shape(evidence)}
+        if (seen := _seen(evidence, history)) is not None:
+            signature["seen"] = seen
+        if known.get("harmful_files") is not None:
+            signature["files"] = known["harmful_files"]
+        if violation.kind == "CRASH" and "status" in evidence:
+            violations.append(_crash(violation, signature))
             continue
-        signature: dict[str, Any] = {"shape": _shape(violation.evidence)}
-        if first_fault is None or _showed_before(first_fault, violation.evidence, history):
+        if first_fault is None or (seen is not None and seen < first_fault and _is_whole_story(evidence)):
             signature["needs"] = []
-        elif (needs := shrunk.get(violation.kind, {}).get("needs")) is not None:
-            signature["needs"] = needs
-        violations.append(replace(violation, evidence={**violation.evidence, SIGNATURE: signature}))
+        elif known.get("needs") is not None:
+            signature["needs"] = known["needs"]
+        violations.append(replace(violation, evidence={**evidence, SIGNATURE: signature}))
+    # The reason of an isolation check says which levels its first anomaly rules out.
+    if not any("anomaly" in violation.evidence for violation in violations):
+        violations.sort(key=_rank_in_time)
     if (directory.path / HEADLINE).exists():
         shape = directory.read(HEADLINE)["shape"]
         violations.sort(key=lambda violation: violation.evidence[SIGNATURE]["shape"] != shape)
@@ -76,14 +87,26 @@ def signed(
     return replace(result, violations=violations, reason=reason)
 
 
-def _crash(violation: Violation) -> Violation:
+def first_in_time(results: Sequence[CheckResult]) -> list[CheckResult]:
+    """Order the failed checks by when their first violations showed. Later ones may only be consequences."""
+    failed = [result for result in results if result.violations]
+    in_time = iter(sorted(failed, key=lambda result: _rank_in_time(result.violations[0])))
+    return [next(in_time) if result.violations else result for result in results]
+
+
+def _rank_in_time(violation: Violation) -> tuple[bool, float]:
+    # An outage is dated by its start, and is a violation only much later.
+    return "errors" in violation.evidence, violation.evidence[SIGNATURE].get("seen", inf)
+
+
+def _crash(violation: Violation, signature: Mapping[str, Any]) -> Violation:
     node, status = violation.evidence["node"], violation.evidence["status"]
     cause = cause_of(status, violation.evidence.get("log", ""))
     summary = violation.summary
     if cause.title != status:
         ended = "" if cause.message == status else f" ({status})"
         summary = f"{node} {violation.evidence.get('how', 'exited unexpectedly')}{ended}: {cause.title}."
-    more = {"cause": cause.title, SIGNATURE: {"shape": cause.shape}}
+    more = {"cause": cause.title, SIGNATURE: {**signature, "shape": cause.shape}}
     return Violation(violation.kind, summary, {**violation.evidence, **more})
 
 
@@ -106,10 +129,16 @@ def _outcome(operation: Mapping[str, Any]) -> str:
     return f"{f} nothing" if f not in WRITES and operation.get("result") is None else str(f)
 
 
-def _showed_before(time: int, evidence: Mapping[str, Any], history: History) -> bool:
+def _seen(evidence: Mapping[str, Any], history: History) -> int | None:
+    """Return the time by which the operations of a violation had ended, or else the time that it states."""
     operations = (*evidence.get("operations", ()), *evidence.get("cited_operations", ()))
-    positions = {operation["position"] for operation in operations}
-    ends = [op.end_time if op.status == "ok" else op.time for op in history if op.invoke in positions]
+    indices = [bisect_left(history.invoke, operation["position"]) for operation in operations]
+    shown = [history[index] for index in indices if index < len(history)]
+    ends = [op.end_time if op.status == "ok" else op.time for op in shown]
     seen = max((end for end in ends if end is not None), default=evidence.get("time"))
-    # A property may cite only the start of the story, such as the submission of a job that gets lost.
-    return isinstance(seen, int) and seen < time and "errors" not in evidence and "notes" not in evidence
+    return seen if isinstance(seen, int) else None
+
+
+def _is_whole_story(evidence: Mapping[str, Any]) -> bool:
+    """A property may cite only the start of the story, such as the submission of a job that gets lost."""
+    return "errors" not in evidence and "notes" not in evidence

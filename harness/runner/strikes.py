@@ -1,4 +1,8 @@
-"""Remarks on disk faults for a verdict: crash points hit, the strike behind a failure, and excused exits."""
+"""Remarks on disk faults for a verdict: crash points hit, what was lost before a failure, and excused exits.
+
+What is near a failure in time need not have caused it. So these remarks state facts and list candidates, and
+`suspects` only decides what `shrink` tries first.
+"""
 
 from __future__ import annotations
 
@@ -9,8 +13,9 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.contract import SECOND
 
 from ..backends.events import DiskPoint, NodeGaveUp
+from ..findings.fingerprint import SIGNATURE
 from .context import injection_times
-from .lost_files import complained_of, lost_files
+from .lost_files import by_pattern, losses_in_words, lost_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -21,7 +26,7 @@ if TYPE_CHECKING:
     from ..faults.occurrence import FaultRecord
 
 REASON_CHARACTERS = 200
-MAX_LOSSES = 2
+MAX_CANDIDATES = 3
 
 
 def with_hits(seen: Iterable[DiskPoint], records: Iterable[FaultRecord]) -> tuple[DiskPoint, ...]:
@@ -61,12 +66,10 @@ def suspects(
 
     A crash lost what the witness's operations had just written, so the fault that follows one of them most
     closely comes first. Without operations it is the one after which a node did not start, or the latest.
-    Before all these comes the power cut that damaged a file of which the server complains.
     """
     positions = {
         op.get("position") for name in ("operations", "cited_operations") for op in evidence.get(name) or ()
     }
-    complained = complained_of(records, evidence)
     if isinstance(evidence.get("lost"), list) and "stuck" in evidence:
         # Of many lost elements the witness shows the first. The fault that lost them came after the last.
         lost = set(map(repr, evidence["lost"]))
@@ -80,8 +83,6 @@ def suspects(
 
     def distance(record: FaultRecord) -> tuple[float, ...]:
         began = record.began or 0
-        if complained is not None and record is complained.fault:
-            return (-1,)
         # The last answer comes just before a kill, or some time after another fault.
         if "refused" in evidence:
             return not (record.silent or record.impaired), abs(seen - began)
@@ -99,48 +100,74 @@ def remarks_on_strikes(
     violations: Sequence[Violation],
     history: History,
 ) -> list[str]:
-    """Return sentences on the crash points of a run, and on the strike that led to its first violation."""
+    """Return sentences on the crash points of a run, and on the strikes before its first violation."""
     strikes = [each for each in records if each.began is not None and (each.series or point_of(each))]
     if not strikes:
         return []
     times = "once" if len(strikes) == 1 else f"{len(strikes):,} times"
     hit = sum(point.hit > 0 for point in points)
     remarks = [f"Faults struck {times}, and hit {hit:,} of the {len(points):,} crash points that were seen."]
-    if violations and (suspect := suspects(records, violations[0].evidence, history)[0]) in strikes:
-        # No client sees the server between a strike and one in its recovery, so either may be the cause.
-        following = strikes[strikes.index(suspect) + 1 :][:1]
-        causes = [
-            suspect,
-            *(later for later in following if (by := point_of(later)) and "recovery" in by["where"]),
-        ]
-        times_by_id = injection_times(causes, history)
-        described = (_describe_strike(each, times_by_id[each.id]) for each in causes)
-        remarks.append(f"The likeliest cause is {', or '.join(described)}.")
+    if not violations:
+        return remarks
+    evidence = violations[0].evidence
+    candidates = suspects(faults_before(strikes, evidence, history), evidence, history)
+    times_by_id = injection_times(candidates, history)
+    named = [_describe_strike(strike, times_by_id[strike.id]) for strike in candidates[:MAX_CANDIDATES]]
+    if len(candidates) > len(named):
+        named.append(f"and {len(candidates) - len(named):,} more")
+    if named:
+        remarks.append(f"These came before the violation, and any may have caused it: {'; '.join(named)}.")
     return remarks
 
 
-def likeliest_strike(
+def faults_before(
+    records: Sequence[FaultRecord], evidence: Mapping[str, Any], history: History
+) -> list[FaultRecord]:
+    """Return the faults that began before a violation was there, in the order of time."""
+    seen = evidence.get(SIGNATURE, {}).get("seen", inf)
+    # A property may cite only the start of the story, and an outage is dated by the last answer before it.
+    if "notes" in evidence or "errors" in evidence:
+        seen = inf
+    began = injection_times(records, history)
+    earlier = [record for record in records if record.id in began and began[record.id] <= seen]
+    return sorted(earlier, key=lambda record: began[record.id])
+
+
+def last_strike(
     records: Sequence[FaultRecord], violations: Sequence[Violation], history: History
 ) -> dict[str, Any] | None:
-    """Describe the kill or power cut that most likely caused the first violation, if the suspect is one.
+    """Describe the state in which kills and power cuts had left the disks when the first violation showed.
 
-    `lost` has sentences on the files that it damaged, and `folders` the saved data folder of each node.
+    `id` is the last of them, `folders` has the data folders as that left them, and `lost` has sentences on
+    what all of them lost.
     """
-    evidence = violations[0].evidence if violations else {}
-    suspect = next(iter(suspects(records, evidence, history)), None) if violations else None
-    if suspect is None or not (strikes := _strikes(suspect)):
+    if not violations:
         return None
-    complained = complained_of(records, evidence)
-    losses = [complained] if complained else sorted(lost_files([suspect]), key=lambda loss: not loss.is_whole)
+    evidence = violations[0].evidence
+    crashes = [record for record in faults_before(records, evidence, history) if _strikes(record)]
+    if not crashes:
+        return None
+    of_the_node = [record for record in crashes if evidence.get("node") in record.nodes]
+    last = (of_the_node or crashes)[-1]
     return {
-        "id": suspect.id,
-        "lost": [f"On {loss.node}, {loss.in_words()}. {loss.on_ext4()}." for loss in losses[:MAX_LOSSES]],
+        "id": last.id,
+        "lost": _what_was_lost(crashes, evidence),
         "folders": {
             seen["node"]: f"nodes/{seen['node']}/{seen['outcome']['saved']}"
-            for seen in strikes
-            if "saved" in seen["outcome"] and (complained is None or complained.node == seen["node"])
+            for seen in _strikes(last)
+            if "saved" in seen["outcome"]
         },
     }
+
+
+def _what_was_lost(crashes: Sequence[FaultRecord], evidence: Mapping[str, Any]) -> list[str]:
+    groups = by_pattern(lost_files(crashes), evidence)
+    harmful = evidence.get(SIGNATURE, {}).get("files")
+    if harmful is not None:
+        return losses_in_words({pattern: groups[pattern] for pattern in harmful if pattern in groups})
+    if not groups:
+        return []
+    return [*losses_in_words(groups), "No trial has shown yet whether a loss caused the violation."]
 
 
 def _strikes(record: FaultRecord) -> list[Mapping[str, Any]]:

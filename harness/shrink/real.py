@@ -10,7 +10,7 @@ the runs that selected a plan are biased.
 from __future__ import annotations
 
 import dataclasses
-from collections import Counter
+from collections import Counter, defaultdict
 from math import inf
 from time import monotonic
 from typing import TYPE_CHECKING
@@ -54,19 +54,20 @@ class ShrunkPlan:
     original: tuple[int, int] = (0, 0)
     """In how many of how many runs the original plan failed."""
     is_minimal: bool = False
-    """Whether it failed when it was measured, and passed without any one of its faults."""
+    """Whether it failed when it was measured, and only ever passed without any one of its faults."""
 
 
 @dataclasses.dataclass
 class PlanShrinker:
     """One search, within `seconds` or `runs`.
 
-    `fails(plan)` runs a plan and returns whether it showed the violation. `suspects` are the ids of the
-    faults, the likeliest cause first. `points` are series at one crash point each, in the same order, to
-    replace series at any point. `recovery` is how long the system may need after a fault, in seconds.
+    `fails(plan)` runs a plan and returns whether it showed the violation, or None if it could not run.
+    `suspects` are the ids of the faults, in the order in which to try them. `points` are series at one crash
+    point each, in the same order, to replace series at any point. `recovery` is how long the system may need
+    after a fault, in seconds.
     """
 
-    fails: Callable[[Plan], bool]
+    fails: Callable[[Plan], bool | None]
     suspects: Sequence[str] = ()
     points: Sequence[PlannedFault] = ()
     recovery: float = 0.0
@@ -79,6 +80,8 @@ class PlanShrinker:
         self._began = self.clock()
         self._runs = 0
         self._passes: Counter[str] = Counter()
+        self._outcomes: dict[frozenset[str], set[bool]] = defaultdict(set)
+        """Whether plans with just these faults failed, whatever their timing."""
         self._took: dict[str, float] = {}
 
     def shrink(self, plan: Plan) -> ShrunkPlan:
@@ -101,9 +104,8 @@ class PlanShrinker:
             best = ShrunkPlan(plan, *original, 0, complete=False)
         elif best.plan == plan:
             best = dataclasses.replace(best, failed=best.failed + original[0], of=best.of + original[1])
-        faults = best.plan.faults
-        without_one = ([other for other in faults if other is not fault] for fault in faults)
-        is_minimal = all(self._passes[repr(compact(best.plan, kept, self.recovery))] for kept in without_one)
+        ids = _ids(best.plan)
+        is_minimal = all(self._outcomes[ids - {left_out}] == {False} for left_out in ids)
         return dataclasses.replace(
             best, runs=self._runs, original=original, is_minimal=is_minimal and best.failed > 0
         )
@@ -168,7 +170,8 @@ class PlanShrinker:
         choices += [[each] for each in faults[1:]]
         choices += [[other for other in faults if other is not each] for each in reversed(faults)]
         for kept in (*choices, faults):
-            yield compact(plan, kept, self.recovery)
+            if kept or not self._outcomes[frozenset()]:  # the load alone is tried once
+                yield compact(plan, kept, self.recovery)
 
     def _run(self, plan: Plan) -> bool:
         began = self.clock()
@@ -176,7 +179,9 @@ class PlanShrinker:
         self._runs += 1
         self._passes[repr(plan)] += not failed
         self._took[repr(plan)] = self.clock() - began
-        return failed
+        if failed is not None:
+            self._outcomes[_ids(plan)].add(failed)
+        return bool(failed)
 
     def _has_room(self, plan: Plan, then: Plan | None = None) -> bool:
         """Return whether the budget allows a run of `plan`, and measuring `then` afterwards."""
@@ -193,6 +198,10 @@ class PlanShrinker:
 
     def _cost(self, plan: Plan) -> float:
         return self._took.get(repr(plan), plan.duration + (0.0 if plan.paced else plan.recovery))
+
+
+def _ids(plan: Plan) -> frozenset[str]:
+    return frozenset(fault.id for fault in plan.faults)
 
 
 def compact(plan: Plan, kept: Sequence[PlannedFault], gap: float) -> Plan:

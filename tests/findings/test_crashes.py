@@ -8,10 +8,8 @@ import pytest
 
 from splitbrain.agent.exits import excerpt
 from splitbrain.agent.servers.backtrace import allow_core_dumps, backtrace
-from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.findings.crashes import cause_of
 from splitbrain.findings.fingerprint import broader_ids, fingerprint
-from splitbrain.runner.lost_files import complained_of
 
 C = """#include <assert.h>
 int *table;
@@ -154,13 +152,30 @@ def test_a_crash_in_a_task_group_is_named_by_the_error_of_its_task(tmp_path):
     assert found.title == "ConnectionError: broker gone in worker.py:fetch"
 
 
-def test_a_failed_boot_of_rabbitmq_is_named_by_its_error_and_blamed_on_the_file_that_it_hints_at():
+def test_a_failed_boot_of_rabbitmq_is_named_by_its_error():
     log = (
         "BOOT FAILED\n===========\nException during startup:\n\nerror:{case_clause,{ok,[]}}\n\n"
         "    rabbit_feature_flags:read_enabled_feature_flags_list/0, line 1203\n"
     )
     assert cause_of("exit status 1", log).message == "BOOT FAILED: error:{case_clause,{ok,[]}}"
-    lost = [{"file": name, "bytes": 9, "left": 0} for name in ("rabbit@n1-feature_flags", "vhost/.config")]
-    cut = {"action": "PowerCut", "node": "n1", "outcome": {"lost": lost}}
-    record = FaultRecord("cut", "power-cut", nodes=("n1",), began=1, evidence=(cut,))
-    assert complained_of([record], {"node": "n1", "log": log}).path == "rabbit@n1-feature_flags"
+
+
+@pytest.mark.parametrize(
+    ("log", "title"),
+    [
+        (
+            "Error: Version file is corrupted.\n\nSee the guide to updating.",
+            "Error: Version file is corrupted",
+        ),
+        (
+            "12:00:01 FATAL:  no checkpoint\n12:00:01 LOG:  database system is shut down",
+            "FATAL:  no checkpoint",
+        ),
+        ("12:00:01 [ERROR] Page is damaged\n12:00:01 [ERROR] Aborting", "[ERROR] Page is damaged"),
+        ("12:00:01 # Bad file format\n12:00:01 * Removing the pid file.", "Bad file format"),
+        ("12:00:01 INFO loaded 0 errors\n12:00:01 listening", "exit status 1"),
+        ("12:00:01 INFO starting\nnode.conf is empty", "node.conf is empty"),
+    ],
+)
+def test_an_exit_is_titled_by_its_error_and_not_by_its_last_line(log, title):
+    assert cause_of("exit status 1", log).title == title

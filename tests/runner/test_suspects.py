@@ -1,4 +1,4 @@
-"""Which fault a report marks as the one that seems to matter."""
+"""Which fault `shrink` tries first."""
 
 from types import SimpleNamespace
 
@@ -17,14 +17,14 @@ def likeliest(records, evidence, *operations):
     return suspects(records, evidence, history)[0].id
 
 
-@pytest.mark.parametrize(("action", "blamed"), [("Kill", "next"), ("SetLinks", "on")])
-def test_a_lost_job_is_blamed_on_what_could_harm_it_after_its_submission(action, blamed):
+@pytest.mark.parametrize(("action", "first"), [("Kill", "next"), ("SetLinks", "on")])
+def test_for_a_lost_job_that_is_what_could_harm_it_after_its_submission(action, first):
     records = [fault("on", 1, 20, action), fault("next", 30, 40), fault("later", 50, 60)]
-    assert likeliest(records, {"cited_operations": [{"position": 10}]}, (10, "submit")) == blamed
+    assert likeliest(records, {"cited_operations": [{"position": 10}]}, (10, "submit")) == first
 
 
 @pytest.mark.parametrize("f", ["add", "enqueue"])
-def test_lost_elements_are_blamed_on_the_fault_after_the_last(f):
+def test_for_lost_elements_that_is_the_fault_after_the_last(f):
     evidence = {"lost": [10, 25], "stuck": 90, "operations": [{"position": 10}, {"position": 90}]}
     records = [fault("first", 11, 12), fault("second", 30, 31)]
     assert likeliest(records, evidence, (10, f), (25, f), (90, "read")) == "second"

@@ -1,15 +1,17 @@
 """The end of a run of servers, on stores whose answer is known, and the report that a failure becomes."""
 
 import json
-import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from splitbrain.report.verdict import render_verdict, with_witness
+from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.shrink.folders import exits_again, fails_again
 
 from .test_runs import splitbrain
 
@@ -99,20 +101,31 @@ def test_a_file_may_run_another_system_when_it_is_loaded(tmp_path):
     assert (tmp_path / "other/kv/latest/verdict.json").exists()
 
 
-def test_the_report_of_a_failed_restart_names_the_file_and_repeats_it_without_splitbrain(tmp_path):
+def test_the_report_of_a_failed_restart_tells_what_was_lost_and_names_no_cause(tmp_path):
     verdict = run(tmp_path, "RenamesUnsynced", *["power-cut"] * 6)
     assert verdict["reason"].startswith("n1 exited unexpectedly (exit status 1): node.conf is empty")
-    (lost,) = verdict["context"]["strike"]["lost"]
+    lost = verdict["context"]["strike"]["lost"][0]
     assert "`node.conf` lost 6 bytes and was left empty" in lost
     assert "auto_da_alloc" in lost
     in_a_search = with_witness([], verdict["violations"][0], verdict["context"], [], 500)
     assert (in_a_search.count(lost), render_verdict(verdict, width=500).count(lost)) == (1, 1)
+    assert splitbrain("report", verdict["run"], "--issue", "untried", folder=tmp_path).returncode == 0
+    untried = (tmp_path / "untried/issue.md").read_text()
+    assert untried.startswith("# store: node.conf is empty, in a test with power-cut\n")
+    assert not (tmp_path / "untried/n1").exists()
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(600)
+def test_once_shrunk_it_names_the_file_and_repeats_the_bug_without_splitbrain(tmp_path):
+    verdict = run(tmp_path, "RenamesUnsynced", *["power-cut"] * 6)
+    splitbrain("shrink", verdict["run"], "--runs", "16", folder=tmp_path)
     assert splitbrain("report", verdict["run"], "--issue", "issue", folder=tmp_path).returncode == 0
     text = (tmp_path / "issue/issue.md").read_text()
-    assert text.startswith("# store: node.conf is empty, after a power cut leaves `node.conf` empty")
+    assert text.partition("\n")[0].endswith("power-cut, when unsynced data of `node.conf` is lost")
     assert f"splitbrain run ./adapter/{STORE.name}:Store" in text
     assert str(tmp_path) not in text
-    assert re.search(r"send it `(read|write)` or `(read|write)` as the adapter does", text)
+    assert "it exited again with the error above" in text
     (tmp_path / STORE.name).unlink()
     started = subprocess.run(
         ["sh", "n1/start.sh"], cwd=tmp_path / "issue", capture_output=True, text=True, timeout=60, check=False
@@ -120,15 +133,28 @@ def test_the_report_of_a_failed_restart_names_the_file_and_repeats_it_without_sp
     assert started.stderr == "node.conf is empty\n"
     again = splitbrain("report", verdict["run"], "--issue", "issue", folder=tmp_path)
     assert (again.returncode, "exists already" in again.stderr) == (64, True)
-    stored = tmp_path / verdict["run"] / "verdict.json"
-    elsewhere = json.loads(stored.read_text())
-    elsewhere["violations"][0]["evidence"]["node"] = "worker"
-    stored.write_text(json.dumps(elsewhere))
-    assert splitbrain("report", verdict["run"], "--issue", "other", folder=tmp_path).returncode == 0
-    assert not (tmp_path / "other/n1").exists()  # its folder would not show another node's crash
 
 
-@pytest.mark.parametrize("milder", ["--disk=ext4", "--spare=*.conf"])
+@pytest.mark.parametrize(
+    ("files", "exits", "fails"),
+    [({"log": "", "node.conf": ""}, True, False), ({"log": '["k0", 1]', "node.conf": "whole"}, False, True)],
+)
+def test_a_data_folder_shows_a_bug_only_if_the_server_fails_on_it_again(tmp_path, files, exits, fails):
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+    subprocess.run(["tar", "-cf", "data.tar", *files], cwd=tmp_path, check=True)
+
+    def on_the_folder(style):
+        options = RunOptions(f"{STORE}:Store", on="local", faults=(), settings=(f"style={style}",))
+        return prepare(options).spec, "n1", tmp_path / "data.tar"
+
+    crash = {"status": "exit status 1", "log": "node.conf is empty"}
+    read = SimpleNamespace(f="read", key="k0", value=None, error="RuntimeError: checksum mismatch")
+    assert exits_again(*on_the_folder("RenamesUnsynced"), crash) == exits
+    assert fails_again(*on_the_folder("Unreadable"), read) == fails
+
+
+@pytest.mark.parametrize("milder", ["--disk=ext4", "--spare=*,!log"])
 def test_a_milder_disk_and_a_spared_file_get_past_that_bug(tmp_path, milder):
     assert run(tmp_path, "RenamesUnsynced", *["power-cut"] * 6, more=[milder])["violations"] == []
 

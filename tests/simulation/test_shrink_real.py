@@ -77,3 +77,18 @@ def test_compacting_keeps_overlaps_and_time_to_recover():
     faults = [PlannedFault(name, "kill", 2.0, at=at) for name, at in (("a", 10.0), ("b", 11.0), ("c", 25.0))]
     plan = compact(Plan(1, 30.0), faults, 3.0)
     assert ([each.at for each in plan.faults], plan.duration) == ([1.0, 2.0, 7.0], 9.5)
+
+
+def test_the_load_alone_is_run_once_and_every_fault_that_is_left_matters():
+    tried = []
+
+    def fails(plan):
+        tried.append(len(plan.faults))
+        return bool(lasting(plan, "kill") and lasting(plan, "slow"))
+
+    assert PlanShrinker(fails).shrink(PLAN).is_minimal
+    assert tried.count(0) == 1
+
+
+def test_a_run_that_decided_nothing_does_not_show_that_a_fault_is_needed():
+    assert not PlanShrinker(lambda plan: bool(lasting(plan, "kill")) or None).shrink(PLAN).is_minimal

@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 
 ANY_POINT = "crash-point"
 CALLS = ("write", "truncate", "fsync", "fsyncdir", "create", "mkdir", "rename", "unlink", "rmdir")
+RISKIEST_FIRST = ("rename", "unlink", "rmdir", "truncate", "create", "mkdir", "fsyncdir", "fsync", "write")
+"""The order in which calls are tried. Around one that destroys something, even a kill can lose old data."""
 FAILING_CALLS = ("write", "fsync", "fsyncdir", "rename")
 """The calls that `disk-error` fails."""
 
@@ -43,8 +45,6 @@ RARE_SHARE = 0.1
 UNTRIED_SHARE = 0.9
 """While there are rare points that were never tried, this share of the strikes waits for one of them."""
 TRUNCATION_TRIES = 3
-RENAME_TRIES = 2
-"""How many strikes wait for a rare rename that has not been hit."""
 RANDOM_NAMES = 4
 """This many different names of one length in one folder are assumed to be random."""
 
@@ -89,7 +89,7 @@ class Patterns:
     def _of(self, path: str) -> str:
         pattern = ""
         for name in path.split("/"):
-            general = _without_numbers(name)
+            general = without_numbers(name)
             alike = self._names[pattern, len(name)]
             if len(alike) < RANDOM_NAMES:
                 alike.add(general)
@@ -105,7 +105,9 @@ def _common_pattern(names: list[str]) -> str:
     return re.sub(r"\*+", "*", f"{start}*{end}")
 
 
-def _without_numbers(name: str) -> str:
+def without_numbers(name: str) -> str:
+    """Return a file's name as a pattern, with `*` for its numbers."""
+
     def general(word: re.Match[str]) -> str:
         if not any(character.isdigit() for character in word[0]):
             return word[0]
@@ -156,7 +158,6 @@ class CrashPoints:
         self._with_unsynced_data: set[Point] = set()
         self._after_truncation: set[Point] = set()
         self._tries: Counter[tuple[Point, tuple[bool, str]]] = Counter()
-        self._renames_hit: set[tuple[str, tuple[bool, str]]] = set()
         self._serving_since: float | None = None
         """When the server's recovery ended or will end; None until its port is open."""
         self._first_start = True
@@ -240,16 +241,13 @@ class CrashPoints:
             untried = [point for point in untried if counts[point] > 1]
             # The same call after another one is less likely to be another place in the code.
             points = [point for point in untried if self._is_new_call(point, trigger)] or untried
-        renames = [
-            point
-            for point in counts
-            if self._is_new_rename(point, trigger) and self._tries[point, trigger.sort] < RENAME_TRIES
-        ]
-        if points := renames or points:
+            riskiest = min((point.kind for point in points), key=RISKIEST_FIRST.index)
+            points = [point for point in points if point.kind == riskiest]
+        if points:
             trigger.wanted = random.choices(points, [self._weight(point, trigger) for point in points])[0]
             is_new = self._is_rare(trigger.wanted) and self._is_new_call(trigger.wanted, trigger)
             recurs = counts[trigger.wanted] > 1 and not recovery
-            trigger.insists = (is_new or bool(renames)) and recurs and not trigger.where.get("prefer")
+            trigger.insists = is_new and recurs and not trigger.where.get("prefer")
             self._tries[trigger.wanted, trigger.sort] += 1  # also if it never comes
         if recovery:
             trigger.latest = float("inf")
@@ -271,11 +269,6 @@ class CrashPoints:
     def _is_new_call(self, point: Point, trigger: Trigger) -> bool:
         return not any(tried.effect == point.effect and sort == trigger.sort for tried, sort in self._tries)
 
-    def _is_new_rename(self, point: Point, trigger: Trigger) -> bool:
-        """Rare renames come first: there even a kill, which loses no data, can leave a file misnamed."""
-        is_new = point.kind == "rename" and (point.effect, trigger.sort) not in self._renames_hit
-        return is_new and self._is_rare(point)
-
     def _is_rare(self, point: Point) -> bool:
         return self._seen_serving[point] < RARE_SHARE * max(self._seen_serving.values(), default=0)
 
@@ -296,10 +289,6 @@ class CrashPoints:
     def _strikes_at(self, trigger: Trigger, point: Point, now: float) -> bool:
         """Return whether a trigger that leaves the choice to the disk fires at this point."""
         recovery = trigger.where.get("recovery", False)
-        if self._is_new_rename(point, trigger):
-            self._renames_hit.add((point.effect, trigger.sort))
-            self._tries[point, trigger.sort] += 1
-            return True
         if trigger.insists and trigger.wanted is not None and now < trigger.latest:
             return point.effect == trigger.wanted.effect
         if point == trigger.wanted and now >= trigger.earliest:

@@ -77,11 +77,14 @@ class FileSystem:
         """Lose part of what is not durable, and return the evidence. With `names` that includes names.
 
         With `ext4`, whatever that file system would have written is durable. So are the files whose path or
-        name matches a pattern of `spare`.
+        name matches a pattern of `spare`. A pattern that begins with `!` is an exception to those before it.
         """
 
         def is_spared(path: str) -> bool:
-            return any(fnmatchcase(name, pattern) for pattern in spare for name in (path, Path(path).name))
+            for pattern in reversed(spare):
+                if any(fnmatchcase(name, pattern.removeprefix("!")) for name in (path, Path(path).name)):
+                    return not pattern.startswith("!")
+            return False
 
         random, cuts, damaged = Random(seed), [], []
         for inode in sorted(self.dirty | self._names.removed, key=lambda inode: inode.node):

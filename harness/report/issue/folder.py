@@ -54,8 +54,10 @@ exec {command}
 """
 
 
-def write_issue(directory: RunDirectory, target: Path) -> Path:
+def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) -> Path:
     """Write the report on a run's violation, and return the path of its text. A shrunk run is preferred.
+
+    `kind` chooses among several violations.
 
     Raises:
         UsageError: the run has no violation, or the folder can't be written or holds other files.
@@ -65,16 +67,23 @@ def write_issue(directory: RunDirectory, target: Path) -> Path:
         raise UsageError(f"{directory.path} has no violation, so there is no bug to report.")
     if target.exists() and (not target.is_dir() or any(target.iterdir())):
         raise UsageError(f"{target} exists already; name a new or empty folder for --issue.")
-    kind, run = nearest(verdict["violations"])["kind"], directory
+    kinds = dict.fromkeys(violation["kind"] for violation in verdict["violations"])
+    if kind is not None and kind not in kinds:
+        raise UsageError(
+            f"{directory.path} has no violation of the kind {kind!r}; it has {', '.join(kinds)}."
+        )
+    kind, run = kind or nearest(verdict["violations"])["kind"], directory
     if is_run(example := directory.path / f"shrunk-{kind}"):
         verdict = kept_verdict(run := RunDirectory(example))
     violation = next(found for found in verdict["violations"] if found["kind"] == kind)
     record, system = read_record(run), directory.path.resolve().parent.name
-    starts = _starts(run, record)
+    starts, shrunk = _starts(run, record), {}
+    if run.path.resolve().name == f"shrunk-{kind}":  # what `shrink` has shown holds for the plan of that run
+        shrunk = read_shrunk(run).get(kind, {})
     with writing(target):
         target.mkdir(parents=True, exist_ok=True)
         attached = dict(_attach(run, record, target))
-        struck = _attach_struck_folders(run, verdict, starts, target)
+        struck = _attach_struck_folders(run, shrunk.get("folders", {}), starts, target)
         attached |= {
             f"{node}/": "its data folder after the strike, and a script that starts it" for node in struck
         }
@@ -88,7 +97,8 @@ def write_issue(directory: RunDirectory, target: Path) -> Path:
             logs=_logs(run, record, violation, verdict),
             recurrence=list(_recurrence(directory, kind)),
             command=_command(record, run),
-            struck_nodes=[node for node in struck if "command" in starts.get(node, {})],
+            struck_nodes=struck,
+            shrunk=shrunk,
             attached=attached,
         )
         (target / ISSUE).write_text(render_issue(material), encoding="utf-8")
@@ -169,13 +179,13 @@ def _functions(run: RunDirectory) -> list[str]:
 def _logs(
     run: RunDirectory, record: RunRecord, violation: Mapping[str, Any], verdict: Mapping[str, Any]
 ) -> dict[str, list[str]]:
-    """Return what each node logged from the likeliest cause on, or else around the violation."""
+    """Return what each node logged from the last crash on, or else around the violation."""
     context = verdict.get("context") or {}
     witness = witness_of(violation, context)
-    blamed = [
+    struck = [
         f["began"] for f in context.get("faults", ()) if f["id"] == context.get("strike", {}).get("id", "")
     ]
-    since = min([*blamed, (witness.moment or 0.0) - LOG_LEAD_SECONDS])
+    since = min([*struck, (witness.moment or 0.0) - LOG_LEAD_SECONDS])
     began = (record.outcome and record.outcome.wall_clock) or 0.0
     logs = sorted(run.nodes.glob("*/node.log"))
     return {log.parent.name: telling_lines(log, began, since, LOG_LINES) for log in logs}
@@ -230,21 +240,18 @@ def _replaced(text: str, names: Mapping[str, str]) -> str:
 
 
 def _attach_struck_folders(
-    run: RunDirectory, verdict: Mapping[str, Any], starts: Mapping[str, Any], target: Path
+    run: RunDirectory, folders: Mapping[str, Any], starts: Mapping[str, Any], target: Path
 ) -> list[str]:
+    """Attach the data folders that were seen to show the bug, and return their nodes."""
     nodes = []
-    crashed = {found["evidence"].get("node") for found in verdict["violations"] if found["kind"] == "CRASH"}
-    for node, name in (verdict.get("context") or {}).get("strike", {}).get("folders", {}).items():
-        archive = (run.path / name).resolve()
-        if crashed and node not in crashed:
-            continue  # starting it would not show another node's crash
+    for node, folder in folders.items():
+        archive = (run.path / folder["archive"]).resolve()
         if node not in starts or not archive.is_file() or not archive.is_relative_to(run.path.resolve()):
             continue
         (target / node).mkdir()
         with archive.open("rb") as plain, gzip.open(target / node / "data.tar.gz", "wb") as packed:
             shutil.copyfileobj(plain, packed)
-        if "command" in starts[node]:
-            _write_script(node, starts[node], target / node, has_peers=len(starts) > 1)
+        _write_script(node, starts[node], target / node, has_peers=len(starts) > 1)
         nodes.append(node)
     return nodes
 

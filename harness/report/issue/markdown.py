@@ -7,14 +7,16 @@ happened, and how to see it. Whatever a server or a user wrote stays text: no HT
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from ...faults.trials import Call
 from ...servers.builds import COMPOSE
 from ...verdict import KINDS
-from ..race import race_of, render_race
+from ..race import call_in_words, race_of, render_race
+from ..real_search import what_is_needed, which_files
 from ..text import clock, plural, printable, shorten
 from ..witness.view import Witness, witness_of
 from .steps import fault_steps, trial_steps
@@ -56,6 +58,8 @@ class Material:
     command: str
     struck_nodes: Sequence[str]
     attached: Mapping[str, str]
+    shrunk: Mapping[str, Any] = field(default_factory=dict)
+    """What `shrink` has shown of this run's plan, if anything."""
 
 
 def text(sentence: str) -> str:
@@ -112,14 +116,17 @@ def title(material: Material, witness: Witness) -> str:
         **dict.fromkeys(("lost", "lost-write"), "acknowledged writes are lost"),
     }.get(witness.kind, KINDS.get(witness.kind, witness.summary.partition(". ")[0].removesuffix(".")))
     needs = evidence.get("signature", {}).get("needs")
-    faults = sorted({fault["fault"] for fault in context.get("faults", ())}) if needs is None else needs
+    faults = list(dict.fromkeys(fault["fault"] for fault in context.get("faults", ())))
+    if needs is not None:
+        faults = [fault for fault in faults if fault.rpartition(":")[2] in needs]
+    link = "in a test with"
+    if "needs" in material.shrunk or "trial" in context:
+        link = "after"
     when = (
-        f"after {listed(faults)}" if 0 < len(faults) <= 2 else "under faults" if faults else "with no fault"
+        f"{link} {listed(faults)}" if 0 < len(faults) <= 2 else "under faults" if faults else "with no fault"
     )
-    if emptied := re.search(
-        r"`[^`]+`(?= lost .* left empty)", " ".join(context.get("strike", {}).get("lost", ()))
-    ):
-        when = f"after a power cut leaves {emptied[0]} empty"
+    if len(files := material.shrunk.get("harmful_files") or []) == 1:
+        when += f", when unsynced data of `{files[0]}` is lost"
     return f"{shorten(f'{material.system}: {symptom}', MAX_TITLE_CHARACTERS)}, {when}"
 
 
@@ -188,6 +195,7 @@ def _happened(material: Material, witness: Witness) -> Iterator[str]:
         yield "The messages, without their values, in the order in which they ran:"
         yield block(render_race(race, WIDTH))
     yield from map(text, (material.verdict.get("context") or {}).get("strike", {}).get("lost", ()))
+    yield from map(text, filter(None, [which_files(material.shrunk)]))
     for name, content in witness.details:
         if not name.startswith("log of "):  # those have a section of their own
             caption = {"errors": "The errors that clients got", "log": "The node's last words"}.get(
@@ -228,22 +236,27 @@ def _steps(material: Material, witness: Witness) -> Iterator[str]:
         "Look for the result above." if faults else "No fault is needed: look for the result above.",
     ]
     yield "\n".join(f"{number}. {step}" for number, step in enumerate(steps, 1))
+    if faults and not spec.plan.trials:
+        yield what_is_needed(material.shrunk) or "No trial has shown yet which of the faults are needed."
     for node in material.struck_nodes:
-        start = material.starts[node]
-        yield (
-            f"**Without any test tool or timing:** {code(f'{node}/data.tar.gz')} is the data folder "
-            f"of {text(node)} exactly as the marked fault left it. This starts the server on a copy of it, "
-            f"on {start['address']}, port {start['port']}:\n\n" + block([f"sh {node}/start.sh"])
-        )
-        last = [event.label for event in (*witness.operations, *witness.cited)][-1:]
-        requests = listed([code(request) for request in last or material.functions], "or")
-        then = "compare the result and its log with those here"
-        if material.violation.get("evidence", {}).get("lost"):
-            then = "look among all that it holds for the elements that the first sentence names"
-        yield f"If it does not exit at once, send it {requests} as the adapter does, and {then}."
+        yield from _folder_steps(material, node)
     yield (
         f"The test was run with splitbrain {text(material.record.splitbrain)}, a fault-injection tool for "
         "Linux that needs root or user namespaces. With that, the client library and the server installed, "
         "this runs the test again, and exits with 1 if the bug shows. Timing differs from run to run, so "
         "that may take several tries:\n\n" + block([material.command])
     )
+
+
+def _folder_steps(material: Material, node: str) -> Iterator[str]:
+    start = material.starts[node]
+    yield (
+        f"**Without any test tool or timing:** {code(f'{node}/data.tar.gz')} is the data folder of "
+        f"{text(node)} exactly as its last crash left it. This starts the server on a copy of it, on "
+        f"{start['address']}, port {start['port']}:\n\n" + block([f"sh {node}/start.sh"])
+    )
+    if request := material.shrunk["folders"][node].get("request"):
+        asked = code(call_in_words(Call(*request)))
+        yield f"Started on such a copy, it kept answering {asked} with the error above."
+    else:
+        yield "Started on such a copy, it exited again with the error above."

@@ -66,10 +66,10 @@ def fault_steps(
 ) -> list[str]:
     """Return a sentence for each fault that began before a second of the run, and one for each series."""
     told = {fault["id"]: fault for fault in context.get("faults", ())}
-    blamed = context.get("strike", {}).get("id")
+    last_strike = context.get("strike", {}).get("id")
     began = sorted((record for record in records if record.id in told), key=lambda r: told[r.id]["began"])
-    began = [r for r in began if until is None or told[r.id]["began"] <= until or r.id == blamed]
-    steps = list(_steps(began, told, blamed))
+    began = [r for r in began if until is None or told[r.id]["began"] <= until or r.id == last_strike]
+    steps = list(_steps(began, told, last_strike))
     if len(steps) > MAX_STEPS:
         steps[: -MAX_STEPS + 1] = [f"Inject the first {len(steps) - MAX_STEPS + 1} faults of `plan.json`."]
     return steps
@@ -95,14 +95,14 @@ def trial_steps(trial: Trial) -> Iterator[str]:
         yield f"Then send {sent(afterwards)}."
 
 
-def _steps(records: Sequence[FaultRecord], told: Mapping[str, Any], blamed: str | None) -> Iterator[str]:
-    for _, group in groupby(records, key=lambda record: record.id == blamed or record.series or record.id):
+def _steps(records: Sequence[FaultRecord], told: Mapping[str, Any], last_strike: str | None) -> Iterator[str]:
+    for _, group in groupby(
+        records, key=lambda record: record.id == last_strike or record.series or record.id
+    ):
         first, *others = group
         start = told[first.id]["began"]
         if not others:
-            yield _sentence(first, told[first.id]) + (
-                " **This is the step that seems to matter.**" * (first.id == blamed)
-            )
+            yield _sentence(first, told[first.id])
             continue
         nodes = listed(sorted({node for record in (first, *others) for node in record.nodes}), "or")
         begin, end = _phrases(first, nodes, "")

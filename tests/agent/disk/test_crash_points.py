@@ -97,20 +97,11 @@ def test_a_named_point_counts_only_the_calls_that_match_all_its_conditions():
     assert [fires(*each) for each in calls] == [False, False, False, False, True]
 
 
-@pytest.mark.parametrize("seed", range(5))
-def test_each_rare_rename_is_hit_before_any_other_point(seed):
-    compaction = [Call(kind, "new") for kind in ("create", "write", "fsync")]
-    compaction += [Call("rename", "old", "log"), Call("rename", "log", "new")]
-    calls = [*[Call("write", "log")] * 20, *compaction]
-    points = CrashPoints(Random(seed))
-    points.ready(0.0)
-    for call in calls * 3:
-        points.observe(call, 1.0, unsynced_data=False)
-
-    def hit():
-        trigger = Trigger("t", ANY_POINT, {}, 0)
-        points.aim(trigger, 1.0)
-        seen = ((call, points.observe(call, 1.0, unsynced_data=False)) for call in calls)
-        return next(point.effect for call, point in seen if points.fires(trigger, call, point, 1.0))
-
-    assert [hit(), hit()] == ["rename old", "rename log"]
+def test_the_calls_of_a_restart_are_told_from_those_of_the_first_start_and_of_service():
+    points = CrashPoints(Random(0))
+    points.observe(Call("mkdir", "data"), 0.0, unsynced_data=False)
+    points.ready(1.0)
+    points.observe(Call("write", "log"), 2.0, unsynced_data=False)
+    points.died(3.0)
+    points.observe(Call("truncate", "log"), 4.0, unsynced_data=False)
+    assert [(point["serving"], point["recovering"]) for point in points.report()] == [(0, 0), (1, 0), (0, 1)]

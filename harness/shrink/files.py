@@ -1,0 +1,42 @@
+"""Finds, by trial, the files whose lost data makes a plan with power cuts fail.
+
+The last file that was damaged, or the one that a log mentions, is only a guess. Files are named when the plan
+fails while nothing else can lose data, and passes while nothing at all can.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+CONTROL_RUNS = 4
+"""A shrunk plan fails at least every other time, so four passes are luck one time in sixteen at most."""
+TRIES = 3
+"""What a power cut loses is drawn, so a file gets several runs to do its harm."""
+
+
+def harmful_files(
+    fails_losing: Callable[[Sequence[str]], bool | None], lost: Sequence[str]
+) -> list[str] | None:
+    """Return the fewest of the patterns in `lost` that were seen to suffice, or None if nothing was shown.
+
+    `fails_losing(patterns)` runs the plan with every other file spared. It returns None if that decided
+    nothing. The result is empty if the plan fails with no loss at all. `lost` has the best guess first.
+    """
+    for _ in range(CONTROL_RUNS):
+        failed = fails_losing(())
+        if failed is None:
+            return None
+        if failed:
+            return []
+    shown, candidates = None, list(lost)
+    while True:
+        half = len(candidates) // 2
+        parts = dict.fromkeys(map(tuple, (candidates[:1], candidates[:half], candidates[half:])))
+        tries = (part for _ in range(TRIES) for part in parts if part and list(part) != shown)
+        enough = next((part for part in tries if fails_losing(part)), None)
+        if enough is None:
+            return shown
+        shown = candidates = list(enough)
