@@ -34,6 +34,7 @@ _LENGTH = re.compile(rb"([*$])(\d{1,9})\r\n")
 _UNFINISHED_LENGTH = re.compile(rb"([*$]\d{0,9}\r?)?")
 _COMMAND = re.compile(rb"[A-Za-z][\w.]{0,31}")
 _STATUS = re.compile(rb"\+(OK)\r|-([A-Z]{1,20}) ")
+_PREFIX = re.compile(rb"(?!.*@)(?:(?=[a-f]*[g-z])[a-z]{3,16}[-_.]){1,4}")
 _STRING = re.compile(rb"(?:^|\n)\$[1-9]")
 
 
@@ -103,15 +104,23 @@ def _request(command: str, arguments: list[bytes]) -> Request:
         return Request(command)
     if command.startswith(SCRIPTS):
         return _script(command, arguments)
-    key = without_values(arguments[0])
+    key = _pattern_of(arguments[0])
     # Which later arguments are keys depends on the command. These are the common ones with several.
     if re.search(r"MOVE|POPLPUSH|STORE|RENAME|COPY|^MSET|^XREAD|^KEYS|^SCAN", command):
         touches = {ANYTHING}
     elif command in ("DEL", "UNLINK", "MGET", "EXISTS", "WATCH"):
-        touches = set(map(without_values, arguments))
+        touches = set(map(_pattern_of, arguments))
     else:
         touches = {key}
     return Request(f"{command} {key}", frozenset(touches), lease=_lease(command, arguments))
+
+
+def _pattern_of(key: bytes) -> str:
+    """Return a key without its values. One with no colons keeps the words that it begins with."""
+    pattern, prefix = without_values(key), _PREFIX.match(key)
+    if pattern == "?" and prefix is not None:
+        return f"{prefix[0].decode()}?"
+    return pattern
 
 
 def _script(command: str, arguments: list[bytes]) -> Request:
@@ -122,7 +131,7 @@ def _script(command: str, arguments: list[bytes]) -> Request:
         digest = hashlib.sha1(script, usedforsecurity=False).hexdigest()
     keys = []
     if rest and re.fullmatch(rb"\d{1,9}", rest[0]):
-        keys = [without_values(key) for key in rest[1 : 1 + int(rest[0])]]
+        keys = [_pattern_of(key) for key in rest[1 : 1 + int(rest[0])]]
     label = " ".join([command, digest[:DIGEST_CHARACTERS], *keys[:1]])
     return Request(label, frozenset(keys or [ANYTHING]))
 

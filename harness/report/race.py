@@ -102,7 +102,7 @@ def _lines(message: Message, record: TrialRecord, first_fault: MessageFault) -> 
         held += f" for {first_fault.seconds:g} s"
     if first_fault.strikes_reply:
         yield Line(time, is_rival, answered, f"reply {held}")
-        yield Line(message.released, is_rival, f"{message.node} gets that reply", "let go")
+        yield Line(message.released, is_rival, f"that reply reaches {message.node}", "let go")
     else:
         yield Line(message.sent, is_rival, asked, held)
         yield Line(max(time, message.released), is_rival, answered, "let go")

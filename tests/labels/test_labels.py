@@ -36,6 +36,8 @@ CONVERSATIONS = {
     ],
     "Redis": [
         (resp(b"HELLO", b"3", b"AUTH", b"app", SECRET), None),
+        (resp(b"GET", b"celery-task-meta-1f3a"), "GET celery-task-meta-?"),
+        (resp(b"GET", SECRET + b".ann@example.org"), "GET ?"),
         (resp(b"auth", SECRET), None),
         (resp(b"set", b"user:42:word", SECRET + b"\r\n*1\r\n"), "SET user:?:word"),
         (

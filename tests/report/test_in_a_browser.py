@@ -393,3 +393,42 @@ def test_two_runs_that_are_marked_are_compared(visit, detected, tmp_path):
         page.wait_for_selector("html[data-opened]", state="attached")
         server.shutdown()
         thread.join()
+
+
+def test_a_cell_of_a_sweep_leads_to_its_race_in_two_columns(browser, tmp_path):
+    from splitbrain.report.sweep import render_sweep_page
+
+    select, update = "SELECT n FROM <b>stock</b>", "UPDATE stock SET " + "n = ?, " * 40
+    link = {"asker": "app", "asked": "db"}
+    held = {"fault": "hold-request", "released": 5, "answered": 6}
+    messages = [
+        {**link, "node": "app1", "label": select, "sent": 1},
+        {**link, "node": "app1", "label": update, "sent": 2, **held},
+        {**link, "node": "app2", "label": select, "sent": 3, "side": "rival"},
+        {**link, "node": "app2", "label": update, "sent": 4, "side": "rival"},
+    ]
+    fault = {"fault": "hold-request", "at": {**link, "label": update}}
+    planned = {"operation": {"f": "restock"}, "rival": {"f": "restock"}, "faults": [fault]}
+    trial = {"planned": planned, "recorded": {"began": 0, "struck": 1, "messages": messages}}
+    (tmp_path / "run.json").write_text("{}")
+    (tmp_path / "verdict.json").write_text(json.dumps({"version": 1, "context": {"trial": trial}}))
+
+    def row(step, result, *kinds):
+        cell = {"result": result, "kinds": kinds, "rivals": ["restock"], "run": None}
+        return {"group": "restock", "step": step, "cells": {"hold-request": cell}}
+
+    found = {"kind": "TWICE", "finding": "shop-twice", "summary": "Twice.", "run": tmp_path, "cause": None}
+    verdict = {"valid": False, "reason": "", "system": "shop", "workload": "", "runs": 2, "seconds": 9}
+    verdict |= {"violations": [found], "remarks": [], "faults": {"hold-request": "waits", "kill": "dies"}}
+    verdict["grid"] = [row(select, "ok"), row(update, "broken", "TWICE"), row("COMMIT", "not reached")]
+    with browser.new_page(viewport={"width": 420, "height": 400}) as page:
+        (tmp_path / "sweep.html").write_text(render_sweep_page(verdict))
+        page.goto((tmp_path / "sweep.html").as_uri())
+        assert page.get_by_role("rowheader", name=select).count() == 1  # as text
+        cells = [text.strip() for text in page.locator(".grid td").all_inner_texts()]
+        assert cells == ["ok", "-", "TWICE", "-", "not reached", "-"]
+        page.get_by_role("link", name="TWICE").click()
+        playwright.expect(page.get_by_role("heading", name="TWICE")).to_be_in_viewport()
+        lefts = [cell.bounding_box()["x"] for cell in page.locator(".race td:not(:empty)").all()]
+        assert [left > lefts[0] for left in lefts] == [False, False, True, True, False]
+        assert page.evaluate("document.documentElement.scrollWidth") <= 420

@@ -68,6 +68,25 @@ class RenamesUnsynced(Sound):
             Path("new").replace("node.conf")
 
 
+class Compacts(Sound):
+    """Replaces its log by a shorter one."""
+
+    def compact(self):
+        Path("log.new").write_text("".join(json.dumps(pair) + "\n" for pair in self.values.items()))
+        self.move_in()
+
+    def move_in(self):
+        Path("log.new").replace("log")
+
+
+class TwoRenames(Compacts):
+    """Has no log for a moment."""
+
+    def move_in(self):
+        Path("log").replace("log.old")
+        super().move_in()
+
+
 def serve(address, style):
     store, lock = globals()[style](), threading.Lock()
 

@@ -163,3 +163,39 @@ def test_a_serial_driver_overlaps_no_other_driver_and_is_not_starved():
         together.add(tuple(sorted(call.key[2] for call in running.values() if "driver" in call.key)))
     assert {kinds for kinds in together if "s" in kinds} == {("s",)}
     assert ("p", "p") in together
+
+
+COUNTER = {
+    "compose.yaml": """services:
+  web:
+    build: image
+    command: sh -c 'echo 0 >/tmp/count; exec httpd -f -p 80 -h /www'
+    volumes: ["./cgi:/www/cgi-bin"]
+    healthcheck: {test: "wget -qO- 127.0.0.1/cgi-bin/get"}
+  tester:
+    build: image
+    volumes: ["./counting:/opt/antithesis/test/v1/main"]
+    depends_on: {web: {condition: service_healthy}}
+""",
+    "cgi/get": "#!/bin/sh\necho; cat /tmp/count",
+    "cgi/set": "#!/bin/sh\necho $QUERY_STRING >/tmp/count; echo",
+    "counting/parallel_driver_add": "#!/bin/sh\nn=$(wget -qO- web/cgi-bin/get) &&\n"
+    "wget -qO- web/cgi-bin/set?$((n + 1)) && echo >>/tmp/added; true",
+    "counting/finally_count": "#!/bin/sh\n[ $(wget -qO- web/cgi-bin/get) -ge $(wc -l </tmp/added) ]",
+}
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+@pytest.mark.nightly
+@pytest.mark.timeout(400)
+def test_a_sweep_finds_the_lost_update_of_two_test_commands(project):
+    for name, text in COUNTER.items():
+        (project / name).parent.mkdir(exist_ok=True)
+        (project / name).write_text(text)
+        (project / name).chmod(0o755)
+    done = splitbrain("explore", "compose.yaml", "--sweep", "--faults=hold-request", "--json", folder=project)
+    cells = {row["step"]: row["cells"]["hold-request"]["result"] for row in json.loads(done.stdout)["grid"]}
+    assert cells == {"tester > web: GET /cgi-bin/get": "ok", "tester > web: GET /cgi-bin/set": "broken"}, (
+        done.stdout
+    )

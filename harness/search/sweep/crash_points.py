@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from ...agent.disk.crash_points import ANY_POINT, FAILING_CALLS, MAX_WAIT_SECONDS
+from ...agent.disk.crash_points import ANY_POINT, FAILING_CALLS, MAX_WAIT_SECONDS, RISKIEST_FIRST
 from ...errors import UsageError
 from ...faults.crash_points import DOWN_SECONDS, FAILING_SECONDS, throughout
 from ...faults.kinds.disk import DiskError
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from ...store.directory import RunDirectory
     from ..real.space import Space
 
-CALLS_IN_ORDER = ("rename", "unlink", "rmdir", "truncate", "create", "mkdir", "fsyncdir", "fsync", "write")
 ALSO_AFTER = ("rename", "unlink", "truncate")
 """These destroy something, and the next call may be a common one at which crashes seldom follow them."""
 LOAD, RECOVERY = "under load", "in recovery"
@@ -156,4 +155,4 @@ class DiskSteps(Steps):
 
 def _call_rank(experiment: Experiment) -> int:
     assert isinstance(experiment.how, Crash)
-    return CALLS_IN_ORDER.index(experiment.how.when.effect.partition(" ")[0])
+    return RISKIEST_FIRST.index(experiment.how.when.effect.partition(" ")[0])

@@ -184,9 +184,13 @@ class MessageSteps(Steps):
         return Plan(seed=0, duration=0.0, recovery=self._recovery, trials=self._calls.trials(scripts))
 
     def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
-        """A restart would revive a worker that another fault has stranded, before the drain sees that."""
-        kills_differ = (one.fault == trials.KILL) != (other.fault == trials.KILL)
-        return one.group == other.group and not (self._has_jobs and kills_differ)
+        if one.group != other.group or not self._has_jobs:
+            return one.group == other.group
+        # A job's recovery takes longer than a cluster's start, and a loss in company needs a second drain.
+        if len(_script_of(one).faults) > 1:
+            return one is other
+        # A restart would revive a worker that another fault has stranded, before the drain sees that.
+        return (one.fault == trials.KILL) == (other.fault == trials.KILL)
 
     def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
         log = read_trials(run)

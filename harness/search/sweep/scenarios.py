@@ -132,7 +132,7 @@ class Lessons:
         known = set(counts)
         for earlier, record in self._after[name].items():
             steps = [point for point, _ in self._own_steps(record)]
-            if any(point not in known and point.occurrence == 1 for point in steps):
+            if any(point not in known and point.occurrence <= MAX_OCCURRENCES for point in steps):
                 known.update(steps)
                 yield self._scenario(name, (*before, earlier), steps)
 

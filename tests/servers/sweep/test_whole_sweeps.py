@@ -129,3 +129,34 @@ def test_a_protocol_without_labels_is_named_and_is_no_pass(tmp_path):
     verdict = sweep(f"{HERE.parent}/toy.py:Toy", "--steps", "messages", "--nodes", "1", folder=tmp_path)
     assert verdict["valid"] == "unknown"
     assert "was not swept: it is an unknown protocol" in verdict["reason"]
+
+
+COMPACTING = """
+from splitbrain.servers import maintenance
+
+
+class Compacting(Store):
+    @maintenance
+    def compact(self, db):
+        self.ask(db, "compact")
+"""
+
+
+def sweep_of_disk(style, *words, folder):
+    (folder / "store.py").write_text((HERE.parent / "fragile_store.py").read_text() + COMPACTING)
+    return sweep(
+        "./store.py:Compacting", f"--setting=style={style}", "--faults=kill,compact", *words, folder=folder
+    )
+
+
+def test_the_renames_of_maintenance_are_tried_first_and_only_a_crash_between_them_does_harm(fuse, tmp_path):
+    verdict = sweep_of_disk("TwoRenames", "--seeds=8", folder=tmp_path)
+    broken = {step.partition(" (")[0] for (step, _), result in not_ok(verdict).items() if result == ["LIN"]}
+    assert broken
+    assert broken <= {"after rename log.old", "before rename log"}
+
+
+@pytest.mark.nightly
+def test_a_store_that_compacts_with_one_rename_passes_at_every_point(fuse, tmp_path):
+    verdict = sweep_of_disk("Compacts", folder=tmp_path)
+    assert (verdict["valid"], not_ok(verdict)) == (True, {})
