@@ -75,6 +75,10 @@ class ClientThreads:
         """Let the threads go on as new processes on the next nodes, and name the old sessions."""
         shift = self.concurrency % len(self._nodes)
         self._nodes = self._nodes[shift:] + self._nodes[:shift]
+        return self.renew()
+
+    def renew(self) -> list[str]:
+        """Let the threads go on as new processes, and name the old sessions."""
         ended = list(self._threads)
         for session in ended:
             self.replace(session)

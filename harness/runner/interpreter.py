@@ -217,6 +217,10 @@ class Interpreter:
         """Give the threads the next nodes, where there are more nodes than threads. None may be busy."""
         return [Retire(name) for name in self._sessions.move()]
 
+    def reconnect(self) -> list[Action]:
+        """Let the threads go on as new processes on the same nodes. None may be busy."""
+        return [Retire(name) for name in self._sessions.renew()]
+
     def abandon(self, now: int) -> list[Action]:
         """Begin no new operations and end the open ones as info.
 

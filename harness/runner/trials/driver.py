@@ -49,6 +49,7 @@ JOB_SECONDS = 12.0
 FILLER_AFTER_SECONDS, FILLER_SECONDS = 4.0, 1.0
 """Many queues recover old jobs only when new ones come."""
 FIRST_FILLER = 100_000
+ANSWERED = ("ok", "fail")
 RETRY_SECONDS = 0.05
 MAX_RESULT_CHARACTERS = 200
 
@@ -194,7 +195,7 @@ class TrialDriver:
         if self._workload.awaited_notes and record.outcome == "ok":
             self._await_job(trial, record)
         if not self._stage.await_restarts(unasked_roles(record.messages)):
-            record.unjudged = "the killed node did not come back"
+            record.unjudged = "a node did not come back"
 
     def _await_job(self, trial: Trial, record: TrialRecord) -> None:
         stage, traffic, began = self._stage, self._traffic, self._stage.now()
@@ -238,28 +239,31 @@ class TrialDriver:
             self._read(trial, record, RIVAL)
 
     def _look(self, trial: Trial, record: TrialRecord) -> None:
-        """Run the operations that show what the trial has left behind."""
+        """Run the operations that show what the trial has left behind, and that its node still serves."""
         self._read(trial, record, RIVAL)
-        outcomes = [self._insist(call, RIVAL, ("ok", "fail")) for call in trial.then]
-        if outcomes and not any(outcomes) and not trial.reads:
-            record.unjudged = f"{trial.then[0].f} had no answer afterwards"
+        ended = [self._insist(call, OPERATION, ANSWERED) for call in trial.then]
+        answered = {ordered.call.f for ordered in ended if ordered.outcome in ANSWERED}
+        for ordered in ended:
+            if ordered.call.f not in answered:
+                record.unjudged = f"{ordered.call.f} had no answer afterwards, only {_result_of(ordered)}"
         self._read(trial, record, OPERATION)
 
     def _read(self, trial: Trial, record: TrialRecord, thread: int) -> None:
         for call in trial.reads:
-            if not record.unjudged and not self._insist(call, thread, ("ok",)):
-                record.unjudged = f"{call.f} did not succeed within {self._recovery:g} s afterwards"
+            if not record.unjudged and (last := self._insist(call, thread, ("ok",))).outcome != "ok":
+                record.unjudged = f"{call.f} kept failing afterwards, with {_result_of(last)}"
 
-    def _insist(self, call: Call, thread: int, wanted: tuple[str, ...]) -> bool:
-        """Repeat a call while the system may still be recovering, and return whether it ended as wanted."""
+    def _insist(self, call: Call, thread: int, wanted: tuple[str, ...]) -> Ordered:
+        """Repeat a call until it ends as wanted, while the system may still recover. Return the last try."""
         stage = self._stage
         deadline = stage.now() + round(self._recovery * SECOND)
-        while stage.call(call, thread) not in wanted:
-            # Checkers rely on each value being sent once.
-            if call.value is not None or stage.now() > deadline or self._phases.cut_short:
-                return False
+        while True:
+            ordered = stage.begin(call, thread)
+            if stage.finish(ordered) in wanted or stage.now() > deadline or self._phases.cut_short:
+                return ordered
             stage.pause(RETRY_SECONDS)
-        return True
+            if call.value is not None:  # checkers rely on each value being sent once
+                return ordered
 
     def _listen_at_rest(self) -> None:
         """Learn what the cluster says when nobody asks it anything, and how often."""

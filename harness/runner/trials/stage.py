@@ -92,13 +92,18 @@ class Stage:
         self.wait(lambda: self._traffic.last_spoke.keys() >= set(workers), FIRST_WORD_SECONDS)
 
     def await_restarts(self, pollers: set[str]) -> bool:
-        """Wait until the killed nodes are back, and return whether they are. No operation may be open.
+        """Wait until all nodes are back, and return whether they are. No operation may be open.
 
         The roles in `pollers` ask by themselves, so their nodes are back only when they do so again.
         """
+        phases, launches, spoke = self._phases, self._cluster.launches, self._traffic.last_spoke
+        restarting = [node for node, launch in launches.items() if launch.get("restart") == "always"]
+        if not self.wait(
+            lambda: all(self._cluster.listening[node] for node in restarting), FIRST_WORD_SECONDS
+        ):
+            return False
         if not self._killed:
             return True
-        phases, launches, spoke = self._phases, self._cluster.launches, self._traffic.last_spoke
 
         def all_poll_again() -> bool:
             killed = self._killed.items()
@@ -107,7 +112,7 @@ class Stage:
         self.wait(all_poll_again, FIRST_WORD_SECONDS)
         self.wait(lambda: phases.nemesis.is_done, KILL_SECONDS + restart_allowance(self._cluster) / SECOND)
         if not phases.cut_short and any(launches[node].get("port") for node in self._killed):
-            phases.act(phases.interpreter.move_clients())  # their connections to the old process are dead
+            phases.act(phases.interpreter.reconnect())  # their connections to the old process are dead
         self._killed.clear()
         return phases.nemesis.is_done and all(record.has_ended for record in phases.nemesis.records)
 

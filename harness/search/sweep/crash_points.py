@@ -124,8 +124,7 @@ class DiskSteps(Steps):
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
         """Return a series of strikes at the point. One that was missed is awaited earlier and longer."""
         (experiment,) = experiments
-        crash = experiment.how
-        assert isinstance(crash, Crash)
+        crash = _crash_of(experiment)
         fault, name = self._space.faults[crash.fault], split_aim(crash.fault)[0]
         until = LEAD_SECONDS + STRIKING_SECONDS + experiment.attempts * LESSON_SECONDS
         when = replace(crash.when, after=LEAD_SECONDS, until=until)
@@ -147,12 +146,28 @@ class DiskSteps(Steps):
             faults.append(throughout(upkeep, self._space.faults[task]))
         return Plan(0, seconds + LEAD_SECONDS, self._space.system.recovery, tuple(faults), paced=True)
 
-    def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:  # noqa: ARG002  one
+    def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
         outcome = read_record(run).outcome
         assert outcome is not None
-        return [Observed(is_reached=any(point_of(record) and record.began for record in outcome.faults))]
+        if any(point_of(record) and record.began for record in outcome.faults):
+            return [Observed(is_reached=True)]
+        (experiment,) = experiments
+        when = _crash_of(experiment).when
+        seen = {(point.effect, point.follows): point.serving for point in outcome.crash_points}
+        # Faults wait until the nodes are at work, so they are too late for the first write to a new file.
+        came_once = (
+            0 < seen.get((when.effect, when.where["follows"]), 0) <= len(read_record(run).spec.members)
+        )
+        if experiment.group != LOAD or not experiment.attempts or not came_once:
+            return [Observed(is_reached=False)]
+        self.remarks.append(f"Not swept: `{experiment.step}` came only before a fault could be armed.")
+        return [Observed(is_reached=False, is_impossible=True)]
+
+
+def _crash_of(experiment: Experiment) -> Crash:
+    assert isinstance(experiment.how, Crash)
+    return experiment.how
 
 
 def _call_rank(experiment: Experiment) -> int:
-    assert isinstance(experiment.how, Crash)
-    return RISKIEST_FIRST.index(experiment.how.when.effect.partition(" ")[0])
+    return RISKIEST_FIRST.index(_crash_of(experiment).when.effect.partition(" ")[0])

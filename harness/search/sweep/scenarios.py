@@ -151,6 +151,8 @@ class Lessons:
         rivals = tuple(other for other in related if self._calls.may_overlap(name, other))
         reads = tuple(other for other in related if self._only_reads(other))
         then = tuple(other for other in related if other not in reads)
+        # A pool may hand out a broken connection once more, and a call with a value is not repeated.
+        then += tuple(filter(self._calls.takes_value, then[:1]))
         if name in self._declared:
             rivals, then, reads = self._declared[name].rivals, self._declared[name].then, ()
         leases = [message.lease for message in self._messages(name)]

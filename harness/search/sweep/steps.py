@@ -19,6 +19,8 @@ class Observed:
     """What a run recorded of one experiment."""
 
     is_reached: bool
+    is_impossible: bool = False
+    """Whether its step turned out to come only where no fault can strike. A remark then says so."""
     began: float = 0.0
     """Seconds into the run."""
     unjudged: str = ""

@@ -167,6 +167,8 @@ class Sweep:
         if begun and not found and self._is_decided(verdict):
             for experiment, seen in begun.items():
                 self._settle(experiment, seen, trial)
+        elif len(planned) == 1 and observed and observed[0].unjudged:
+            self._settle(planned[0], observed[0], trial)
         elif len(planned) == 1 or not begun:
             self._leave_open(planned, Result.NOT_JUDGED, verdict["reason"], trial)
         else:
@@ -181,9 +183,12 @@ class Sweep:
 
     def _settle(self, experiment: Experiment, seen: Observed, trial: Trial) -> None:
         """Conclude on an experiment after which no property was broken."""
-        if not seen.is_reached:
+        if seen.is_impossible:
+            self.grid.experiments.remove(experiment)
+        elif not seen.is_reached:
             self._leave_open([experiment], Result.NOT_REACHED, "", trial)
         elif seen.unjudged or experiment.found:
+            experiment.attempts = ATTEMPTS  # a silence may be a bug that a luckier try would hide
             self._leave_open([experiment], Result.NOT_JUDGED, seen.unjudged, trial)
         else:
             experiment.result, experiment.why, experiment.run = Result.OK, "", None

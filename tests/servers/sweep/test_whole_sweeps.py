@@ -160,3 +160,14 @@ def test_the_renames_of_maintenance_are_tried_first_and_only_a_crash_between_the
 def test_a_store_that_compacts_with_one_rename_passes_at_every_point(fuse, tmp_path):
     verdict = sweep_of_disk("Compacts", folder=tmp_path)
     assert (verdict["valid"], not_ok(verdict)) == (True, {})
+
+
+@pytest.mark.nightly
+def test_a_node_that_never_reconnects_is_no_pass_although_its_twin_serves(postgresql, tmp_path):
+    shutil.copytree(Path(COUPONS).parent, tmp_path, dirs_exist_ok=True)
+    service, connect = tmp_path / "service.py", 'psycopg.connect(os.environ["DATABASE_URL"], autocommit=True)'
+    shared = f"from contextlib import nullcontext\nDB = {connect}\ndef redeem"
+    service.write_text(service.read_text().replace(connect, "nullcontext(DB)").replace("def redeem", shared))
+    verdict = sweep("./coupons.py:Coupons", "--faults=lose-request", "--seeds=5", folder=tmp_path)
+    assert verdict["trials"]["ok"] == 0
+    assert "redeem had no answer afterwards" in " ".join(verdict["remarks"])
