@@ -39,6 +39,7 @@ class Calls:
         """What a cluster needs once, before any other operation."""
         self._sample()
         self._keys = {name: {repr(call.key) for call in calls} for name, calls in self._samples.items()}
+        self.finals = self._sample_finals()
         self.has_fresh_keys = self._allows_fresh_keys()
         self.names = list(self._samples)
         read_back = workload.read_back(None, options)
@@ -54,19 +55,17 @@ class Calls:
             if own := [call for call in calls if call.f == f]:
                 self._samples[f] = own
 
+    def _sample_finals(self) -> list[Call]:
+        """Return the workload's final operations, unless they are a drain, which waits for real workers."""
+        workload = self._workload
+        if workload.awaited_notes:
+            return []
+        return _dry_run(workload, workload.final_generator(self._options, Random(0)), SAMPLED_FINALS)
+
     def _allows_fresh_keys(self) -> bool:
         """Final operations that name the workload's keys would never look at others."""
-        if self._workload.awaited_notes:
-            return True
-        final = self._workload.final_generator(self._options, Random(0))
-        audited = {repr(call.key) for call in _dry_run(self._workload, final, SAMPLED_FINALS)}
+        audited = {repr(call.key) for call in self.finals}
         return all(keys.isdisjoint(audited) for keys in self._keys.values())
-
-    @property
-    def has_audit(self) -> bool:
-        """Whether the workload has final operations, other than a drain, which waits by itself."""
-        workload = self._workload
-        return not workload.awaited_notes and workload.final_generator(self._options, Random(0)) is not None
 
     @property
     def missing(self) -> list[str]:
@@ -100,7 +99,7 @@ class Calls:
         written: list[Any] = []
 
         def call(name: str) -> Call:
-            if name not in samples:  # such as an audit, which an adapter's `sweeps` may name
+            if name not in samples:  # one of the `other_functions`, which `sweeps` may name
                 return Call(name, key)
             made = self._with_key(next(samples[name]), key, number)
             if made.f == "write":

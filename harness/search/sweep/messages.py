@@ -62,7 +62,7 @@ class MessageSteps(Steps):
         self._mortal = {name for name, role in roles_of(system).items() if "kill" in (role.tolerates or ())}
         self._calls = calls_of(usual)
         self._recovery = 0.0
-        if self._calls.has_audit:  # it may expect that the system has caught up
+        if self._calls.finals:  # they may expect that the system has caught up
             self._recovery = system.recovery
         self._declared = read_declared(system, self._calls.names, workload.other_functions)
         self._has_learned = not self._calls.names

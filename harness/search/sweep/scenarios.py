@@ -60,7 +60,7 @@ def read_declared(system: type, operations: Collection[str], others: Collection[
         UsageError: it is malformed.
     """
     where, sweeps = f"`sweeps` of {system.__name__}", getattr(system, "sweeps", {})
-    form = f'{where} must look like {{"order": (["cancel"], ["audit"])}}: rivals, then what runs afterwards.'
+    form = f'{where} must look like {{"order": (["cancel"], ["status"])}}: rivals, then what runs afterwards.'
 
     def names(given: Any, known: Collection[str]) -> tuple[str, ...]:
         if isinstance(given, str):
@@ -154,7 +154,10 @@ class Lessons:
         # A pool may hand out a broken connection once more, and a call with a value is not repeated.
         then += tuple(filter(self._calls.takes_value, then[:1]))
         if name in self._declared:
-            rivals, then, reads = self._declared[name].rivals, self._declared[name].then, ()
+            # Final operations follow anyway, and only there has the system had time to catch up.
+            finals = {call.f for call in self._calls.finals}.difference(self._calls.names)
+            rivals, reads = self._declared[name].rivals, ()
+            then = tuple(other for other in self._declared[name].then if other not in finals)
         leases = [message.lease for message in self._messages(name)]
         return Scenario(
             Script(name, before, reads=reads, then=then),
