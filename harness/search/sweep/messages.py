@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from enum import Enum, auto
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -35,6 +36,17 @@ USUAL_LEASE_SECONDS = 1.0
 LONGEST_LEARNED_LEASE_SECONDS = 10.0
 """A stall is spent at every step, so the user has to ask for a longer one."""
 STALL_MARGIN_SECONDS = 0.1
+LOAD_SECONDS = 3.0
+
+
+class Lesson(Enum):
+    """The runs without faults that come before any experiment."""
+
+    STEPS = auto()
+    CONTROLS = auto()
+    """Each trial without its fault. Only if they pass can a fault be the cause of anything."""
+    LOAD = auto()
+    """If not, the workload's own load tells a broken system from operations that can't stand alone."""
 
 
 class MessageSteps(Steps):
@@ -65,7 +77,10 @@ class MessageSteps(Steps):
         if self._calls.finals:  # they may expect that the system has caught up
             self._recovery = system.recovery
         self._declared = read_declared(system, self._calls.names, workload.other_functions)
-        self._has_learned = not self._calls.names
+        self._lesson: Lesson | None = None
+        if self._calls.names:
+            self._lesson = Lesson.STEPS
+        self._learned: list[Experiment] = []
         self._polling = Polling(())
         self._usual: set[MessagePoint] = set()
         if missing := self._calls.missing:
@@ -74,22 +89,53 @@ class MessageSteps(Steps):
     # Learning
 
     def next_lesson(self) -> Plan | None:
-        if self._has_learned:
-            return None
-        return self._plan(lesson_scripts(self._calls, self._declared))
+        match self._lesson:
+            case Lesson.STEPS:
+                return self._plan(lesson_scripts(self._calls, self._declared))
+            case Lesson.CONTROLS:
+                return self._plan(self._controls())
+            case Lesson.LOAD:
+                return Plan(seed=0, duration=LOAD_SECONDS, recovery=self._recovery)
+        return None
 
     def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
-        log = read_trials(run)
-        problem = self._problem_in(log, verdict)
-        if problem and self._calls.has_fresh_keys and not self._has_jobs:
-            self._calls.has_fresh_keys = False
-            self.remarks.append(f"The trials use the workload's own keys. With fresh ones, {problem}")
+        lesson, self._lesson = self._lesson, None
+        if lesson is Lesson.LOAD:
             return []
-        self._has_learned = True
+        log, problem = read_trials(run), ""
+        if verdict["violations"]:
+            problem = f"one operation at a time broke a property: {verdict['reason']}"
+        elif lesson is Lesson.STEPS:
+            problem = self._problem_in(log, verdict)
         if problem:
-            self.remarks.clear()
-            self.doubts.append(f"Nothing was swept: without any fault, {problem}")
+            self._step_back(problem, was_invalid=bool(verdict["violations"]))
             return []
+        if lesson is Lesson.STEPS:
+            self._learned = self._experiments_from(log)
+            if self._controls():
+                self._lesson = Lesson.CONTROLS
+                return []
+        return self._learned
+
+    def _controls(self) -> list[Script]:
+        """Return the trials without their faults. An operation that nothing follows has been run already."""
+        scripts = (replace(_script_of(experiment), faults=()) for experiment in self._learned)
+        return list(
+            dict.fromkeys(script for script in scripts if script.rival or script.reads or script.then)
+        )
+
+    def _step_back(self, problem: str, *, was_invalid: bool) -> None:
+        """Begin again on the workload's own keys, since a system need not know others; or else give up."""
+        self.remarks.clear()
+        if self._calls.has_fresh_keys and not self._has_jobs:
+            self._calls.has_fresh_keys, self._lesson = False, Lesson.STEPS
+            self.remarks.append(f"The trials use the workload's own keys. With fresh ones, {problem}")
+            return
+        self.doubts.append(f"Nothing was swept: without any fault, {problem}")
+        if was_invalid:
+            self._lesson = Lesson.LOAD
+
+    def _experiments_from(self, log: TrialLog) -> list[Experiment]:
         lessons = Lessons(self._calls, self._declared, log)
         self._polling = lessons.polling
         for record in log.trials[len(self._calls.names) :]:
@@ -111,11 +157,9 @@ class MessageSteps(Steps):
 
     def _problem_in(self, log: TrialLog, verdict: Mapping[str, Any]) -> str:
         """Say why nothing can be learned from a run without faults, or return ""."""
-        if verdict["violations"]:
-            return f"one operation at a time broke a property: {verdict['reason']}"
         if len(log.trials) < len(lesson_scripts(self._calls, self._declared)):
             if log.trials and log.trials[-1].unjudged:
-                return f"{log.trials[-1].unjudged} (it first gave {log.trials[-1].result})."
+                return f"{log.trials[-1].unjudged}."
             return f"the run ended early: {verdict['reason']}"
         for name, error in Lessons(self._calls, self._declared, log).never_succeeded().items():
             return f"{name} never succeeded: {error}."
@@ -176,7 +220,7 @@ class MessageSteps(Steps):
     # Trying
 
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
-        """Begin with a control: the first trial without its fault. It also warms the cluster up."""
+        """Begin with the first trial without its fault, so that connections and scripts are set up."""
         scripts = [_script_of(experiment) for experiment in experiments]
         return self._plan([replace(scripts[0], faults=()), *scripts])
 

@@ -144,7 +144,6 @@ class Sweep:
         self.grid.save(self._file)
 
     def _note_lesson(self, trial: Trial) -> None:
-        self.failed_lesson = None
         if trial.run is not None:
             self.failed_lesson = str(trial.run)
         # Trials call operations in an order that the workload may never produce. Its own load is safe.

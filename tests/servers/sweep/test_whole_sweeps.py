@@ -80,7 +80,7 @@ def test_a_race_is_found_at_its_statement_and_is_an_ordinary_run(postgresql, tmp
 
 @pytest.mark.nightly
 def test_the_correct_service_passes_only_once_every_trial_has_run(postgresql, tmp_path):
-    assert sweep(COUPONS, "--setting", "fixed=true", "--seeds", "1", folder=tmp_path)["valid"] == "unknown"
+    assert sweep(COUPONS, "--setting", "fixed=true", "--seeds", "2", folder=tmp_path)["valid"] == "unknown"
     verdict = sweep(COUPONS, "--setting", "fixed=true", "--resume", folder=tmp_path)
     assert (verdict["valid"], verdict["trials"]["ok"]) == (True, 31)
 
@@ -171,3 +171,15 @@ def test_a_node_that_never_reconnects_is_no_pass_although_its_twin_serves(postgr
     verdict = sweep("./coupons.py:Coupons", "--faults=lose-request", "--seeds=5", folder=tmp_path)
     assert verdict["trials"]["ok"] == 0
     assert "redeem had no answer afterwards" in " ".join(verdict["remarks"])
+
+
+@pytest.mark.nightly
+def test_no_fault_is_blamed_for_what_breaks_without_one(postgresql, tmp_path):
+    shutil.copytree(Path(COUPONS).parent, tmp_path, dirs_exist_ok=True)
+    # Each node has coupons of its own, which only a second client can notice.
+    service = tmp_path / "service.py"
+    service.write_text(service.read_text().replace("[code]", '[code + os.environ["ADDRESS"]]'))
+    verdict = sweep("./coupons.py:Coupons", folder=tmp_path)
+    assert verdict["grid"] == []
+    assert "without any fault" in json.dumps(verdict)
+    assert verdict["valid"] is not True
