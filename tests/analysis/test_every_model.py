@@ -8,6 +8,8 @@ import pytest
 import splitbrain
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.decide import check_history
+from splitbrain.checkers.linearizability.calls import normalise
+from splitbrain.checkers.linearizability.search.near_dead_end import refute
 from splitbrain.checkers.models import BUILT_IN, WORKLOADS
 from splitbrain.histories.builder import build_history
 
@@ -75,3 +77,11 @@ def test_a_changed_answer_changes_the_verdict_or_is_named(model):
             continue
         is_named = any("7777" in remark for remark in verdict.remarks)
         assert verdict.valid is not True or is_named or (model, f) in ANY_ANSWER_IS_RIGHT, f
+
+
+@pytest.mark.parametrize("name", ["counter", "versioned-register", "cas-register"])
+def test_no_window_of_a_valid_history_is_refuted(name):
+    model, initial = MODELS[name]().starting(None)
+    columns = normalise(build_history(history_of(name, 60, 0.1)), model, initial, keyed=False)
+    for passed in range(0, 60, 7):
+        assert refute(columns.keys[0], columns.kinds, model, Budget(configurations=5000), passed=passed) is None

@@ -47,6 +47,8 @@ if TYPE_CHECKING:
 WALK, DEPTH_FIRST, PRICED, GREEDY = "configurations", "depth-first", "priced", "greedy"
 """The names of the algorithms. The compiled search also counts as `WALK`."""
 OPTIMISTIC = "optimistic"
+OPTIMISTIC_LEAD = 8
+"""A short key that the walk can't finish has many concurrent calls. The optimistic search then gets more."""
 PRICING_TURN_FACTOR = 20
 """Pricing starts anew in each turn, so its first is long enough for nearly every key that it can decide."""
 COMPILED_SEARCH_MIN_CALLS = 20_000
@@ -263,8 +265,11 @@ class _Key:
     def by_turns(self) -> Decided:
         """Alternate the searches that can take the key, doubling the limit."""
         most, before = self.size, len(self.tried)
+        lead = 1
+        if len(self.calls.kinds) <= MAX_EXPLAINED_CALLS and FOREVER not in self.calls.returns:
+            lead = OPTIMISTIC_LEAD
         while True:
-            decided = self.greedily(most) or self.optimistically(most)
+            decided = self.greedily(most) or self.optimistically(lead * most)
             decided = decided or self.attempt(DEPTH_FIRST, most) or self.attempt(WALK, most)
             if decided is not None:
                 return decided

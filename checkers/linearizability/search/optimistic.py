@@ -8,8 +8,8 @@ The search is depth-first, and orders a call only when a return requires it (Low
 sorted into *levels*, by how much they assume:
 
 - ordering a completed call assumes nothing, and stays on its level;
-- ordering one of the latest timeouts goes one level up, and an older timeout two;
-- so does a configuration that was reached before with other timeouts: it is probably the same dead end.
+- ordering one of the latest timeouts goes one level up, and older ones further;
+- a configuration that was reached before with other timeouts goes up too: it is probably the same dead end.
 
 A path that gets further than any before returns to level 0. While none does, the levels take turns, and the
 lower ones get more work. So the search widens only where it is stuck, and neither backtracking nor the
@@ -23,8 +23,8 @@ order.
 from __future__ import annotations
 
 from bisect import insort
+from collections import defaultdict
 from heapq import heappop, heappush
-from itertools import islice
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
@@ -49,6 +49,8 @@ if TYPE_CHECKING:
 
 RECENT_TIMEOUTS = 3
 """How many kinds of unused timeouts count as the latest. More than one, as some of them never take effect."""
+OLDER_TIMEOUTS_FACTOR = 4
+"""Each level adds this many times as many, so that the timeouts of a long past don't hide the likely ones."""
 STEPS_PER_TURN = 32
 """Enough to make the choice of a level cheap."""
 HEAD_START_STEPS = 512
@@ -129,6 +131,8 @@ class _Stages(list[_Stage]):
         completed = (call for call, returned in enumerate(returns) if returned != FOREVER)
         self.by_return = sorted(completed, key=returns.__getitem__)
         self.timeouts: list[int] = []
+        self.timeouts_of_kind: dict[int, int] = defaultdict(int)
+        """As bits, by their places in `timeouts`."""
         self._rank = {call: rank for rank, call in enumerate(self.by_return)}
         self._open_ranks: list[int] = []
         self._invoked = 0
@@ -140,6 +144,7 @@ class _Stages(list[_Stage]):
             if self._invoked in self._rank:
                 insort(self._open_ranks, self._rank[self._invoked])
             else:
+                self.timeouts_of_kind[problem.kinds[self._invoked]] |= 1 << len(self.timeouts)
                 self.timeouts.append(self._invoked)
             self._invoked += 1
         stage = _Stage([], [], len(self.timeouts))
@@ -291,28 +296,25 @@ class OptimisticSearch:
         for bit, kind, call in self._stages[stage].mutators:
             if not ordered & bit and (after := step(kind, state)) != IMPOSSIBLE:
                 yield stage, after, ordered | bit, used, (call, trail)
-        if self._stages[stage].timeouts:
-            self._push(level + 1, stage, self._recent_timeout_moves(node, level + 1))
+        invoked = (1 << self._stages[stage].timeouts) - 1
+        if unused := invoked & ~used:
+            self._push(level + 1, stage, self._timeout_moves(node, level + 1, unused, RECENT_TIMEOUTS))
 
-    def _recent_timeout_moves(self, node: Node, level: int) -> Iterator[Node]:
-        """Yield the nodes after the latest timeouts, and leave the older ones to the next level."""
-        moves = self._timeout_moves(node)
-        yield from islice(moves, RECENT_TIMEOUTS)
-        self._push(level + 1, node[0], moves)
-
-    def _timeout_moves(self, node: Node) -> Iterator[Node]:
-        """Yield the nodes after one unused timeout of each kind, the latest first."""
+    def _timeout_moves(self, node: Node, level: int, untried: int, count: int) -> Iterator[Node]:
+        """Yield the nodes after the latest untried timeouts, one of each kind. The next level tries more."""
         stage, state, ordered, used, trail = node
-        tried = set()
-        numbers = list(reversed(range(self._stages[stage].timeouts)))
+        kinds, timeouts = self._problem.kinds, self._stages.timeouts
+        latest: list[int] = []
+        while untried and len(latest) < count:
+            latest.append(untried.bit_length() - 1)
+            untried &= ~self._stages.timeouts_of_kind[kinds[timeouts[latest[-1]]]]
         if self._restarts:
-            self._random.shuffle(numbers)
-        for number in numbers:
-            call = self._stages.timeouts[number]
-            kind = self._problem.kinds[call]
-            if kind in tried or used >> number & 1:
-                continue
-            tried.add(kind)
-            after = self._problem.step(kind, state)
+            self._random.shuffle(latest)
+        for number in latest:
+            call = timeouts[number]
+            after = self._problem.step(kinds[call], state)
             if after not in (IMPOSSIBLE, state):
                 yield stage, after, ordered, used | 1 << number, (call, trail)
+        if untried:
+            older = self._timeout_moves(node, level + 1, untried, count * OLDER_TIMEOUTS_FACTOR)
+            self._push(level + 1, stage, older)

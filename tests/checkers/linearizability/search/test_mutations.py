@@ -261,7 +261,7 @@ MUTANTS = {
     ),
     "depth first: the order keeps what it turned back from": (
         depth_first,
-        "del order[frame.length :]",
+        "del self._order[frame.length :]",
         "del order[len(order) :]",
     ),
     "lens: every string is hidden": (kv_model, "and self._named[place].startswith(text)", "and False"),
