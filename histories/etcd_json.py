@@ -183,7 +183,7 @@ def _fill_range(request: dict[str, Any], answer: dict[str, Any], *, has_values: 
     if type(answer.get("count")) is int and answer.get("more") == (answer["count"] > len(found)):
         del answer["more"]  # it follows from the two, which are compared
     if request.get("keys_only"):
-        answer["kvs"] = [{**each, "value": None} for each in found]
+        answer["kvs"] = [{name: each[name] for name in each if name != "value"} for each in found]
     elif has_values:
         answer["kvs"] = [{"value": "", "lease": 0, **each} for each in found]
 

@@ -259,6 +259,8 @@ def _conclude(
         witnesses: list[Witness] = []
         opinions = []
         refuted = _earliest_first(refuted, examined, model, budget)
+        used |= {key.algorithm for key in refuted}
+        result = replace(result, method="+".join(sorted(used)))
         for key in refuted[:MAX_REPORTED_KEYS]:
             witness, is_confirmed = _witness(
                 question, examined, key, budget, is_first=not witnesses, large=large

@@ -57,7 +57,7 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
         untested = "No read succeeded"
     elif _is_never_changed(history, (valid.certificate or {}).get("initial", model.initial)):
         untested = "No write is known to have taken effect"
-    elif _has_no_total_to_compare(history, model, valid):
+    elif len(history) > 1 and _has_no_total_to_compare(history, model, valid):
         untested = "The opening balances are unknown (--initial gives them) and only one read succeeded"
     else:
         return valid, [*filter(None, [never, _reads_of_the_past(history) if model.name == "etcd" else ""])]

@@ -36,7 +36,7 @@ BOOKKEEPING = re.compile(
     r"|(latency|duration|elapsed|took)([num]?s)?"
 )
 """Names of fields that say who answered and how fast. They are named, but put no verdict in doubt."""
-OUTCOME = re.compile(r"status|code|result|outcome|rows|affected|match|succe|^ok$")
+OUTCOME = re.compile(r"status|code|result|outcome|rows|affected|match|swap|applied|found|exist|succe|^ok$")
 MAX_OUTCOMES = 4
 """A field with more values than this is data, such as a version, and doesn't mark refused operations."""
 MAX_NAMED = 12

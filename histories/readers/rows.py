@@ -52,7 +52,7 @@ class Row(NamedTuple):
     @property
     def reported_error(self) -> Any:
         error = self.fields.get("error")
-        return error if error and str(error).lower() not in NO_ERROR else None
+        return error if error and str(error).lower().strip(" .") not in NO_ERROR else None
 
     def status_of_error(self, error: Any, names: Names) -> str:
         """Return the type of an operation whose outcome is told only by its error."""

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from ..history import History
 
 OF_OPERATIONS = ("process", "type", "f", "key", "value", "result", "start", "end")
+FLAG_WORDS = {"true": True, "t": True, "yes": True, "false": False, "f": False, "no": False}
 OF_ANSWERS = ("type", "result", "error", "unknown", *FLAGS)
 
 
@@ -123,7 +124,7 @@ class Translator:
         spellings = {own: texts[name] for own, name in names.items() if name in texts}
         unread = _unused(flat, names)
         for flag in names.keys() & FLAGS:
-            unread[Field("answer", flag)] = ours.pop(flag)
+            unread[Field("answer", flag)] = _as_flag(ours.pop(flag))
         row = Row(self._source, line, ours, spellings, plain(str(ours.get("f"))), flat, unread, {})
         is_whole = "start" in ours
         if not is_whole:
@@ -220,8 +221,15 @@ def _unused(flat: Flat, names: Mapping[str, str]) -> dict[Field, Any]:
         if name in (flat.request or ()):
             unused[Field("request", name)] = value
         else:
-            unused[Field("entry", name)] = value
+            unused[Field("entry", name)] = _as_flag(value)
     return unused
+
+
+def _as_flag(value: Any) -> Any:
+    """Return true or false for the ways in which Python, spreadsheets and psql write them."""
+    if isinstance(value, str):
+        return FLAG_WORDS.get(value.lower(), value)
+    return value
 
 
 def _remark_on_skipped(skipped: list[tuple[NoHistoryError, set[str]]], meaningful: set[str]) -> str:

@@ -91,6 +91,8 @@ VALID = {
         ("range", {**A, "range_end": "", "count_only": True}, {**header(2), "count": "1"}),
         ("deleterange", A, {**header(3), "deleted": "1"}),
         ("range", A, header(3)),
+        ("put", A, header(4)),
+        ("range", {**A, "keys_only": True}, {**header(4), "kvs": [A], "count": "1"}),
     ),
     "increments": native(("get", None, None), ("incr", None, 1), ("incr", 5, 6), ("get", None, 6)),
     "appends that return the old string": native(
@@ -151,6 +153,7 @@ FORMATS = {
     "pairs": lambda lines: as_lines(lines, "%s=%s", " ", "INFO %s\n"),
     "json": json.dumps,
     "csv": as_table,
+    "spreadsheet": lambda lines: as_table(lines).replace("false", "FALSE"),
 }
 
 
