@@ -84,4 +84,6 @@ def test_no_window_of_a_valid_history_is_refuted(name):
     model, initial = MODELS[name]().starting(None)
     columns = normalise(build_history(history_of(name, 60, 0.1)), model, initial, keyed=False)
     for passed in range(0, 60, 7):
-        assert refute(columns.keys[0], columns.kinds, model, Budget(configurations=5000), passed=passed) is None
+        assert (
+            refute(columns.keys[0], columns.kinds, model, Budget(configurations=5000), passed=passed) is None
+        )

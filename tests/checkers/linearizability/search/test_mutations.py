@@ -262,7 +262,7 @@ MUTANTS = {
     "depth first: the order keeps what it turned back from": (
         depth_first,
         "del self._order[frame.length :]",
-        "del order[len(order) :]",
+        "del self._order[len(self._order) :]",
     ),
     "lens: every string is hidden": (kv_model, "and self._named[place].startswith(text)", "and False"),
     "lens: every crashed append is hidden": (
