@@ -134,7 +134,7 @@ class TrialDriver:
         if trial.listens and self._polling is None:
             self._listen_at_rest()
         traffic.follow(None, None)
-        traffic.calling = number
+        traffic.calling, traffic.key = number, trial.operation.key
         for call in trial.calls:
             traffic.owners.give(call.key or call.value, number)
         for call in trial.before:

@@ -6,6 +6,7 @@ The first data that a server sends after a request is taken for the reply.
 from __future__ import annotations
 
 import base64
+import re
 from collections import Counter
 from dataclasses import dataclass, field
 from functools import partial
@@ -61,6 +62,8 @@ class Traffic:
         self.owners = Owners()
         self.calling: int | None = None
         """The trial for which our clients work at the moment."""
+        self.key: Any = None
+        """That trial's key. One of plain words would otherwise stay in labels."""
         self.side: Side = "operation"
         self.armed: list[MessageFault] = []
         """The faults of the present trial that have not struck, the next one first."""
@@ -125,10 +128,10 @@ class Traffic:
         message = Message(
             asker=connection.asker,
             asked=connection.asked,
-            label=request.label,
+            label=self._without_key(request.label),
             node=connection.node,
             sent=self._now(),
-            touches=sorted(request.touches),
+            touches=sorted(map(self._without_key, request.touches)),
             lease=request.lease,
         )
         asked = _Asked(message, connection.owner)
@@ -140,6 +143,11 @@ class Traffic:
         if asked.fault is not None and not asked.fault.strikes_reply:
             return asked
         return None
+
+    def _without_key(self, name: str) -> str:
+        if not isinstance(self.key, str) or not self.key:
+            return name
+        return re.sub(rf"(^\w+ |[:/]){re.escape(self.key)}(?=[:/;]|$)", r"\1?", name)
 
     def _reply(self, connection: _Connection, data: bytes) -> _Asked | None:
         """Take a server's data. Return the request that it answers, if a fault is due at that."""

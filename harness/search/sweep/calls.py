@@ -83,6 +83,11 @@ class Calls:
     def may_overlap(self, name: str, rival: str) -> bool:  # noqa: ARG002  for subclasses
         return True
 
+    def starts_afresh(self, name: str) -> bool:
+        """Return whether each trial of an operation has data of its own."""
+        has_plain_key = isinstance(self._samples[name][0].key, str | int)
+        return bool(self._workload.awaited_notes) or (self.has_fresh_keys and has_plain_key)
+
     def takes_value(self, name: str) -> bool:
         return name in self._samples and self._samples[name][0].value is not None
 
@@ -93,8 +98,9 @@ class Calls:
         return tuple(self._trial(script, number, samples) for number, script in numbered)
 
     def _trial(self, script: Script, number: int, samples: Mapping[str, Iterator[Call]]) -> Trial:
-        key = next(samples[script.operation]).key
-        if self.has_fresh_keys:
+        keys = list({repr(call.key): call.key for call in self._samples[script.operation]}.values())
+        key = keys[(number - FIRST_KEY) % len(keys)]
+        if self.has_fresh_keys and not script.on_own_key:
             key = _fresh(key, number)
         written: list[Any] = []
 

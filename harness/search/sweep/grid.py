@@ -36,6 +36,8 @@ class Script(Struct, frozen=True, tag="messages"):
     reads: tuple[str, ...] = ()
     then: tuple[str, ...] = ()
     listens: bool = False
+    on_own_key: bool = False
+    """Whether it gets one of the workload's keys, also where others get fresh ones."""
 
 
 class Crash(Struct, frozen=True, tag="disk"):

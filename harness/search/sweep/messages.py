@@ -81,6 +81,8 @@ class MessageSteps(Steps):
         if self._calls.names:
             self._lesson = Lesson.STEPS
         self._learned: list[Experiment] = []
+        self._owed: dict[str, set[MessagePoint]] = {}
+        """The steps for whose sake fresh keys were given up."""
         self._polling = Polling(())
         self._usual: set[MessagePoint] = set()
         if missing := self._calls.missing:
@@ -142,17 +144,32 @@ class MessageSteps(Steps):
             self._usual.update(point for point, _ in self._polling.steps(record.messages))
         self._note_unread(log)
         experiments: list[Experiment] = []
+        has_inner_steps = False
         for name in self._calls.names:
             scenarios = list(lessons.scenarios(name))
             if not any(scenario.steps for scenario in scenarios):
                 self.doubts.append(f"No message of {name} was seen.")
+            if gone := self._owed.get(name, set()).difference(*(scenario.steps for scenario in scenarios)):
+                self.doubts.append(
+                    f"{name} used up the workload's keys, so `{min(gone, key=str)}` was not swept. Add an "
+                    "operation that sets a fresh key up."
+                )
             if left_out := lessons.left_out(name, scenarios):
                 self.remarks.append(
                     f"Not swept in {name}: {len(left_out)} of its messages, which came seldom or late in a "
                     f"loop, such as `{min(left_out, key=str)}`."
                 )
             for scenario in scenarios:
+                has_inner_steps |= len(scenario.steps) > 1 or any(
+                    step.asker != CLIENTS for step in scenario.steps
+                )
                 experiments += self._experiments(scenario)
+        if shared := [name for name in self._calls.names if not self._calls.starts_afresh(name)]:
+            self.remarks.append(
+                f"{listed(shared)} got no fresh keys, so trials may meet the data of earlier ones."
+            )
+        if not has_inner_steps and not self.doubts:
+            self.doubts.append("Each operation was a single request, so there was no step inside it to try.")
         return experiments
 
     def _problem_in(self, log: TrialLog, verdict: Mapping[str, Any]) -> str:
@@ -161,7 +178,11 @@ class MessageSteps(Steps):
             if log.trials and log.trials[-1].unjudged:
                 return f"{log.trials[-1].unjudged}."
             return f"the run ended early: {verdict['reason']}"
-        for name, error in Lessons(self._calls, self._declared, log).never_succeeded().items():
+        lessons = Lessons(self._calls, self._declared, log)
+        for name, steps in lessons.need_own_keys().items():
+            self._owed[name] = steps
+            return f"{name} never sent `{min(steps, key=str)}`."
+        for name, error in lessons.never_succeeded().items():
             return f"{name} never succeeded: {error}."
         return ""
 

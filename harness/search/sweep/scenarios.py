@@ -90,6 +90,8 @@ def lesson_scripts(calls: Calls, declared: Mapping[str, Declared]) -> list[Scrip
     scripts = [Script(name, before[name], then=tuple(calls.on_same_key(name)[:1])) for name in calls.names]
     for name in calls.names:
         scripts += [Script(name, before[name], listens=True)] * REPEATS
+        if calls.has_fresh_keys and calls.on_same_key(name):
+            scripts.append(Script(name, before[name], listens=True, on_own_key=True))
     for name in calls.names:
         scripts += [Script(name, (*before[name], earlier)) for earlier in calls.on_same_key(name)]
     return scripts
@@ -103,9 +105,12 @@ class Lessons:
         self._calls, self._declared = calls, declared
         self._alone: dict[str, list[TrialRecord]] = defaultdict(list)
         self._after: dict[str, dict[str, TrialRecord]] = defaultdict(dict)
+        self._on_own_key: dict[str, TrialRecord] = {}
         trials = list(zip(lesson_scripts(calls, declared), log.trials, strict=True))
         for script, record in trials[len(calls.names) :]:
-            if script.listens:
+            if script.on_own_key:
+                self._on_own_key[script.operation] = record
+            elif script.listens:
                 self._alone[script.operation].append(record)
             else:
                 self._after[script.operation][script.before[-1]] = record
@@ -120,6 +125,16 @@ class Lessons:
             for name in self._calls.names
             if all(record.outcome != "ok" for record in self._records(name))
         }
+
+    def need_own_keys(self) -> dict[str, set[MessagePoint]]:
+        """Return the steps that operations have only on the workload's own keys, as where data is seeded."""
+        missing = {}
+        for name, record in self._on_own_key.items():
+            own = {point for point, _ in self._own_steps(record)}
+            fresh = [{point for point, _ in self._own_steps(other)} for other in self._records(name)]
+            if len(own) > max(map(len, fresh)) and (only_there := own.difference(*fresh)):
+                missing[name] = only_there
+        return missing
 
     def scenarios(self, name: str) -> Iterator[Scenario]:
         """Yield an operation on a fresh key, and after each other one that gives it new steps."""

@@ -183,3 +183,12 @@ def test_no_fault_is_blamed_for_what_breaks_without_one(postgresql, tmp_path):
     assert verdict["grid"] == []
     assert "without any fault" in json.dumps(verdict)
     assert verdict["valid"] is not True
+
+
+@pytest.mark.nightly
+def test_a_service_that_knows_only_the_keys_of_its_workload_is_swept_on_those(postgresql, tmp_path):
+    shutil.copytree(Path(COUPONS).parent, tmp_path, dirs_exist_ok=True)
+    service = tmp_path / "service.py"
+    service.write_text(service.read_text().replace("answer = ", 'answer = "7000" not in self.path and '))
+    verdict = sweep("./coupons.py:Coupons", "--faults=hold-request", folder=tmp_path)
+    assert not_ok(verdict) == {(UPDATE, "hold-request"): ["TWICE"]}
