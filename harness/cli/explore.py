@@ -15,7 +15,6 @@ from msgspec.structs import replace
 
 from ..backends.capabilities import REPEATS, has
 from ..errors import HarnessError, UsageError
-from ..faults.trials import MAX_STALL_SECONDS
 from ..plugins import registry
 from ..plugins.revisions import revision_of
 from ..replay.file import read_replay
@@ -98,7 +97,7 @@ MAX_UNDECIDED_KEPT = 3
 )
 @click.option(
     "--lease",
-    type=click.FloatRange(min=0, max=MAX_STALL_SECONDS, max_open=True),
+    type=float,
     metavar="S",
     help="Seconds that a sweep's stall has to outlast [default: those of a Redis lock, or 1].",
 )

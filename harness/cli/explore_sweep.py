@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 
 SWEEP_ONLY = ("steps", "lease", "resume")
 MESSAGES, DISK = "messages", "disk"
+MAX_LEASE_SECONDS = 3600
 STATE, PAGE = "sweep.json", "sweep.html"
 
 
@@ -69,6 +70,8 @@ def _open(options: Mapping[str, Any]) -> tuple[Space, Steps]:
         raise UsageError("--sweep is for servers and compose projects. In simulation, use --every-crash.")
     if options["shrink"]:
         raise UsageError("A sweep's findings are single trials already; leave out --shrink.")
+    if options["lease"] is not None and not 0 <= options["lease"] <= MAX_LEASE_SECONDS:
+        raise UsageError(f"--lease takes from 0 to {MAX_LEASE_SECONDS:,} seconds, not {options['lease']:g}.")
     given = run_options(options)
     space = open_space(replace(given, faults=()))
     if options["steps"] == DISK or (options["steps"] is None and len(space.system.roles) == 1):

@@ -35,7 +35,7 @@ MESSAGE_FAULTS: dict[FaultName, str] = {
     STALL: "the request waits until a lease has run out, and then while a rival operation runs",
 }
 HOLDS = (HOLD_REQUEST, HOLD_REPLY, STALL)
-MAX_STALL_SECONDS = 3600
+MAX_STALL_SECONDS = 86_400
 RIVAL_SECONDS = 5.0
 """A rival that says nothing may be slow, or wait for a lock within a process. It gets this long."""
 

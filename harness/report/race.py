@@ -68,14 +68,13 @@ def call_in_words(call: Call) -> str:
 
 def _worth_showing(record: TrialRecord) -> Iterator[Message]:
     """Leave out polls, and what was run afterwards to look at the result."""
-    keyed = {trials.REQUEST_NAMES_KEY, trials.REPLY_NAMES_KEY}
-    follows_a_key = any(keyed.intersection(message.marks) for message in record.messages)
+    follows_a_key = any(message.names_key for message in record.messages)
     workers = unasked_roles(record.messages)
     for message in record.messages:
         if message.fault:
             yield message
         elif follows_a_key and message.asker in workers:
-            if keyed.intersection(message.marks):
+            if message.names_key:
                 yield message
         elif message.side != "later":
             yield message

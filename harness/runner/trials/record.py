@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from msgspec import Struct
 
-from ...faults.trials import FaultName, Mark, MessagePoint
+from ...faults.trials import REPLY_NAMES_KEY, REQUEST_NAMES_KEY, FaultName, Mark, MessagePoint
 from ...support.typed_json import from_json, to_json
 
 if TYPE_CHECKING:
@@ -39,6 +39,10 @@ class Message(Struct, kw_only=True, omit_defaults=True):
     fault: FaultName | None = None
     released: int | None = None
     """When it went on, if it was held."""
+
+    @property
+    def names_key(self) -> bool:
+        return REQUEST_NAMES_KEY in self.marks or REPLY_NAMES_KEY in self.marks
 
     @property
     def kind(self) -> MessagePoint:

@@ -286,17 +286,21 @@ class MessageSteps(Steps):
                     yield Experiment(group=group, step=str(point), fault=name, how=how)
 
     def _recovery_steps(self, record: TrialRecord) -> list[MessagePoint]:
-        """Return the new messages after a fault. Those of a restart are told apart by not naming the key."""
+        """Return the new messages after a fault that name the key, and the others of a worker that helps.
+
+        The role that was struck also sends whatever a restart or a new connection takes.
+        """
         workers = unasked_roles(record.messages)
-        steps = []
-        for point, message in self._polling.steps(
-            message for message in record.messages if message.faults_before
-        ):
-            names_key = not {trials.REQUEST_NAMES_KEY, trials.REPLY_NAMES_KEY}.isdisjoint(message.marks)
-            is_recovery = message.side == "operation" or message.asker in workers
-            if names_key and is_recovery and point.occurrence == 1 and point not in self._usual:
-                steps.append(point)
-        return steps
+        later = (message for message in record.messages if message.faults_before)
+        new = {
+            point: message
+            for point, message in self._polling.steps(later)
+            if point.occurrence == 1 and point not in self._usual
+            if message.side == "operation" or message.asker in workers
+        }
+        struck = {message.asker for message in record.messages if message.fault}
+        helpers = {message.asker for message in new.values() if message.names_key} & (workers - struck)
+        return [point for point, message in new.items() if message.names_key or message.asker in helpers]
 
 
 def _rivals_for(fault: FaultName, scenario: Scenario) -> Sequence[str | None]:

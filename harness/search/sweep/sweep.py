@@ -55,6 +55,8 @@ class Sweep:
         self._running: dict[int, list[Experiment]] = {}
         self._queued: deque[list[Experiment]] = deque()
         """Experiments that have to run in just this company."""
+        self._other_ways: dict[Experiment, list[Experiment]] = {}
+        """For a second fault, the same one after other first faults. Its own may have led there by chance."""
 
     # Choosing runs
 
@@ -184,6 +186,11 @@ class Sweep:
         """Conclude on an experiment after which no property was broken."""
         if seen.is_impossible:
             self.grid.experiments.remove(experiment)
+        elif not seen.is_reached and self._other_ways.get(experiment) and not experiment.found:
+            other, *rest = self._other_ways.pop(experiment)
+            self._other_ways[other] = rest
+            self.grid.experiments.remove(experiment)
+            self._add([other])
         elif not seen.is_reached:
             self._leave_open([experiment], Result.NOT_REACHED, "", trial)
         elif seen.unjudged or experiment.found:
@@ -195,11 +202,16 @@ class Sweep:
 
     def _follow_up(self, second_faults: Sequence[Experiment]) -> None:
         """Add the steps of a recovery to the grid, unless another fault has led to the same ones."""
-        steps_of_group = defaultdict(set)
+        groups: dict[str, dict[tuple[str, str], Experiment]] = defaultdict(dict)
         for experiment in self.grid.experiments:
-            steps_of_group[experiment.group].add(experiment.step)
-        if {experiment.step for experiment in second_faults} not in steps_of_group.values():
+            groups[experiment.group][experiment.step, experiment.fault] = experiment
+        cells = {(experiment.step, experiment.fault): experiment for experiment in second_faults}
+        same = next((group for group in groups.values() if group.keys() == cells.keys()), None)
+        if same is None:
             self._add(second_faults)
+            return
+        for cell, experiment in cells.items():
+            self._other_ways.setdefault(same[cell], []).append(experiment)
 
     def _narrow_down(
         self, begun: dict[Experiment, Observed], found: list[Found], trial: Trial, verdict: Mapping[str, Any]

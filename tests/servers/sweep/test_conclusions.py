@@ -86,8 +86,8 @@ def grid_of(effects, kind=Unsaved):
     return kind(digest="code", experiments=experiments)
 
 
-def swept(grid, file=Path(), most_runs=200):
-    model = Model({})
+def swept(grid, file=Path(), most_runs=200, kind=Model):
+    model = kind({})
     sweep = Sweep(SPACE, model, grid, file, 0)
     for _ in range(most_runs):
         if (case := sweep.next_case(1.0, may_be_heavy=False)) is None:
@@ -122,3 +122,19 @@ def test_a_sweep_resumes_where_it_was_cut_short_but_not_with_other_code(tmp_path
     assert swept(resumed(file, "code"), file, most_runs=1)["valid"] is True
     with pytest.raises(UsageError, match="other options or other code"):
         resumed(file, "edited code")
+
+
+def test_a_step_of_recovery_that_came_by_chance_is_tried_after_another_fault():
+    class Recovering(Model):
+        def observe(self, experiments, run):
+            return [
+                Observed(is_reached=each.group != "after 0", follow_ups=second(each)) for each in experiments
+            ]
+
+    def second(first):
+        if first.group != "f":
+            return []
+        return [Experiment(group=f"after {first.step}", step="redo", fault="harmless", how=Script("f"))]
+
+    verdict = swept(grid_of(["harmless"] * 3), kind=Recovering)
+    assert (verdict["valid"], [row["group"] for row in verdict["grid"][3:]]) == (True, ["after 1"])
