@@ -2,7 +2,7 @@
 
    With `now` as the true steady time, all in nanoseconds:
 
-       steady = now + ahead + (rate - 1) * (now - since)            never jumps
+       steady = now + skipped + ahead + (rate - 1) * (now - since)  never goes back
        wall   = true wall time + (steady - now) + offset
 
    Clocks of processor time stay true. */
@@ -23,7 +23,10 @@ struct setting {
 struct clocks {
     uint64_t which;
     struct setting settings[2];
+    volatile int64_t skipped, mode; /* the controller writes these, for all nodes alike */
 };
+
+enum { NEVER_SKIPPED, SKIPPABLE, BEING_SKIPPED };
 
 static const struct setting *in_force(const struct clocks *clocks) {
     return &clocks->settings[__atomic_load_n(&clocks->which, __ATOMIC_ACQUIRE) & 1];
@@ -47,6 +50,7 @@ static struct timespec timespec_of(int64_t time) {
 }
 
 static int true_clock(clockid_t clock, struct timespec *time);
+static int64_t skipped(void);
 
 static int64_t true_now(clockid_t clock) {
     struct timespec time;
@@ -57,7 +61,7 @@ static int64_t true_now(clockid_t clock) {
 /* How far a clock of this process is ahead of the true one. */
 static int64_t ahead(const struct setting *setting, clockid_t clock) {
     int64_t drift = setting->rate == 1.0 ? 0 : (setting->rate - 1.0) * (true_now(CLOCK_MONOTONIC) - setting->since);
-    return setting->ahead + drift + (is_wall(clock) ? setting->offset : 0);
+    return skipped() + setting->ahead + drift + (is_wall(clock) ? setting->offset : 0);
 }
 
 /* Read a clock of this process. `read_under` gets the `since` of the setting: the evidence that the program saw it. */

@@ -1,7 +1,7 @@
 /* Gives one process clocks of its own. It is preloaded (LD_PRELOAD), and answers in place of the C library.
 
    SPLITBRAIN_CLOCK names the file with the setting (`clock_setting.c`), SPLITBRAIN_CLOCK_READ the evidence file, and
-   SPLITBRAIN_CLOCK_VDSO the substitute vDSO for Go (`clock_vdso.c`). `clock_waits.c` follows this file. */
+   SPLITBRAIN_CLOCK_VDSO the substitute vDSO for Go (`clock_vdso.c`). The files on waits follow this one. */
 
 #include <dlfcn.h>
 #include <elf.h>
@@ -20,11 +20,24 @@
 static const struct clocks *clocks;
 static int64_t *read_under;
 
+/* The evidence file, which all processes of a node share. All but its first word is for `clock_sleepers.c`. */
+enum { SLEEPERS = 2048, SIGNAL_COUNTERS = 512 };
+enum { SOCKET_TIMEOUT = 1, KERNEL_TIMER, TOO_MANY_WAITS };
+static struct evidence {
+    int64_t read_under, changes, obstacle, used;
+    struct sleeper {
+        int64_t expires, due, slack;
+    } sleepers[SLEEPERS];
+    int64_t signals[SIGNAL_COUNTERS];
+} *evidence;
+
+static int64_t skipped(void) { return clocks ? clocks->skipped : 0; }
+
 /* glibc keeps obsolete versions of some functions, and an older dlsym returns those. */
 static void *find_next(const char *name) {
-    const char *version = !strcmp(name, "pthread_cond_timedwait") ? "GLIBC_2.3.2"
-                          : !strcmp(name, "timer_settime")        ? "GLIBC_2.3.3"
-                                                                  : NULL;
+    const char *version = !strncmp(name, "pthread_cond_", 13) ? "GLIBC_2.3.2"
+                          : !strncmp(name, "timer_", 6)       ? "GLIBC_2.3.3"
+                                                              : NULL;
     void *found = version && dlvsym ? dlvsym(RTLD_NEXT, name, version) : NULL;
     return found ? found : dlsym(RTLD_NEXT, name);
 }
@@ -45,13 +58,14 @@ static const struct setting *setting(void) {
     return clocks ? in_force(clocks) : &true_time;
 }
 
-/* Map the file that a variable names, at an address unless that is NULL. */
+/* Map the file that a variable names, or only its first page at an address. */
 static void *map(const char *variable, char *address, int protection) {
     const char *path = getenv(variable);
     int file = path ? open(path, (protection & PROT_WRITE ? O_RDWR : O_RDONLY) | O_CLOEXEC) : -1;
     if (file < 0)
         return NULL;
-    void *found = mmap(address, PAGE, protection, MAP_SHARED | (address ? MAP_FIXED : 0), file, 0);
+    void *found = address ? mmap(address, PAGE, protection, MAP_SHARED | MAP_FIXED, file, 0)
+                          : mmap(NULL, lseek(file, 0, SEEK_END), protection, MAP_SHARED, file, 0);
     close(file);
     return found == MAP_FAILED ? NULL : found;
 }
@@ -82,7 +96,8 @@ static void substitute_vdso(void) {
 
 __attribute__((constructor)) static void find_clocks(void) {
     clocks = map("SPLITBRAIN_CLOCK", NULL, PROT_READ);
-    read_under = map("SPLITBRAIN_CLOCK_READ", NULL, PROT_READ | PROT_WRITE);
+    evidence = map("SPLITBRAIN_CLOCK_READ", NULL, PROT_READ | PROT_WRITE);
+    read_under = evidence ? &evidence->read_under : NULL;
     substitute_vdso();
 }
 

@@ -17,6 +17,8 @@ static int true_clock(clockid_t clock, struct timespec *time) {
     return ((int (*)(clockid_t, struct timespec *))(kernel_vdso + KERNEL_CLOCK_GETTIME))(clock, time);
 }
 
+static int64_t skipped(void) { return clocks.skipped; }
+
 int __vdso_clock_gettime(clockid_t clock, struct timespec *time) {
     return read_clock(in_force(&clocks), &read_under, clock, time);
 }

@@ -1,4 +1,4 @@
-"""Clocks of single processes, which faults can set.
+"""Clocks of single processes, which faults can set, and which skip idle time.
 
 A node starts with a preloaded library (`clock_shim.c`, `clock_waits.c`) that the host's C compiler builds. It
 maps a file that is written here, so clocks change while the process runs and survive its restart. Go reads
@@ -14,6 +14,7 @@ import platform
 import shutil
 import struct
 import subprocess
+import sys
 import time
 from contextlib import suppress
 from mmap import mmap
@@ -28,7 +29,8 @@ if TYPE_CHECKING:
 COMPILERS = ("cc", "gcc", "clang")
 FLAGS = ("-O1", "-shared", "-fPIC", "-nostdlib", "-fno-stack-protector", "-U_FORTIFY_SOURCE")
 """Nothing is linked, so that the library also loads in an image with an older glibc, or with musl."""
-SHIM = ("clock_setting.c", "clock_shim.c", "clock_waits.c")
+SHIM = ("clock_setting.c", "clock_shim.c", "clock_sleepers.c", "clock_waits.c", "clock_timers.c")
+LIBRARY = "clocks.so"
 
 VDSO = ("clock_setting.c", "clock_vdso.c")
 VDSO_FLAGS = ("-s", "-fno-asynchronous-unwind-tables", "-Wl,--hash-style=both,--build-id=none")
@@ -60,6 +62,19 @@ WHICH = struct.Struct("=Q")
 SETTING = struct.Struct("=qqqd")
 """since, ahead, offset, rate: see `clock_setting.c`."""
 
+# Places of 64-bit words: at the end of `struct clocks`, and in `struct evidence` of `clock_shim.c`.
+SKIPPED, MODE = 9, 10
+CHANGES, OBSTACLE, USED, SLEEPERS, EVIDENCE_WORDS = 1, 2, 3, 4, 4 + 3 * 2048 + 512
+SKIPPABLE, BEING_SKIPPED = 1, 2
+OBSTACLES = (
+    "",
+    "a socket has a timeout that the kernel keeps (SO_RCVTIMEO)",
+    "a timer of the kernel's can't be moved",
+    "more than 2,048 threads wait with a timeout",
+)
+ABANDONED_AFTER = SECOND // 4
+"""A slot that is not renewed for this long, while all threads sleep, is of one that is dead or stopped."""
+
 TEST_OFFSET_SECONDS = 1e9
 """An offset, in seconds, that no clock has by accident."""
 
@@ -67,14 +82,14 @@ TEST_OFFSET_SECONDS = 1e9
 class Clock:
     """The clocks of one process, by the file that it reads them from. Times are steady nanoseconds."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, *, may_skip: bool = False) -> None:
         self.path = path
-        path.write_bytes(bytes(WHICH.size + 2 * SETTING.size))
+        path.write_bytes(bytes(MODE * WHICH.size) + WHICH.pack(SKIPPABLE if may_skip else 0))
         with path.open("r+b") as file:
             self._map = mmap(file.fileno(), 0)
         self._which = 0
         self.watched = False
-        self._readings = path.with_name(f"{path.name}.read")
+        self._readings = _evidence_file(path)
         self._setting = (0, 0, 0, 1.0)
         self._write()
 
@@ -87,14 +102,19 @@ class Clock:
     def watch(self) -> Mapping[str, str]:
         """Have a process record that it reads these clocks; return what its environment needs for that."""
         self.watched = True
-        self._readings.write_bytes(WHICH.pack(0))
+        self._readings.write_bytes(bytes(EVIDENCE_WORDS * WHICH.size))
         self.set(1.0, 0.0, time.monotonic_ns())
         return {"SPLITBRAIN_CLOCK_READ": str(self._readings)}
 
     @property
     def was_read(self) -> bool:
         """Whether a watched process has read the time since the clocks were last set."""
-        return self._readings.read_bytes() == WHICH.pack(self._setting[0])
+        return self._readings.read_bytes().startswith(WHICH.pack(self._setting[0]))
+
+    @property
+    def skipped(self) -> int:
+        """The idle time that was skipped so far."""
+        return int(WHICH.unpack_from(self._map, SKIPPED * WHICH.size)[0])
 
     def _write(self) -> None:
         """Write the inactive setting, then activate it."""
@@ -103,16 +123,66 @@ class Clock:
         WHICH.pack_into(self._map, 0, self._which)
 
 
+class SkippedClock:
+    """The controller's side of a watched `Clock`, by which it skips idle time (`clock_sleepers.c`)."""
+
+    def __init__(self, path: Path) -> None:
+        self._clock, self._evidence = _words_of(path), _words_of(_evidence_file(path))
+
+    def set_skipping(self, *, is_on: bool) -> None:
+        """Have waits look at the clock often, or seldom again."""
+        self._clock[MODE] = BEING_SKIPPED if is_on else SKIPPABLE
+
+    def skip_to(self, skipped: int) -> None:
+        self._clock[SKIPPED] = skipped
+
+    @property
+    def changes(self) -> int:
+        """How many timed waits have begun or ended."""
+        return self._evidence[CHANGES]
+
+    @property
+    def obstacle(self) -> str:
+        """What the library has met that skipping would not reach, if anything."""
+        return OBSTACLES[self._evidence[OBSTACLE]]
+
+    def room(self, true_now: int) -> int:
+        """Return how much time may be skipped before a wait has to end. None may while one is due."""
+        now, room = true_now + self._clock[SKIPPED], sys.maxsize
+        words = iter(self._evidence[SLEEPERS : SLEEPERS + 3 * self._evidence[USED]])
+        for expires, due, slack in zip(words, words, words, strict=True):
+            if expires < true_now - ABANDONED_AFTER:
+                continue
+            if due <= now:
+                return 0
+            room = min(room, due + slack - now)
+        return room
+
+
+def clock_file(folder: Path, node: str) -> Path:
+    return folder / f"clock-{node}"
+
+
+def _evidence_file(clock: Path) -> Path:
+    return clock.with_name(f"{clock.name}.read")
+
+
+def _words_of(path: Path) -> memoryview:
+    with path.open("r+b") as file:
+        return memoryview(mmap(file.fileno(), 0)).cast("q")
+
+
 class Clocks:
     """Builds the clock library on a host, and creates each node's clock."""
 
-    def __init__(self, folder: Path, python: str) -> None:
+    def __init__(self, folder: Path, python: str, *, may_skip: bool = False) -> None:
         """Compile the library into a folder, and check that it affects `python`, which the nodes run on.
 
         Raises:
             OSError: it can't be compiled, or has no effect.
         """
-        self._files = [folder / "clocks.so"]
+        self._may_skip = may_skip
+        self._files = [folder / LIBRARY]
         self._library = self._files[0]
         _compile(self._library, SHIM)
         self._vdso = self._build_vdso()
@@ -133,8 +203,8 @@ class Clocks:
 
     def clock(self, node: str) -> Clock:
         """Return the clocks of a node, which are true so far."""
-        self._files.append(self._library.with_name(f"clock-{node}"))
-        return Clock(self._files[-1])
+        self._files.append(clock_file(self._library.parent, node))
+        return Clock(self._files[-1], may_skip=self._may_skip)
 
     def _build_vdso(self) -> Mapping[str, str]:
         """Build the substitute vDSO; return what a process needs in its environment. Only x86-64 has one."""

@@ -20,6 +20,9 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
     from pathlib import Path
 
+IDLE_TIME = "idle-time"
+"""Among the needs of a run that may skip idle time."""
+
 
 class HostDevices:
     """The clocks and disks of one host.
@@ -39,7 +42,9 @@ class HostDevices:
     ) -> None:
         """Prepare the host. Raises OSError if it lacks support."""
         self._kind = kind or NodeDevices
-        self._clocks = Clocks(folder, command[0]) if "clocks" in needs else None
+        self._clocks = None
+        if "clocks" in needs or IDLE_TIME in needs:
+            self._clocks = Clocks(folder, command[0], may_skip=IDLE_TIME in needs)
         self._disks: dict[str, Disk] = {}
         self._disk_command = (*command, "disk")
         self._mounts = bool({"disks", "full-disk"}.intersection(needs))

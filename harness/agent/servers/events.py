@@ -25,6 +25,7 @@ from splitbrain.systems.runtime.notes_file import NOTES
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
+    from ..clocks import Clock
     from ..event_loop import Loop
 
 ASSERTION, BAD_EVENT, SETUP_COMPLETE = "assertion", "bad-event", "setup-complete"
@@ -64,14 +65,24 @@ class Events:
     """The events of one node, over all its restarts. `heard` gets the kind and the fields of each."""
 
     def __init__(
-        self, path: Path, directory: Path, loop: Loop, heard: Callable[[str, Mapping[str, Any]], None]
+        self,
+        path: Path,
+        directory: Path,
+        loop: Loop,
+        heard: Callable[[str, Mapping[str, Any]], None],
+        clock: Clock | None = None,
     ) -> None:
         self._path, self._notes, self._loop, self._heard = path, directory / NOTES, loop, heard
         self._files: list[_File] = []
         self._own: _File | None = None
-        self._looked = loop.clock()
+        self._clock = clock
+        self._looked = self._now()
         self._interval = QUIET_POLL_SECONDS
         self._poll()
+
+    def _now(self) -> int:
+        """Return the run's steady time, which includes idle time that was skipped."""
+        return self._loop.clock() + (0 if self._clock is None else self._clock.skipped)
 
     def _poll(self) -> None:
         has_more = self._look()
@@ -86,7 +97,7 @@ class Events:
 
     def _look(self) -> bool:
         """Take in what is new, and return whether there is more."""
-        now = self._loop.clock()
+        now = self._now()
         with suppress(OSError):
             # The server may have deleted the file, and begun another.
             if self._own is None or not os.path.samestat(self._path.stat(), os.fstat(self._own.descriptor)):
@@ -115,7 +126,7 @@ class Events:
         return self._files[-1]
 
     def _read(self, file: _File) -> bool:
-        now, size = self._loop.clock(), os.fstat(file.descriptor).st_size
+        now, size = self._now(), os.fstat(file.descriptor).st_size
         if size < file.offset:
             file.offset, file.partial = 0, b""
             self._record(file, [_bad("the file was truncated, so some may be missing", b"", may_hide=True)])
@@ -149,7 +160,7 @@ class Events:
     def _record(self, file: _File, events: list[tuple[str, dict[str, Any]]]) -> None:
         if not events:
             return
-        self._interval, now = POLL_SECONDS, self._loop.clock()
+        self._interval, now = POLL_SECONDS, self._now()
         self._notes.parent.mkdir(parents=True, exist_ok=True)
         with self._notes.open("a", encoding="utf-8") as notes:
             for kind, fields in events:

@@ -96,7 +96,7 @@ class ServerProcess(NodeProcess):
         self._faults: dict[str, list[JsonPipe]] = {}
         """The launchers of the user's own faults that are under way."""
         self._evidence: dict[str, Any] = {}
-        self._events = Events(Path(launch["events"]), self.directory, site.loop, self._noted)
+        self._events = Events(Path(launch["events"]), self.directory, site.loop, self._noted, devices.clock)
         devices.disk_model = self._config.get("disk_model", {})
         self._struck = StruckFolders(
             devices.real_folder, Path(self._config.get("nodes_folder", site.directory), self.name)
@@ -154,7 +154,7 @@ class ServerProcess(NodeProcess):
 
     def came_up(self) -> None:
         """Report what runs, and check that clock faults will reach it."""
-        clock = self.devices.clock
+        clock = self.devices.clock if "clocks" in self._site.needs else None
         # A process without a port may just not have got that far. Each clock fault has evidence of its own.
         if not self._was_up and self.launch["up_when"] == "listening" and clock and not clock.was_read:
             raise LaunchError(
