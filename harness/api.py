@@ -31,6 +31,8 @@ if TYPE_CHECKING:
     from .verdict import Verdict
 
 POSITIVE = ("time_limit", "operation_timeout", "concurrency")
+SERVER_OPTIONS = ("image", "program", "upgrade_to", "disk", "spare", "skip_idle")
+"""Options that are short for settings, as on the command line (`cli/builds.py`)."""
 NOT_NEGATIVE = ("rate", "seed")
 
 
@@ -52,6 +54,9 @@ def run(
         HarnessError: the run could not be carried out, such as when the cluster never became ready.
     """
     given = {name: _converted(name, value) for name, value in options.items() if value is not None}
+    for name in SERVER_OPTIONS:
+        if name in given:
+            given["settings"] = (*given.get("settings", ()), f"server.{name}={given.pop(name)}")
     prepared = prepare(RunOptions(system if isinstance(system, str) else _reference(system), **given))
     verdict, _ = execute_run(prepared, Path(store), fail_fast=fail_fast)
     return verdict
@@ -59,7 +64,11 @@ def run(
 
 def _converted(name: str, value: Any) -> Any:
     """Return the value of an option as the command line would give it."""
-    known = [each.name for each in fields(RunOptions) if each.name != "system"] + ["store", "fail_fast"]
+    known = [each.name for each in fields(RunOptions) if each.name != "system"] + [
+        "store",
+        "fail_fast",
+        *SERVER_OPTIONS,
+    ]
     if name not in known:
         raise UsageError(
             f"There is no option {name!r}{meant(name, known)}; the options are {', '.join(known)}."

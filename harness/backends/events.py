@@ -127,6 +127,14 @@ BackendEvent: TypeAlias = (
 )
 
 
+class Skip(NamedTuple):
+    """From `start` to `end` of a run's time, `skipped` nanoseconds did not truly pass."""
+
+    start: int
+    end: int
+    skipped: int
+
+
 @dataclass(frozen=True)
 class DiskPoint:
     """A crash point of a server's disk: how often its call was `seen`, and how many faults `hit` it."""

@@ -19,6 +19,7 @@ from splitbrain.systems.contract import SECOND, Member, Note
 from splitbrain.systems.runtime.notes_file import NotesFile
 
 from ..agent import exits
+from ..agent.devices import IDLE_TIME
 from ..agent.launch import START_SECONDS, Launch
 from ..agent.strikes import dated
 from ..errors import HarnessError, UndecidedError, UsageError
@@ -35,8 +36,10 @@ from .events import (
     NodeNoted,
     NodeUp,
     ServerProgram,
+    Skip,
     Triggered,
 )
+from .idle.skipper import Skipper
 from .lives import NodeRecord
 from .orders import Orders
 from .parts import Placement, Setup
@@ -106,6 +109,8 @@ class ProcessCluster:
             )
             for node, launch in self.launches.items()
         }
+        self.skipper = Skipper(self.launches) if IDLE_TIME in needs else None
+        self.skips: list[Skip] = []
         self.programs: list[ServerProgram] = []
         self._setup, self._needs = setup, sorted(needs)
         self._came_up: set[str] = set()
@@ -206,13 +211,15 @@ class ProcessCluster:
             return
         self.clients.close()
         self.placement.close()
+        if self.skipper is not None:
+            self.skipper.close()
         self._write_notes()
         self.selector.close()
         self._closed = True
 
     def note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:
         """Record a note on behalf of a node that writes none itself."""
-        self._notes[node].append((self.clock(), Note(kind, fields)))
+        self._notes[node].append((self.origin + self.now(), Note(kind, fields)))
 
     def _write_notes(self) -> None:
         """Add those notes to each node's `notes.jsonl`, dated by the clock of its host."""
@@ -238,8 +245,21 @@ class ProcessCluster:
         return [point for points in self._points.values() for point in points]
 
     def now(self) -> int:
-        """Return nanoseconds since `open` returned (monotonic)."""
-        return self.clock() - self.origin
+        """Return nanoseconds since `open` returned, as the nodes count them: with what was skipped."""
+        return self.clock() - self.origin + (0 if self.skipper is None else self.skipper.skipped)
+
+    def skip_idle(self, until: int, true_time: int) -> int:
+        """Skip idle time up to `until`, for some true time or until an event. Return how much was skipped."""
+        skipper, give_up = self.skipper, self.clock() + true_time
+        assert skipper is not None
+        before = skipper.skipped
+        while self.now() < until and self.clock() < give_up and not (self.events or skipper.obstacle):
+            # An agent starts a node by the true clock, so skipping would make an outage of a restart.
+            if any(record.is_starting for record in self.records.values()):
+                break
+            skipper.skip(self.origin + until, give_up - self.clock(), lambda: self.selector.select(0))
+            self.turn(0)
+        return skipper.skipped - before
 
     def poll(self, until: int) -> list[BackendEvent]:
         """Wait until something happened or `now() >= until`, and return what happened, in order.
@@ -389,10 +409,14 @@ class ProcessCluster:
             case "up":
                 self._came_up.add(what["node"])
                 self.records[what["node"]].update({"up": self.now()})
+                if self.skipper is not None:
+                    self.skipper.launchers[what["node"]] = what["pid"]
                 self.listening[what["node"]] = (self.placement.address(host), what["client"])
                 self.events.append(NodeUp(what["node"], what["pid"]))
             case "down":
                 self.listening[what["node"]] = None
+                if self.skipper is not None:
+                    self.skipper.launchers.pop(what["node"], None)
             case "started":
                 self.records[what["node"]].start(self.now())
             case "ended":

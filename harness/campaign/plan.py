@@ -47,6 +47,7 @@ from ..plugins.source_files import is_path
 from ..runner.members import as_typed
 from ..runner.prepare import RunOptions, find_promises, named_bugs, prepare
 from ..search.generate.space import Limits, open_space
+from ..servers.skip_idle import SKIP_IDLE
 from ..support.typed_json import Count, MisfitError, Positive, check_values, from_json, load_text, parse_toml
 from .bounds import read_bound
 from .toml_places import locate
@@ -82,6 +83,7 @@ class Entry(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, renam
     weight: More = 1.0
     runs: Positive | None = None
     settings: dict[str, Any] = {}
+    skip_idle: str | Duration | None = None
 
 
 class Known(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -301,6 +303,11 @@ class _Reader:
                         grown.append(_with(before, name, value))
                         grown[-1].check()
             found = grown
+        if entry.skip_idle is not None:
+            with self._at("tests", number, "skip-idle"):
+                found = [
+                    test for before in found for test in _with_setting(before, SKIP_IDLE, entry.skip_idle)
+                ]
         for name, given in entry.settings.items():
             with self._at("tests", number, "settings", name):
                 found = [test for before in found for test in _with_setting(before, name, given)]

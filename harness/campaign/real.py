@@ -17,6 +17,7 @@ from ..runner.prepare import RunOptions, prepare
 from ..search.real.generate import case_of
 from ..search.real.runs import run_words, write_plan
 from ..search.real.space import open_space
+from ..servers.skip_idle import skip_idle_seconds
 from ..store.run_journals import FAILED, Run
 from ..support.subcommand import Subcommand
 from .bounds import read_bound
@@ -32,7 +33,8 @@ def deploy_one(test: Test, run: Run, store: Path) -> Run:
     options = _options(test, run.seed, store)
     spec = prepare(options).spec
     run = replace(run, workload=spec.workload, faults=tuple(sorted(spec.faults)))
-    verdict = Subcommand(run_words(options), store, spec.plan.duration + spec.plan.recovery).wait()
+    longest = spec.plan.duration + spec.plan.recovery + skip_idle_seconds(spec.settings)
+    verdict = Subcommand(run_words(options), store, longest).wait()
     violations = () if test.canary else verdict.get("violations")
     run = run.with_verdict(verdict, fingerprint(run.system, violations).id if violations else "")
     if run.verdict == FAILED:

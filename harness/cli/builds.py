@@ -1,4 +1,4 @@
-"""The options that choose the build and the disk of a real server. They are short for settings."""
+"""The options that choose the build, the disk and the clock of a real server. They are short for settings."""
 
 from __future__ import annotations
 
@@ -19,6 +19,10 @@ OPTIONS = {
         "What a power cut may lose: all that POSIX allows (default), or what ext4 would.",
     ),
     "spare": ("PATTERN,...", "Files that power cuts leave alone, to get past a bug that is known."),
+    "skip_idle": (
+        "DURATION",
+        "Give a late job or recovery this long, such as 2h, and skip the time in which all nodes sleep.",
+    ),
 }
 
 

@@ -103,14 +103,18 @@ TOPICS = {
             "--workload --time-limit --rate --concurrency --operation-timeout",
             "etcd --rate 0 --concurrency 12",
         ),
-        Topic("Faults", "--faults --plan --seed", "etcd --faults partition,kill --seed 7"),
+        Topic(
+            "Faults",
+            "--faults --plan --seed --disk --spare --skip-idle",
+            "etcd --faults partition,kill --seed 7",
+        ),
         Topic("Checks", "--promise --require --fail-fast", 'raft --require "p99<=50ms"'),
         Topic("Output", "--store --verbose --json", "raft --store /tmp/runs --json"),
     ),
     "explore": (
         Topic(
             "What is tested",
-            "--on --nodes --setting --workload --faults --promise --bug",
+            "--on --nodes --setting --workload --faults --promise --bug --disk --spare --skip-idle",
             "raft --faults partition",
         ),
         _BUILDS,

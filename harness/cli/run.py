@@ -80,7 +80,7 @@ hosts_option = click.option(
     "--on",
     type=click.Choice(["local", "netns", "ssh", "sim"]),
     help="Run the nodes as local processes, in network namespaces, on hosts over ssh, or in simulation "
-    "[default: local, unless a bug needs the simulation].",
+    "[default: netns for servers and compose projects; otherwise local, unless a bug needs simulation].",
 )
 @host_option
 @hosts_option
@@ -218,7 +218,8 @@ def show_run(
 
         def watch(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
             live.update(
-                elapsed=now / 1e9,
+                elapsed=(now - interpreter.skipped) / 1e9,
+                skipped=interpreter.skipped / 1e9,
                 duration=duration,
                 ok=interpreter.ok,
                 fail=interpreter.fail,

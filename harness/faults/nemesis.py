@@ -149,6 +149,17 @@ class Nemesis:
         idle = self.settled and self._wake == NEVER
         return idle and any(occurrence.phase is Phase.ARMED for occurrence in self._occurrences.values())
 
+    def lull(self, kinds: Collection[str]) -> tuple[int, int] | None:
+        """Return since when only faults of some kinds have been on, and when the plan next changes that."""
+        unfinished = [each for each in self._occurrences.values() if each.phase is not OVER]
+        on = [each for each in unfinished if each.phase is Phase.ON and each.entry.fault in kinds]
+        planned = [each.wake for each in unfinished if each.phase is Phase.WAITING]
+        if not on or len(on) + len(planned) < len(unfinished) or not self._performer.idle:
+            return None
+        planned += filter(None, (series.next_wake() for series in self._series))
+        changed = max(each.cleared or each.began or 0 for each in self._occurrences.values())
+        return changed, min([*planned, *(each.due or 0 for each in on)])
+
     @property
     def records(self) -> list[FaultRecord]:
         """The record of each planned fault in plan order, followed by the strikes of series."""

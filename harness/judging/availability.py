@@ -25,6 +25,7 @@ class Availability:
 
     def __init__(self, facts: Facts) -> None:
         self._facts = facts
+        self._time_to_recover = facts.recovery + facts.skip_idle
         self._functions = {f: facts.attempts.by_function[f] for f in facts.functions}
         # Final reads come after a quiet period, in which the system is asked nothing.
         end = max((attempt.invoked for track in self._functions.values() for attempt in track), default=0)
@@ -65,7 +66,7 @@ class Availability:
                 continue
             asked += 1
             unserved = self._unserved(later[0])
-            in_time = Span(later[0].start, later[0].start + self._facts.recovery)
+            in_time = Span(later[0].start, later[0].start + self._time_to_recover)
             if not any(track.succeeded_during(*in_time) for track in self._functions.values()):
                 unserved.insert(0, f"any operation within {self._facts.system.recovery:g} s")
             if unserved:
@@ -79,9 +80,9 @@ class Availability:
         cluster has to elect a leader first) is asked as a whole.
         """
         quiet = [stretch for stretch in self._stretches if not stretch.active]
-        spans = [
-            Span(each.start + self._facts.recovery, each.end) for each in quiet if self._is_testable(each)
-        ]
+        spans = []
+        for start, end, *_ in filter(self._is_testable, quiet):
+            spans.append(Span(start + (self._time_to_recover if start else self._facts.recovery), end))
         if not spans and quiet == self._stretches:
             spans = [Span(0, FOREVER)]
         gate = self._mostly_served(spans)

@@ -84,6 +84,8 @@ class Facts:
     """When each worker ended its jobs, in order."""
     job_patience: int = 0
     """How long a queue may hold a job back. 0 if the workload has no jobs."""
+    skip_idle: int = 0
+    """How long after its faults the system may take on top of all patience, in mostly skipped time."""
     must_converge: Collection[str] = ()
     """Nodes that have to answer a final read, whatever they did before."""
     strikes_messages: bool = False
@@ -159,6 +161,11 @@ class Facts:
     def after_faults(self) -> Span | None:
         """The span since the last fault ended, or None while one is on."""
         return self.quiet[-1] if self.quiet[-1].end == self.now else None
+
+    @property
+    def horizon(self) -> int:
+        """From when on patience counts. Nothing is skipped after it, so a violation rests on true time."""
+        return self.quiet[-1].start + self.skip_idle
 
     # Work.
 

@@ -106,7 +106,7 @@ def _objections(
         f"{seconds(last.ended - first.invoked)} failed while other keys were served, with {error}."
     )
     still_serves = facts.attempts.by_kind[last.kind][last.node].first_served(last.invoked) is not None
-    if not (has_lasted(refusals, facts.patience) and still_serves):
+    if not (has_lasted(refusals, facts.patience, facts.horizon) and still_serves):
         yield Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.")
         return
 

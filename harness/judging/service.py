@@ -106,15 +106,17 @@ def _outage(facts: Facts, kind: str, quiet: Span, since: int) -> Outage | None:
         # A health check has the time that Docker would give it, even if it is the project's only one.
         return facts.patience_with(node) if serving or kind == HEALTH else facts.patience
 
-    overdue = [node for node, refusals in refusing.items() if has_lasted(refusals, patience(node))]
+    horizon = quiet.start + facts.skip_idle
+    overdue = [node for node, refusals in refusing.items() if has_lasted(refusals, patience(node), horizon)]
     # Of a node that was never asked before the faults, nobody knows whether it is a standby.
     is_proved = len(tracks) - len(overdue) < needed
     blamed = {node: own for node, own in refusing.items() if node not in standbys and serving}
     return Outage(kind, blamed or refusing, is_total=not serving, is_proved=is_proved)
 
 
-def has_lasted(refusals: Sequence[Attempt], duration: int) -> bool:
-    """Return whether clients kept asking in vain for that long."""
+def has_lasted(refusals: Sequence[Attempt], duration: int, since: int = 0) -> bool:
+    """Return whether clients kept asking in vain for that long, from some time on."""
+    refusals = [attempt for attempt in refusals if attempt.invoked >= since]
     return len(refusals) >= MIN_REFUSALS and refusals[-1].ended - refusals[0].invoked >= duration
 
 

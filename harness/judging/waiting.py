@@ -96,7 +96,7 @@ def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = Tr
     if is_asking and (found := outages(facts, quiet, since)):
         objections.append(objection_to(facts, quiet, found))
     if objections:
-        return _after_objections(facts, objections, since)
+        return _after_objections(facts, objections, max(since, facts.horizon))
     if is_asking and owes_service(facts) and _has_more_to_ask(facts, since):
         return Next.WAIT
     return Next.GO_ON
@@ -107,7 +107,11 @@ def between_faults(facts: Facts, since: int, *, is_asking: bool = True) -> Next:
     step = after_faults(facts, since, stay_up=0, is_asking=is_asking)
     if step is not Next.GO_ON or not is_asking or not idle_workers(facts, since):
         return step
-    return Next.WAIT if facts.now - since < max(facts.longest_patience, facts.job_patience) else Next.DRAIN
+    return (
+        Next.WAIT
+        if facts.now - max(since, facts.horizon) < max(facts.longest_patience, facts.job_patience)
+        else Next.DRAIN
+    )
 
 
 def _after_objections(facts: Facts, objections: Sequence[Objection], since: int) -> Next:
@@ -127,7 +131,9 @@ def _has_more_to_ask(facts: Facts, since: int) -> bool:
             if track.last_served() and not track.invoked_during(since, facts.now):
                 # Its clients may hang in other calls. If they don't, the workload seldom does this.
                 is_answering = facts.attempts.by_node[node].first_served(since) is not None
-                if waited < (facts.patience if is_answering else facts.patience_with(node)):
+                if facts.now - max(since, facts.horizon) < (
+                    facts.patience if is_answering else facts.patience_with(node)
+                ):
                     return True
     return False
 
@@ -146,12 +152,17 @@ def may_get_worse(facts: Facts) -> bool:
 def patience_with_keys(facts: Facts) -> int:
     """Return how long to insist on a key at the end."""
     is_healed = facts.ending is not None and facts.ending.healed is not None
-    return facts.patience if is_healed and owes_service(facts) else 0
+    if not (is_healed and owes_service(facts)):
+        return 0
+    return max(0, facts.horizon - facts.now) + facts.patience
 
 
 def is_service_owed(facts: Facts, kind: str, since: int) -> bool:
     """Return whether to go on asking nodes that have refused a kind of operation since some time."""
-    if facts.after_faults is None or facts.now - since >= WAIT_FACTOR * facts.longest_patience:
+    if (
+        facts.after_faults is None
+        or facts.now - max(since, facts.horizon) >= WAIT_FACTOR * facts.longest_patience
+    ):
         return False
     return any(each.kind == kind and not each.is_proved for each in outages(facts, facts.after_faults, since))
 

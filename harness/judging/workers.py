@@ -47,7 +47,7 @@ def judge_workers(facts: Facts) -> list[Objection]:
     had_work = facts.attempts.all.first_served(since) is not None
     # If nobody ends a job, then it was not for want of a turn.
     had_a_turn = by_others >= MIN_JOBS_OF_OTHERS or (by_others == 0 and had_work)
-    if not had_a_turn or facts.now - since < facts.job_patience:
+    if not had_a_turn or facts.now - max(since, facts.horizon) < facts.job_patience:
         return [Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.")]
     violation = Violation("IDLE", summary, {"nodes": idle, "time": last})
     return [unless(excuse_for_silence(facts, last, idle), violation)]

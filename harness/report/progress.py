@@ -65,10 +65,12 @@ class LiveLine:
         rate: float | None = None,
         faults: Sequence[str] = (),
         phase: str = "",
+        skipped: float = 0.0,
     ) -> None:
         """Take the state of the run; seconds, counts of outcomes, operations a second, faults that are on.
 
         Without a `rate` it is measured over the last second or so. `phase` names the phase after the faults.
+        For the nodes, `skipped` seconds have passed on top of `elapsed`.
         """
         completed = ok + fail + info
         passed = elapsed - self._since.elapsed
@@ -78,7 +80,10 @@ class LiveLine:
         speed = f"{self._rate if rate is None else rate:6,.0f} ops/s"
         counts = f"ok {ok:,}  fail {fail:,}  info {info:,}"
         on = f"on: {', '.join(faults)}" if faults else phase or "no faults"
-        self.say(f"{elapsed:5.1f}/{duration:.1f} s  {speed}  {counts}  {on}", elapsed)
+        times = f"{elapsed:5.1f}/{duration:.1f} s"
+        if skipped:
+            times = f"{elapsed:5.1f} s, for the nodes {elapsed + skipped:,.0f} s"
+        self.say(f"{times}  {speed}  {counts}  {on}", elapsed)
 
     def say(self, line: str, elapsed: float, *, at_once: bool = False) -> None:
         """Set the progress line, and draw it if that is due."""

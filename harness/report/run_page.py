@@ -127,6 +127,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
             resolved.system.leaders if resolved else LEADERS,
             ended,
         ),
+        "skips": [[time // MICROSECOND for time in skip] for skip in (outcome.skips if outcome else ())],
         "moment": moment and moment // MICROSECOND,
         **notes_data(notes, moment),
     }

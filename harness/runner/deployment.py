@@ -166,6 +166,8 @@ class Roles(SteppedNodes):
             raise UsageError("The fault upgrade needs --upgrade-to, with a program, its folder or an image.")
         spec = self.spec = structs.replace(spec, settings={**spec.settings, **builds})
         disk_model(spec.settings)
+        if spec.skip_idle and spec.hosts:
+            raise UsageError("Idle time can be skipped only on one machine; over ssh, use --skip-idle 0.")
         check_backend(system, spec.on, len(spec.members), len(spec.hosts))
         if not hasattr(system, "splitbrain_clients"):
             check_methods(system, workload.name, (*workload.functions, *workload.other_functions))
@@ -265,6 +267,7 @@ def cluster_for(
     resolved: Resolved, spec: RunSpec, directory: Path, more: Collection[str] = ()
 ) -> ProcessCluster:
     """Return the cluster of a checked run. `directory` gets the nodes' files; `more` are further needs."""
+    from ..agent.devices import IDLE_TIME  # noqa: PLC0415  as above
     from ..backends.process_cluster import ProcessCluster  # noqa: PLC0415  as above
 
     needs = {*capabilities_for(spec.plan, resolved.faults), *more}
@@ -274,6 +277,8 @@ def cluster_for(
         needs.add("disks")  # only our file system knows what a process has not synced
     if any_can(resolved.classes.values(), OWN_SOCKETS):
         needs.add(OWN_SOCKETS)
+    if spec.skip_idle:
+        needs.add(IDLE_TIME)
     source = source_of_launches(resolved, spec)
     placement = _placement(spec, directory.parent.name, source.addresses())
     setup = source.setup(placement)

@@ -36,6 +36,7 @@ def _claims(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     """Return the fields of `Facts` that follow from what was run."""
     workload, members = resolved.workload, resolved.members(spec)
     claims: dict[str, Any] = {"system": resolved.system, "members": members, "functions": workload.functions}
+    claims["skip_idle"] = spec.skip_idle
     claims["strikes_messages"] = bool(spec.plan.trials)
     if END in workload.awaited_notes:
         options = {**workload.options, **spec.workload_options}

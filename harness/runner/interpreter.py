@@ -103,6 +103,10 @@ class Interpreter:
         """The timeouts of operations whose work grows with the run, by function."""
         self.remarks: list[str] = []
         """Messages about errors in the harness or in a client's code."""
+        self.is_held = False
+        """Whether no operation may begin for now, because idle time is being skipped."""
+        self.skipped = 0
+        """How much of the run's time so far was skipped."""
         self.discarded = 0
         """Replies and broken connections that arrived when no operation was waiting for them."""
         self.counts: dict[str, dict[str, int]] = {}
@@ -150,7 +154,7 @@ class Interpreter:
         The time is never too late, but a cancelled timer may make it too early.
         """
         wake = self._timer_at
-        if self._free and not self._exhausted and self._ask_at < wake:
+        if self._free and not self._exhausted and self._ask_at < wake and not self.is_held:
             wake = self._ask_at
         return None if wake == NEVER else max(now, wake)
 
@@ -172,7 +176,7 @@ class Interpreter:
         if now >= self._timer_at:
             self._fire(now, actions)
         for _ in range(self.concurrency):
-            if not self._free or self._exhausted or now < self._ask_at:
+            if not self._free or self._exhausted or now < self._ask_at or self.is_held:
                 break
             self._ask(now, actions)
         return actions

@@ -44,6 +44,7 @@ from .client_errors import many_errors, nothing_succeeded, seldom_succeeded, sto
 from .context import context_of
 from .events import remarks_on_events
 from .facts import stored_facts
+from .idle_time import remarks_on_idle_time
 from .lost_replies import remarks_on_lost_replies
 from .measurements import measure, parse_requirements
 from .record import Outcome, RunRecord, altered, damage, read_record
@@ -166,6 +167,7 @@ def judge(
         | ({"assertions": covered} if (covered := coverage_of(notes)) else {}),
         remarks=[
             *facts.errors,
+            *remarks_on_idle_time(spec, outcome, results),
             *remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
             *(strike["lost"] if strike else ()),
             *remarks_on_lost_replies(outcome.faults, violations, history),

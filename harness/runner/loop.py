@@ -191,9 +191,13 @@ class Phases:
         backend, interpreter, nemesis = self.backend, self.interpreter, self.nemesis
         while not (stop_early and self.cut_short):
             now = backend.now()
+            self.longest_stall, self._last_turn = max(self.longest_stall, now - self._last_turn), now
+            skipped = interpreter.skipped
             if ended(now):
                 return
-            self.longest_stall, self._last_turn = max(self.longest_stall, now - self._last_turn), now
+            has_skipped = interpreter.skipped != skipped  # `ended` may, and will go on with it at once
+            if has_skipped:
+                now = backend.now()
             if now >= self.next_progress:
                 self.watch(name, now, interpreter, nemesis)
                 self.next_progress = now + PROGRESS_INTERVAL
@@ -201,8 +205,13 @@ class Phases:
             actions = interpreter.advance(now)
             if actions:
                 self.act(actions)
-            for event in backend.poll(self._wake(now, by)):
+            for event in backend.poll(now if has_skipped else self._wake(now, by)):
                 self._deliver(event)
+
+    def leave_out(self, skipped: int) -> None:
+        """Take note that idle time was skipped, which is no stall of this loop."""
+        self._last_turn += skipped
+        self.interpreter.skipped += skipped
 
     def heal(self, timeout: int, during: Callable[[int], object] = id) -> None:
         """End every fault, also after an interrupt."""

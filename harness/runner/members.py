@@ -13,6 +13,7 @@ from ..errors import UsageError, check_limit, meant
 from ..limits import NODES
 from ..servers.builds import is_build_setting
 from ..servers.disk_model import DISK_SETTINGS
+from ..servers.skip_idle import SKIP_IDLE, skip_idle_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -89,6 +90,14 @@ def read_settings(system: type[System], words: Iterable[str], sizes: str) -> dic
                 lacks = "choice of disk" if name in DISK_SETTINGS else "image or other build"
                 raise UsageError(f"{system.name} is not a real server, so it has no {lacks}.")
             settings[name] = text
+            continue
+        if name == SKIP_IDLE:
+            if not can(system, BUILDS):
+                raise UsageError(
+                    f"--skip-idle is for real servers; {system.name} skips idle time with --on sim."
+                )
+            settings[name] = text
+            skip_idle_seconds(settings)
             continue
         if name not in defaults:
             known = ", ".join(sorted(defaults)) or "none"

@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 SERIES_SECONDS = 1.5
 """A series may be cut short, so it only needs the time for a few strikes."""
+ON_TIME_SECONDS = 0.1
+"""A fault at 0 s is not late for having waited one turn of the loop."""
 
 
 def slots_of(faults: Sequence[PlannedFault]) -> list[list[PlannedFault]]:
@@ -77,8 +79,9 @@ class Pacer:
         slot = self._slots.popleft()
         if self._slot:
             self._delay = now / SECOND - max(fault.planned_end for fault in self._slot)
-        elif slot:
-            self._late_start = self._delay = max(0.0, round(now / SECOND - slot[0].instant, 3))
+        elif slot and now / SECOND > slot[0].instant + ON_TIME_SECONDS:
+            # The plan keeps its quiet start, or its first fault would always meet the end of the first job.
+            self._late_start = self._delay = round(now / SECOND, 3)
         for fault in slot:
             self._nemesis.add(delayed(fault, self._delay) if self._delay else fault)
         is_simultaneous = all(fault.instant == slot[0].instant for fault in slot)

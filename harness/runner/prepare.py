@@ -43,6 +43,7 @@ from ..plugins import registry
 from ..plugins.source_files import is_ours, source_of
 from ..servers.builds import UPGRADE_TO
 from ..servers.checks import check_attributes
+from ..servers.skip_idle import SKIP_IDLE
 from ..store.directory import RunDirectory, is_run
 from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
 from .measurements import parse_requirements
@@ -138,6 +139,8 @@ def prepare(options: RunOptions) -> Prepared:
             f"--on {on} takes no hosts." if options.hosts else "--on ssh needs --host or --hosts."
         )
     settings = {**defaults.get("settings", {}), **read_settings(system, options.settings, sizes), **pinned}
+    if "skip_idle" in defaults and can(system, OWN_CLIENT):
+        settings.setdefault(SKIP_IDLE, str(defaults["skip_idle"]))
     workload = _workload(system, options.workload or defaults.get("workload"))
     system = system.for_run(registry.find("workloads", workload).value, settings)
     if options.workload is not None:

@@ -33,15 +33,16 @@ from ..judging.thresholds import SETTLE, WAIT_FACTOR
 from ..judging.waiting import Next
 from ..plugins.source_files import is_ours
 from ..workloads.final import FIRST_PROBE
-from .loop import HEAL_TIMEOUT_NS, Phases
+from .idle_time import IdleTime
+from .loop import HEAL_TIMEOUT_NS, NEVER, Phases
 from .pacing import Pacer
 from .read_back import Round, visit_keys
 from .starvation import Starvation
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable
 
-    from ..backends.lives import NodeRecord
+    from ..backends.process_cluster import ProcessCluster
     from ..generators import Liftable
     from ..workloads.base import Workload
     from .facts import FactRecorder
@@ -68,7 +69,7 @@ class RealRun:
         self,
         phases: Phases,
         recorder: FactRecorder,
-        nodes: Mapping[str, NodeRecord],
+        cluster: ProcessCluster,
         spec: RunSpec,
         workload: Workload,
         *,
@@ -76,7 +77,8 @@ class RealRun:
     ) -> None:
         self.crash: Violation | None = None
         """The first exit that was a violation."""
-        self._phases, self._recorder, self._nodes, self._spec = phases, recorder, nodes, spec
+        self._phases, self._recorder, self._nodes, self._spec = phases, recorder, cluster.records, spec
+        self._idle = IdleTime(phases, cluster)
         self._workload, self._options = workload, workload.settle(spec.workload_options)
         self._violation, self._now = violation, phases.backend.now
         self._ending = Ending()
@@ -100,7 +102,10 @@ class RealRun:
         phases.drain()
         self._record(final=self._now())
         if final is not None:
-            self._final(final)
+            # Other final operations have time limits of their own, which skipping would use up.
+            is_drain = bool(self._facts().job_patience)
+            self._workload.wait_at_least_until(self._facts().horizon)
+            self._final(final, (lambda: 0) if is_drain else None)
         self._read_back()
         if not self._ending.stuck:  # a node may have exited under those last operations
             stay_up = stay_up_time(self._facts())
@@ -128,6 +133,10 @@ class RealRun:
         self._starvation = Starvation()
         self._phases.longest_stall = 0
 
+    def _measure_machine(self, now: int) -> None:
+        if not self._idle.is_skipping:
+            self._starvation.measure(now - self._phases.interpreter.skipped)
+
     def _watch(self, now: int) -> bool:
         """Look for exits, and measure the machine while a node is late. Return whether to stop the run."""
         if now < self._next_watch or self._stopped:
@@ -136,7 +145,7 @@ class RealRun:
         lives = [life for node in self._nodes.values() for life in node.lives]
         is_starting = any(life.up is None and life.started + SETTLE < now < life.end for life in lives)
         if is_starting or (self._phases.nemesis.settled and self._recorder.attempts.has_lapsed(now - SETTLE)):
-            self._starvation.measure(now)
+            self._measure_machine(now)
         if any(life.ended is not None and life.asked != KILL for life in lives):
             objection = waiting.fatal_exit(self._facts())
             if isinstance(objection, Violation):
@@ -150,24 +159,27 @@ class RealRun:
             self._stopped = HAD_A_VIOLATION
         return self._watch(now)
 
-    def _wait(self, phase: str, question: Callable[[Facts], Next]) -> Next:
+    def _wait(self, phase: str, question: Callable[[Facts], Next], *, may_skip: bool = True) -> Next:
         """Go on until the judge says anything but to wait, and return that."""
         began = ask_at = self._now()
-        answer = Next.WAIT
+        answer, horizon = Next.WAIT, self._facts().horizon if may_skip else 0
 
         def is_over(now: int) -> bool:
             nonlocal answer, ask_at
             if self._is_pointless(now, began):
                 return True
-            if now >= ask_at:
+            if now >= ask_at and not self._idle.is_skipping:
                 asked = self._now()
                 answer = question(self._facts())
                 ask_at = asked + max(ASK_INTERVAL, REST_FACTOR * (self._now() - asked))
             if now > began + SETTLE:
-                self._starvation.measure(now)
+                self._measure_machine(now)
+            if answer is Next.WAIT:
+                self._idle.turn(began, horizon)
             return answer is not Next.WAIT
 
         self._phases.phase(phase, is_over, by=())
+        self._idle.stop()
         return answer
 
     def _give_up(self, healed: int) -> None:
@@ -181,13 +193,19 @@ class RealRun:
     def _inject_faults(self) -> None:
         phases = self._phases
         pacer = Pacer(self._spec.plan, phases.nemesis, {name: role for name, role, _ in self._spec.members})
+
+        def is_slot_over(now: int) -> bool:
+            self._idle.during_outage(NEVER if self._spec.plan.paced else pacer.end)
+            return self._watch(now) or pacer.is_slot_over(now)
+
         healed = 0
-        step = self._wait("main", waiting.before_faults)
+        step = self._wait("main", waiting.before_faults, may_skip=False)
         if step is Next.GO_ON:
             self._record(warm=self._now())
         while step is Next.GO_ON and pacer.begin_slot(self._now()):
             self._forget_starvation()
-            phases.phase("main", lambda now: self._watch(now) or pacer.is_slot_over(now), by=(pacer.end,))
+            phases.phase("main", is_slot_over, by=(pacer.end,))
+            self._idle.stop()
             healed = self._now()
             if not pacer.has_more(healed):
                 break
@@ -231,8 +249,11 @@ class RealRun:
 
     # The end.
 
-    def _final(self, operations: Liftable) -> None:
-        """Run final operations while they bring new results, and record why they were cut short, if so."""
+    def _final(self, operations: Liftable, waiting_since: Callable[[], int] | None) -> None:
+        """Run final operations while they bring new results, and record why they were cut short, if so.
+
+        Idle time is skipped only if `waiting_since` says since when they have been waiting for the system.
+        """
         if self._stopped:
             return
         recorder, interpreter, facts = self._recorder, self._phases.interpreter, self._facts()
@@ -242,17 +263,23 @@ class RealRun:
         silence = max(round(self._workload.longest_silence * SECOND), WAIT_FACTOR * facts.longest_patience)
         silence += max([interpreter.timeout, *interpreter.longer_timeouts.values()])
         limit = round(max(MIN_FINAL_LIMIT_SECONDS, 2 * duration) * SECOND) + WAIT_FACTOR * facts.job_patience
+        horizon = began if waiting_since is None else max(began, facts.horizon)
+        limit += horizon - began
 
         def deadline() -> int:
             if self._is_pointless(self._now(), began):
                 return began
-            return min(max(began, recorder.last_news()) + silence, began + limit)
+            return min(max(horizon, recorder.last_news()) + silence, began + limit)
 
-        def measure(now: int) -> None:
+        def meanwhile(now: int) -> None:
             if now > began + SETTLE:
-                self._starvation.measure(now)
+                self._measure_machine(now)
+            if waiting_since is not None:
+                self._idle.turn(max(began, waiting_since()), horizon)
 
-        if self._phases.final(operations, deadline, measure) or self._stopped:
+        is_complete = self._phases.final(operations, deadline, meanwhile)
+        self._idle.stop()
+        if is_complete or self._stopped:
             return
         if self._now() >= began + limit:
             self._record(cut=f"they had not ended after {limit // SECOND:,} s")
@@ -297,4 +324,7 @@ class RealRun:
             if first and interpreter.done and not self._phases.cut_short:
                 self._recorder.moves.append(self._now())
                 self._phases.act(interpreter.move_clients())
-            self._final(visit_keys(keys, visits, concurrency=interpreter.concurrency, nodes=nodes))
+            self._final(
+                visit_keys(keys, visits, concurrency=interpreter.concurrency, nodes=nodes),
+                self._recorder.last_news,
+            )

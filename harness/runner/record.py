@@ -20,7 +20,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from .. import __version__
-from ..backends.events import DiskPoint, HostClock, NodeExited, NodeGaveUp, ServerProgram
+from ..backends.events import DiskPoint, HostClock, NodeExited, NodeGaveUp, ServerProgram, Skip
 from ..backends.lives import NodeRecord
 from ..backends.sim.environment import EPOCH
 from ..backends.sim.overrides import CrashPoint
@@ -65,6 +65,10 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The crashes of a run without `nodes`: one that was simulated, or made before 0.5.0."""
     excused: tuple[NodeGaveUp, ...] = ()
     """Before 0.5.0, the exits by which a node stopped deliberately on a bad disk."""
+    skips: tuple[Skip, ...] = ()
+    """Where idle time was skipped. All times of a run are the nodes', and so include it."""
+    not_skipped: str = ""
+    """Why no more could be, as a clause."""
     ending: Ending | None = None
     crash_points: tuple[DiskPoint, ...] = ()
     """The crash points that the faulty disks of real nodes saw."""

@@ -155,9 +155,7 @@ def _perform(
             watch,
             fail_fast=False,
         )
-        run = RealRun(
-            phases, recorder, backend.records, spec, workload, violation=lambda: live_check().violation()
-        )
+        run = RealRun(phases, recorder, backend, spec, workload, violation=lambda: live_check().violation())
         trials.drive(phases, workload)
         ending = run.drive()
         course, stopped = phases.course(), found()
@@ -183,6 +181,8 @@ def _perform(
         stopped=stopped,
         faults=(*nemesis.records, *trials.faults),
         nodes=nodes,
+        skips=tuple(backend.skips),
+        not_skipped=backend.skipper.obstacle if backend.skipper else "",
         ending=ending,
         crash_points=with_hits(backend.crash_points, nemesis.records),
         remarks=(*(remark for remark in course.remarks if remark not in of_exits), *interpreter.remarks),

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 from msgspec import UNSET, Meta, Struct, UnsetType, field
 from msgspec.structs import replace
 
-from splitbrain.systems.contract import Member
+from splitbrain.systems.contract import SECOND, Member
 
 from .. import limits
 from ..backends.hosts.inventory import NamedHost
@@ -23,6 +23,7 @@ from ..backends.sim.environment import EVEN, Environment
 from ..backends.sim.overrides import CrashPoint, Override
 from ..errors import check_limit
 from ..faults.plan import Plan
+from ..servers.skip_idle import skip_idle_seconds
 from ..support.adversary_actions import FAULTS_OF_ACTION
 from ..support.typed_json import Count, Positive, Seconds
 
@@ -116,6 +117,11 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     def chosen_settings(self) -> dict[str, Any]:
         """The settings to show: all but the ID under which a compose project was built."""
         return {name: value for name, value in self.settings.items() if name != "server.compose"}
+
+    @property
+    def skip_idle(self) -> int:
+        """How much idle time a wait may skip, in nanoseconds. Raises UsageError if it is no duration."""
+        return round(skip_idle_seconds(self.settings) * SECOND)
 
     @property
     def faults(self) -> frozenset[str]:

@@ -51,7 +51,16 @@ SIGNATURES = {
 KEYED = ("register", "read-write", "kv", "list-append", "rw-register", "long-fork")
 """The workloads whose operations have these parameters."""
 
-DEFAULTS = ("faults", "on", "time_limit", "rate", "concurrency", "operation_timeout", "workload_options")
+DEFAULTS = (
+    "faults",
+    "on",
+    "time_limit",
+    "rate",
+    "concurrency",
+    "operation_timeout",
+    "workload_options",
+    "skip_idle",
+)
 
 
 def _are_texts(value: Any) -> bool:

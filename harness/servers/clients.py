@@ -83,6 +83,11 @@ class AdapterClients(Clients):
         deployment = self._deployment
         served = [name for name, role, _, _ in deployment.nodes if role in clients_roles(self._system)]
         self._log.parent.mkdir(parents=True, exist_ok=True)
+        environment = {
+            name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")
+        }
+        if cluster.skipper is not None:
+            environment |= cluster.skipper.environment_of_clients(sys.executable)
         (its_input, write), (read, its_output) = os.pipe(), os.pipe()
         self._opener, listener = socket.socketpair(type=socket.SOCK_SEQPACKET)
         self._opener.setblocking(False)
@@ -93,12 +98,12 @@ class AdapterClients(Clients):
                 stdout=its_output,
                 stderr=log,
                 pass_fds=[listener.fileno()],
-                env={
-                    name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")
-                },
+                env=environment,
                 start_new_session=True,
             )
             first = {"deployment": asdict(deployment), "served": served, "sessions": listener.fileno()}
+        if cluster.skipper is not None:
+            cluster.skipper.launchers[CLIENTS] = self._process.pid
         os.close(its_input)
         os.close(its_output)
         self._pipe = JsonPipe(self._selector, read, write, self._told, self._ended)

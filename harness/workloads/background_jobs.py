@@ -37,6 +37,8 @@ class _Ledger:
     ended: set[str] = field(default_factory=set)
     workers: set[str] = field(default_factory=set)
     recovered: set[str] = field(default_factory=set)
+    horizon: int = 0
+    """The time from which `patience` counts, at the earliest."""
     old_ends: int = 0
     """How often a job from before the drain has ended. A lost one may wait behind others that run again."""
     ends_in_drain: Counter[str] = field(default_factory=Counter)
@@ -71,6 +73,9 @@ class BackgroundJobs(Workload):
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         """Return the drain."""
         return _Drain(self._ledger, round(options["patience"] * SECOND))
+
+    def wait_at_least_until(self, time: int) -> None:
+        self._ledger.horizon = time
 
     def take_note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:
         """Learn that a job has ended."""
@@ -147,7 +152,12 @@ class _Drain(Operations):
             drain = replace(drain, is_closing=True, awaited=None, burst=0, next_burst=now + BURST_INTERVAL_NS)
         awaited = len(ledger.probes - ledger.ended) if drain.is_closing else ledger.awaited()
         if (awaited, ledger.old_ends) != (drain.awaited, drain.old_ends):
-            drain = replace(drain, awaited=awaited, old_ends=ledger.old_ends, deadline=now + self.patience)
+            drain = replace(
+                drain,
+                awaited=awaited,
+                old_ends=ledger.old_ends,
+                deadline=max(now, ledger.horizon) + self.patience,
+            )
         return drain
 
     def after(self, done: Completion) -> Generator:

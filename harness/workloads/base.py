@@ -78,6 +78,9 @@ class Workload(ABC):
     def take_note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:  # noqa: B027  few need it
         """Hear one of the `awaited_notes`, so that the generators can wait for what nodes do."""
 
+    def wait_at_least_until(self, time: int) -> None:  # noqa: B027  as above
+        """Hear that the system has until this time of the run to recover, as `--skip-idle` allows."""
+
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """Return the operation with which a real run reads a key at its very end, or None for none."""
         f = {"register": "read", "cas-register": "read", "kv": "get"}.get(self.model)

@@ -21,7 +21,7 @@ def pacer_of(*faults, **more):
 
 
 def test_a_plan_keeps_its_times_unless_the_nodes_are_late_for_its_first_fault():
-    for warm, times, end in ((0, [1, 3], 9), (72, [72, 74], 80)):
+    for warm, times, end in ((0, [1, 3], 9), (72, [73, 75], 81)):
         pacer, handed = pacer_of(("kill", None), ("kill", None))
         pacer.begin_slot(warm * SECOND)
         assert ([fault.at for fault in handed], pacer.end) == (times, end * SECOND)

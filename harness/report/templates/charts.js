@@ -9,8 +9,23 @@ let axisTop = 0, chartsHeight = 0; // they depend on the rows that labels need
 const picture = document.createElement("canvas"); // a cache of everything that doesn't follow the pointer
 let bins = null, pointed = null, drawnFor = "";
 
-const chartX = (at, width) => GUTTER + at / run.ended * (width - GUTTER - MARGIN);
-const chartTime = (left, width) => (left - GUTTER) / (width - GUTTER - MARGIN) * run.ended;
+// Skipped idle time is drawn as a break in the axis. `squeezed` gives a time's place on that axis, and `unsqueezed` the reverse.
+const BREAK_LENGTH = 3e5; // microseconds
+const breaks = run.skips.filter(([start, end]) => end - start > BREAK_LENGTH);
+function squeezed(at) {
+  const covered = ([start, end]) => Math.max(0, Math.min(at, end) - start) * (1 - BREAK_LENGTH / (end - start));
+  return breaks.reduce((place, span) => place - covered(span), at);
+}
+function unsqueezed(place) {
+  let at = place;
+  for (const [start, end] of breaks) {
+    at += Math.max(0, Math.min(at - start, BREAK_LENGTH)) * ((end - start) / BREAK_LENGTH - 1);
+  }
+  return at;
+}
+const axisLength = squeezed(run.ended);
+const chartX = (at, width) => GUTTER + squeezed(at) / axisLength * (width - GUTTER - MARGIN);
+const chartTime = (left, width) => unsqueezed((left - GUTTER) / (width - GUTTER - MARGIN) * axisLength);
 find("function-legend").textContent = data.functions.map((name, f) => SHAPES[f % SHAPES.length] + "\u00a0" + name).join("\u2003");
 
 // The overview ignores a key filter that the violation set, so that it starts with the whole system.
@@ -24,9 +39,9 @@ const completed = (i) => data.length[i] >= 0 && passesFilters(i);
 function measureBins(width) {
   const number = Math.max(1, Math.floor((width - GUTTER - MARGIN) / BIN_WIDTH));
   bins = Array.from({ length: number }, () => [0, 0, 0]);
-  bins.size = run.ended / number;
+  bins.size = axisLength / number;
   for (let i = 0; i < count; i++) {
-    if (completed(i)) { bins[Math.max(0, Math.min(number - 1, Math.floor(timeEnd[i] / bins.size)))][status(i)]++; }
+    if (completed(i)) { bins[Math.max(0, Math.min(number - 1, Math.floor(squeezed(timeEnd[i]) / bins.size)))][status(i)]++; }
   }
 }
 const perSecond = (operations) => Math.round(operations / bins.size * 1e6).toLocaleString("en");
@@ -50,6 +65,7 @@ function drawCharts() {
     drawRates(pen, x, width);
     drawLanes(pen, x, width);
     drawTimeAxis(pen, x, width);
+    drawBreaks(pen, x);
     drawViolation(pen, x, width);
     Object.assign(picture, { width: charts.width, height: charts.height }).getContext("2d").drawImage(charts, 0, 0);
     drawnFor = state;
@@ -97,7 +113,7 @@ function drawRates(pen, x, width) {
     let below = 0;
     bin.forEach((operations, outcome) => {
       pen.fillStyle = colours[OUTCOMES[outcome]];
-      pen.fillRect(x(at * bins.size), y(below + operations), BIN_WIDTH - 1, y(below) - y(below + operations));
+      pen.fillRect(x(unsqueezed(at * bins.size)), y(below + operations), BIN_WIDTH - 1, y(below) - y(below + operations));
       below += operations;
     });
   });
@@ -106,11 +122,24 @@ function drawTimeAxis(pen, x, width) {
   pen.strokeStyle = pen.fillStyle = colours.soft; pen.lineWidth = 1;
   pen.fillText("time", 8, axisTop + 12);
   pen.textAlign = "center";
-  for (let at = 0, size = tickSize(run.ended, width - GUTTER); at <= run.ended; at += size) {
+  for (let place = 0, size = tickSize(axisLength, width - GUTTER); place <= axisLength; place += size) {
+    const at = unsqueezed(place), label = at === place ? +(at / 1e6).toPrecision(6) : Math.round(at / 1e6).toLocaleString("en");
     pen.fillRect(x(at), axisTop, 1, 4);
-    if (x(at) < width - 20) { pen.fillText(+(at / 1e6).toPrecision(6) + " s", x(at), axisTop + 12); }
+    if (x(at) < width - 20) { pen.fillText(label + " s", x(at), axisTop + 12); }
   }
   pen.textAlign = "left";
+}
+function drawBreaks(pen, x) {
+  if (!breaks.length) { return; }
+  pen.strokeStyle = pen.fillStyle = colours.soft; pen.lineWidth = 0.6;
+  for (const [start, end] of breaks) {
+    const middle = (x(start) + x(end)) / 2;
+    pen.beginPath();
+    for (let top = SPACE, side = 1; top <= axisTop; top += 5, side = -side) { pen.lineTo(middle + 1.5 * side, top); }
+    pen.stroke();
+  }
+  const skipped = Math.round(breaks.reduce((sum, each) => sum + each[2], 0) / 1e6).toLocaleString("en");
+  pen.fillText(skipped + " s of idle time skipped", x(breaks[0][0]), SPACE - 4);
 }
 function drawViolation(pen, x, width) {
   if (run.moment === null) { return; }
@@ -221,7 +250,7 @@ const NOTES_EACH_SIDE = 8;
 watchers.push((moment) => {
   if (moment === null || !time) { return; }
   pointed = moment;
-  const bin = bins && bins[Math.floor(moment / bins.size)];
+  const bin = bins && bins[Math.floor(squeezed(moment) / bins.size)];
   // A short span has no room for its label, so it is told whole here.
   const spans = run.lanes.flatMap((lane) => lane.spans
     .filter(([begin, end]) => begin <= moment && moment <= end).map((span) => lane.name + ": " + span[3] + ". "));

@@ -15,6 +15,7 @@ from ...faults.actions import restart_allowance
 from ...faults.occurrence import FaultRecord
 from ...faults.plan import PlannedFault
 from ...faults.trials import HOLDS, KILL, Call
+from ..idle_time import IdleTime
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -73,7 +74,9 @@ class Stage:
 
     def stall(self, seconds: float) -> None:
         """Let this much of the nodes' time pass, while a message is held. Every stall is spent here."""
-        self.pause(seconds)
+        idle, until = IdleTime(self._phases, self._cluster), self.now() + round(seconds * SECOND)
+        self.wait(lambda: idle.stall(until), seconds)
+        idle.stop()
 
     def release(self, held: Stopped) -> None:
         """Let a held message go on."""

@@ -21,6 +21,8 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import structs
 
+from splitbrain.systems.contract import SECOND
+
 from ...backends.capabilities import OWN_FILES, can
 from ...faults.base import IMPLIED_BY_PARTITION
 from ...faults.crash_points import throughout
@@ -45,6 +47,10 @@ the others retain, and has to catch up from a snapshot."""
 OUTAGE_OPERATIONS, LONGEST_OUTAGE_SECONDS = 10_000, 90.0
 """Servers retain entries, not seconds, so on a slow machine an outage lasts for this many operations."""
 OUTAGE_FAULTS = ("partition", "pause", "kill")
+SKIPPED_OUTAGE, SKIPPED_OUTAGE_SHARE, SKIPPED_OUTAGE_SECONDS = "skipped outage", 0.25, (150.0, 3600.0, 900.0)
+"""With `--skip-idle`, some cases are one outage in which sessions, leases and retry budgets run out."""
+SKIPPING_SPEED = 30
+"""A cautious guess at how many of the nodes' seconds pass in a true one."""
 SHORTEST_SECONDS, LONGEST_SECONDS = 0.25, 40.0
 SHORT_FAULTS_UNIT_SECONDS = 5.0
 """Faults that are not long are as short as for a system with this recovery time, also if it claims more."""
@@ -108,6 +114,8 @@ class CaseGenerator:
         )
         self._tried["workload", case.workload] += 1
         tasks = self._some_tasks()
+        if outage := self._skipped_outage(case, seconds):
+            return outage
         if may_be_heavy and self._outage_is_due(seconds):
             return self._outage(case, tasks)
         if Upgrade.name in space.faults:  # first, so that the other faults meet mixed versions
@@ -147,7 +155,9 @@ class CaseGenerator:
     def mutate(self, parent: Case, seconds: float = float("inf"), *, may_be_heavy: bool = True) -> Case:
         """Return a case that keeps one episode of its parent and varies its load, length or context."""
         random, case = self._random, replace(parent, seed=next(self._seeds), episodes=())
-        fitting = [each for each in parent.episodes if each.seconds <= seconds]
+        fitting = [
+            each for each in parent.episodes if each.seconds <= seconds and each.length != SKIPPED_OUTAGE
+        ]
         if not fitting or (parent.is_heavy and not may_be_heavy):
             return self.fresh(seconds, may_be_heavy=may_be_heavy)
         kept = random.choice(fitting)
@@ -166,6 +176,21 @@ class CaseGenerator:
         if self._addable(case) and (change == "neighbour" or kept.seconds < self._space.system.recovery):
             episodes.append(self._least_tried(case, self._some_tasks(), seconds - kept.seconds))
         return _arranged(case, _shuffled(episodes, random))
+
+    def _skipped_outage(self, case: Case, seconds: float) -> Case | None:
+        """Return a case with one very long outage, if the search may skip time and one is due."""
+        space = self._space
+        longest = min(space.usual[case.workload].spec.skip_idle / SECOND, SKIPPING_SPEED * seconds)
+        lengths = [length for length in SKIPPED_OUTAGE_SECONDS if length <= longest]
+        names = [name for name, fault in space.faults.items() if fault.name in OUTAGE_FAULTS]
+        cases = sum(self._tried["workload", workload] for workload in space.workloads)
+        so_far = self._tried[SKIPPED_OUTAGE,]
+        if not lengths or not names or so_far + 1 > SKIPPED_OUTAGE_SHARE * cases:
+            return None
+        name = min(_shuffled(names, self._random), key=lambda name: self._tried[SKIPPED_OUTAGE, name])
+        self._tried.update([(SKIPPED_OUTAGE,), (SKIPPED_OUTAGE, name)])
+        outage = self._fault(case, name, 0.0, lengths[so_far % len(lengths)], may_be_wild=False)
+        return _arranged(replace(case, is_heavy=False), [Episode((outage,), SKIPPED_OUTAGE)])
 
     def _outage_is_due(self, seconds: float) -> bool:
         space = self._space

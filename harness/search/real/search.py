@@ -211,6 +211,7 @@ class Search:
         # The run may wait for a node before its faults, after each episode, and twice at its end.
         patience = max(real_patience(system.recovery) / SECOND, getattr(system, "startup", 0.0))
         longest = plan.duration + plan.recovery + (len(case.episodes) + 3) * patience
+        longest += self._space.usual[case.workload].spec.skip_idle / SECOND
         longest += sum(trial.patience for trial in plan.trials or ())
         self._running[Subcommand(words, folder, longest)] = Trial(
             case, plan, result, monotonic() - self._began

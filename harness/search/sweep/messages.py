@@ -70,6 +70,8 @@ class MessageSteps(Steps):
         system, workload = usual.resolved.system, usual.resolved.workload
         assert issubclass(system, Servers)
         self._lease = lease
+        skippable = min(usual.spec.skip_idle / SECOND, trials.MAX_STALL_SECONDS - STALL_MARGIN_SECONDS)
+        self._longest_learned_lease = max(LONGEST_LEARNED_LEASE_SECONDS, skippable)
         self._has_jobs = bool(workload.awaited_notes)
         self._mortal = {name for name, role in roles_of(system).items() if "kill" in (role.tolerates or ())}
         self._calls = calls_of(usual)
@@ -229,12 +231,12 @@ class MessageSteps(Steps):
     def _lease_of(self, scenario: Scenario) -> float:
         if self._lease is not None:
             return self._lease
-        if scenario.lease <= LONGEST_LEARNED_LEASE_SECONDS:
+        if scenario.lease <= self._longest_learned_lease:
             return scenario.lease or USUAL_LEASE_SECONDS
         if trials.STALL in self._chosen:
             self.remarks.append(
                 f"{scenario.title} takes a lease of {scenario.lease:g} s, which no stall outlasted. "
-                f"Shorten it for the test, or add --lease {scenario.lease:g}."
+                f"Add --skip-idle {scenario.lease:g}s, or --lease {scenario.lease:g} to wait in true time."
             )
         return USUAL_LEASE_SECONDS
 
