@@ -154,6 +154,8 @@ class CrashPoints:
         self._last_call: dict[str, str] = {}
         self._unsynced_change: dict[str, str] = {}
         self._seen_serving: Counter[Point] = Counter()
+        self._seen_open: Counter[Point] = Counter()
+        """What was seen while its port was open, also if that may still have been recovery."""
         self._seen_recovering: Counter[Point] = Counter()
         self._with_unsynced_data: set[Point] = set()
         self._after_truncation: set[Point] = set()
@@ -190,6 +192,8 @@ class CrashPoints:
         point = Point(call.kind, pattern, self._follows(call, pattern))
         if point in self.seen or len(self.seen) < MAX_POINTS:
             self.seen[point] += 1
+            if not self.is_down:
+                self._seen_open[point] += 1
             if self._serving_since is not None and self._serving_since <= now:
                 self._seen_serving[point] += 1
             elif not self._first_start and (self.is_down or not self._seen_serving[point]):
@@ -233,7 +237,7 @@ class CrashPoints:
         recovery = trigger.where.get("recovery", False)
         if not recovery and self._serving_since is not None:
             self._serving_since = min(self._serving_since, now)
-        counts = self.seen - self._seen_serving if recovery else self._seen_serving
+        counts = self.seen - self._seen_serving if recovery else self._seen_open
         points = [point for point in counts if point.kind in trigger.kinds]
         untried = [point for point in points if self._is_rare(point) and not self._tries[point, trigger.sort]]
         if any(counts[point] > 1 for point in untried) and random.random() < UNTRIED_SHARE:
@@ -298,12 +302,11 @@ class CrashPoints:
         )
         # A crash behind a truncation can lose old data as well as new, so it is worth several tries.
         risky = point in self._after_truncation and self._tries[point, trigger.sort] < TRUNCATION_TRIES
-        # By chance, or the first of several rare calls in a row would always hide the others.
-        preferred = not self._tries[point, trigger.sort] and [
-            point.effect,
-            point.follows,
-        ] in trigger.where.get("prefer", ())
-        if now >= trigger.latest or risky or preferred or (untried and self._random.random() < 0.25):
+        is_preferred = [point.effect, point.follows] in trigger.where.get("prefer", ())
+        preferred = is_preferred and not self._tries[point, trigger.sort]
+        # By chance, or the first of several rare calls in a row would always hide the riskier ones after it.
+        chance = 1 / (1 + RISKIEST_FIRST.index(point.kind))
+        if now >= trigger.latest or risky or preferred or (untried and self._random.random() < chance):
             self._tries[point, trigger.sort] += 1
             return True
         return False

@@ -3,6 +3,8 @@
 The points are learned under the workload's load: first alone, then with each maintenance task. Each of those
 runs ends with a kill, which shows the points of recovery. Code that runs seldom has most of the bugs, so the
 points of maintenance and recovery come first, and calls that change names before those that write.
+
+A store that never syncs breaks at every point. So each fault first strikes at no point at all, as a control.
 """
 
 from __future__ import annotations
@@ -32,7 +34,9 @@ if TYPE_CHECKING:
 
 ALSO_AFTER = ("rename", "unlink", "truncate")
 """These destroy something, and the next call may be a common one at which crashes seldom follow them."""
-LOAD, RECOVERY = "under load", "in recovery"
+LOAD, RECOVERY, CONTROL = "under load", "in recovery from a first crash", "as a control"
+CONTROL_STRIKES = 6
+"""More than the series at a point has, so that the control is no less likely to fail by chance."""
 LEAD_SECONDS = 0.5
 """Before a point is armed, so that there is something to lose."""
 TASK_LEAD_SECONDS = 0.7
@@ -90,7 +94,13 @@ class DiskSteps(Steps):
                 self._add(point, task, in_recovery=True)
         if self._lessons:
             return []
-        return sorted(
+        controls = [
+            Experiment(group=CONTROL, step="any moment", fault=name, how=Crash(name, None))
+            for name in self.faults
+        ]
+        if not self._experiments:
+            self.doubts.append("The server changed nothing in its data folder, so it has no crash points.")
+        return controls + sorted(
             self._experiments, key=lambda experiment: (experiment.group == LOAD, _call_rank(experiment))
         )
 
@@ -126,16 +136,37 @@ class DiskSteps(Steps):
         (experiment,) = experiments
         crash = _crash_of(experiment)
         fault, name = self._space.faults[crash.fault], split_aim(crash.fault)[0]
+        lasts, target = DOWN_SECONDS, TRIGGERED
+        if isinstance(fault, DiskError):
+            lasts = FAILING_SECONDS
+        elif isinstance(fault, Blackout):
+            target = "all"
+        if crash.when is None:
+            return self._control(crash.fault, lasts)
         until = LEAD_SECONDS + STRIKING_SECONDS + experiment.attempts * LESSON_SECONDS
         when = replace(crash.when, after=LEAD_SECONDS, until=until)
         if experiment.attempts:
             when = replace(when, after=0.0)
-        entry = PlannedFault(f"{fault.name}-1", name, DOWN_SECONDS, when=when, target=TRIGGERED)
-        if isinstance(fault, DiskError):
-            entry = replace(entry, lasts=FAILING_SECONDS)
-        elif isinstance(fault, Blackout):
-            entry = replace(entry, target="all")
-        return self._plan(entry, crash.task, until)
+        return self._plan(
+            PlannedFault(f"{fault.name}-1", name, lasts, when=when, target=target), crash.task, until
+        )
+
+    def _control(self, fault: str, lasts: float) -> Plan:
+        name, role = split_aim(fault)
+        period, target = lasts + LEAD_SECONDS, role and f"one of {role}"
+        strikes = tuple(
+            PlannedFault(f"control-{number}", name, lasts, at=round(number * period, 3), target=target)
+            for number in range(1, CONTROL_STRIKES + 1)
+        )
+        return Plan(0, (CONTROL_STRIKES + 1) * period, self._space.system.recovery, strikes, paced=True)
+
+    def caveats(self, experiments: Sequence[Experiment]) -> list[str]:
+        return [
+            f"{experiment.fault} shows {kind} at any moment, so a step that has {kind} need not be its cause."
+            for experiment in experiments
+            if experiment.group == CONTROL
+            for kind in sorted({found.kind for found in experiment.found})
+        ]
 
     def _plan(self, crash: PlannedFault, task: str | None, seconds: float) -> Plan:
         faults = [crash]
@@ -149,10 +180,10 @@ class DiskSteps(Steps):
     def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
         outcome = read_record(run).outcome
         assert outcome is not None
-        if any(point_of(record) and record.began for record in outcome.faults):
-            return [Observed(is_reached=True)]
         (experiment,) = experiments
         when = _crash_of(experiment).when
+        if when is None or any(point_of(record) and record.began for record in outcome.faults):
+            return [Observed(is_reached=any(record.began for record in outcome.faults))]
         seen = {(point.effect, point.follows): point.serving for point in outcome.crash_points}
         # Faults wait until the nodes are at work, so they are too late for the first write to a new file.
         came_once = (
@@ -170,4 +201,6 @@ def _crash_of(experiment: Experiment) -> Crash:
 
 
 def _call_rank(experiment: Experiment) -> int:
-    return RISKIEST_FIRST.index(_crash_of(experiment).when.effect.partition(" ")[0])
+    when = _crash_of(experiment).when
+    assert when is not None
+    return RISKIEST_FIRST.index(when.effect.partition(" ")[0])

@@ -41,10 +41,10 @@ class Script(Struct, frozen=True, tag="messages"):
 
 
 class Crash(Struct, frozen=True, tag="disk"):
-    """A fault at a crash point, and the maintenance task that leads there."""
+    """A fault at a crash point or at none, and the maintenance task that leads there."""
 
     fault: str
-    when: Trigger
+    when: Trigger | None
     task: str | None = None
 
 

@@ -67,3 +67,7 @@ class Steps(ABC):
 
     def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
         return one.group == other.group
+
+    def caveats(self, experiments: Sequence[Experiment]) -> list[str]:  # noqa: ARG002  for subclasses
+        """Return sentences on how to read these results."""
+        return []

@@ -48,7 +48,7 @@ def verdict_of_sweep(space: Space, sweep: Sweep, progress: Progress) -> dict[str
         "trials": {result.value: counts[result] for result in Result},
         "faults": {name: meaning for name, meaning in sweep.steps.faults.items() if name in used},
         "grid": rows,
-        "remarks": list(dict.fromkeys([*doubts, *sweep.steps.remarks])),
+        "remarks": list(dict.fromkeys([*sweep.steps.caveats(experiments), *doubts, *sweep.steps.remarks])),
         "interrupted": progress.interrupted,
     }
 

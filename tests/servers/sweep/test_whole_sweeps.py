@@ -150,7 +150,7 @@ def sweep_of_disk(style, *words, folder):
 
 
 def test_the_renames_of_maintenance_are_tried_first_and_only_a_crash_between_them_does_harm(fuse, tmp_path):
-    verdict = sweep_of_disk("TwoRenames", "--seeds=8", folder=tmp_path)
+    verdict = sweep_of_disk("TwoRenames", "--seeds=9", folder=tmp_path)
     broken = {step.partition(" (")[0] for (step, _), result in not_ok(verdict).items() if result == ["LIN"]}
     assert broken
     assert broken <= {"after rename log.old", "before rename log"}
