@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from .verdict import Verdict
 
 POSITIVE = ("time_limit", "operation_timeout", "concurrency")
-SERVER_OPTIONS = ("image", "program", "upgrade_to", "disk", "spare", "skip_idle")
+SERVER_OPTIONS = ("image", "program", "upgrade_to", "disk", "spare", "skip_idle", "load", "check", "without")
 """Options that are short for settings, as on the command line (`cli/builds.py`)."""
 NOT_NEGATIVE = ("rate", "seed")
 

@@ -60,6 +60,8 @@ class Launch(TypedDict, total=False):
     """The program or image to run instead of what the PATH has (`servers/builds.py`)."""
     container: dict[str, Any]
     """How to run the image with runc (`servers/container.py`), unless bubblewrap runs it."""
+    users_folder: str
+    """If set, commands that are executed on the node run there, with the user's own environment."""
     packages: dict[str, str]
     path: list[str]
     faults: dict[str, dict[str, list[str]]]

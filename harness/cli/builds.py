@@ -23,6 +23,12 @@ OPTIONS = {
         "DURATION",
         "Give a late job or recovery this long, such as 2h, and skip the time in which all nodes sleep.",
     ),
+    "load": (
+        "COMMAND",
+        "A shell command that uses the published ports. It must pass again after each fault.",
+    ),
+    "check": ("COMMAND", "A shell command that must pass at the end of a run with --load."),
+    "without": ("SERVICE,...", "Services to leave out."),
 }
 
 

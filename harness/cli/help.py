@@ -94,10 +94,12 @@ _HISTORIES = (
 _BUILDS = Topic(
     "A server's version", "--program --image --upgrade-to", "etcd --program old/bin --upgrade-to /usr/bin"
 )
+_PROJECTS = Topic("A compose project", "--load --check --without", 'compose.yaml --load "pytest tests/e2e"')
 TOPICS = {
     "run": (
         Topic("The cluster", "--on --host --hosts --nodes --setting --bug", "raft --on sim --nodes 3"),
         _BUILDS,
+        _PROJECTS,
         Topic(
             "The load",
             "--workload --time-limit --rate --concurrency --operation-timeout",
@@ -118,6 +120,7 @@ TOPICS = {
             "raft --faults partition",
         ),
         _BUILDS,
+        _PROJECTS,
         Topic(
             "How long", "--time --seeds --seed --jobs --keep-going --shrink", "raft --seeds 1000 --keep-going"
         ),

@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 HEALTH = "health"
 """The function of a container's health check."""
+LOAD = "load"
+"""The workload and the function of `--load`. One operation is a whole run of the user's command."""
 
 
 class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -99,6 +101,11 @@ class Facts:
     def claims_to_serve(self) -> bool:
         """Whether silence says anything about the system."""
         return claims_to_serve(self.system)
+
+    @property
+    def has_load_command(self) -> bool:
+        """Whether the workload is `--load`, which has passed before the run began."""
+        return self.system.workloads == (LOAD,)
 
     @property
     def recovery(self) -> int:
@@ -188,4 +195,4 @@ class Facts:
 
 def claims_to_serve(system: type[System]) -> bool:
     """Return whether silence says anything about a system. A test command, say, may run for minutes."""
-    return "served-after-faults" not in system.skipped_gates
+    return "served-after-faults" not in system.skipped_gates or system.workloads == (LOAD,)

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
+from .facts import LOAD
 from .thresholds import SETTLE
 
 if TYPE_CHECKING:
@@ -54,6 +55,8 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
     finished = {name for name, node in facts.nodes.items() if node.has_finished}
     members = [member for member in facts.members if member.name not in finished]
     hit = _nodes_hit(facts)
+    if facts.has_load_command:  # its node is no part of the system
+        members = [member for member in members if member.name not in facts.tracks.get(LOAD, ())]
     spared = {member.role for member in members} - {member.role for member in members if member.name in hit}
     if hit and spared:
         roles = "roles" if len(spared) > 1 else "role"

@@ -103,6 +103,8 @@ def _outage(facts: Facts, kind: str, quiet: Span, since: int) -> Outage | None:
         return None
 
     def patience(node: str) -> int:
+        if facts.has_load_command:
+            return facts.patience_with(node)
         # A health check has the time that Docker would give it, even if it is the project's only one.
         return facts.patience_with(node) if serving or kind == HEALTH else facts.patience
 
@@ -180,6 +182,8 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
     what = "operation" if is_silent else listed(kinds, "or")
     if worst.kind == HEALTH:
         headline = f"{listed(nodes)} passed no health check"
+    elif facts.has_load_command:
+        headline = "The project did not recover: no run of the load passed"
     elif worst.is_total:
         headline = f"The system did not recover: no {what} succeeded"
     else:
@@ -189,6 +193,11 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
         f"{headline} after {seconds(stopped)}. {len(refusals):,} were tried in {seconds(waited)} without a "
         f"fault, and the system claims to serve within {facts.system.recovery:g} s."
     )
+    if facts.has_load_command:
+        summary = (
+            f"{headline} after {seconds(stopped)}. {len(refusals):,} failed in {seconds(waited)} without a "
+            "fault."
+        )
     if not worst.is_proved:
         return Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.", is_open=True)
 
@@ -200,7 +209,7 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
         "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),
     }
     excuse = adapters_mistake(refusals) or excuse_for_silence(facts, stopped, () if worst.is_total else nodes)
-    if excuse is None and not is_silent and worst.kind not in NEVER_REFUSED:
+    if excuse is None and not (is_silent or facts.has_load_command) and worst.kind not in NEVER_REFUSED:
         excuse = Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")
     return unless(excuse, Violation("UNHEALTHY" if worst.kind == HEALTH else "LIVE", summary, evidence))
 

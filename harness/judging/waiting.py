@@ -56,6 +56,8 @@ def before_faults(facts: Facts) -> Next:
 
 def _awaits_first_service(facts: Facts) -> bool:
     first = facts.attempts.all.first_served()
+    if first is None and facts.has_load_command:
+        return facts.now < facts.longest_patience
     if first is None:
         return facts.now < facts.recovery  # each node has said that it is ready, so the adapter is wrong
     waited = facts.now - first.ended

@@ -20,7 +20,6 @@ from splitbrain.systems.program import Program
 from ..backends.capabilities import (
     LOCAL,
     NAMESPACES,
-    NETNS,
     OWN_CLIENT,
     OWN_FILES,
     REMOTE,
@@ -40,12 +39,13 @@ from ..plugins import registry
 from ..plugins.allowed_code import admit_beside, admit_program
 from ..plugins.siblings import siblings_of
 from ..servers import Servers
-from ..servers.builds import COMPOSE, UPGRADE_TO, fetch_builds
+from ..servers.builds import UPGRADE_TO, fetch_builds
 from ..servers.checks import check_backend, check_methods
 from ..servers.disk_model import disk_model
 from ..servers.launch import TIMEOUT_SHARE, Deployment, describe
-from ..servers.local_files import adapter_files, files_beside, texts_of
-from ..servers.roles import compose_files, roles_of
+from ..servers.local_files import files_beside, texts_of
+from ..servers.role_sources import role_source
+from ..servers.roles import roles_of
 from .members import read_settings
 
 if TYPE_CHECKING:
@@ -184,7 +184,7 @@ class Roles(SteppedNodes):
         texts = [text for launch in describe(system, deployment).values() for text in texts_of(launch)]
         if isinstance(adapter := deployment.adapter(system), Described):
             texts += [word for node in deployment.cluster(system) for word in adapter.client_words(node)]
-        adapters = [] if compose_files(system) else adapter_files(system)  # a container sees none of them
+        adapters = role_source(system).visible_adapters()
         if files := files_beside(adapters, texts):
             admit_beside(adapters[0], files)
         return spec, files
@@ -215,25 +215,17 @@ def with_roles(system: Any, settings: Sequence[str], on: str | None) -> tuple[ty
 
     Only those of a compose project are not known yet. Raises UsageError if it can't be read or built.
     """
-    if not compose_files(system):
+    source = role_source(system)
+    pinned = source.pin({name: text for name, _, text in (word.partition("=") for word in settings)}, on)
+    if not pinned:
         return system, {}
-    from ..servers.compose.system import pin_project, with_services  # noqa: PLC0415  few systems need it
-
-    check_backend(system, on or NETNS, 0, 0)  # before anything is built
-    given = {name: text for name, _, text in (word.partition("=") for word in settings)}
-    pinned = {COMPOSE: pin_project(system, given)[COMPOSE]}
-    return with_services(system, {**pinned, **read_settings(system, settings, "")}), pinned
+    return source.complete({**read_settings(system, settings, ""), **pinned}), pinned
 
 
 def with_project(spec: RunSpec) -> RunSpec:
     """Return a run whose compose project, if it has one, is on this machine. It is built only if allowed."""
-    if COMPOSE not in spec.settings:
-        return spec
-    from ..servers.compose.system import pin_project  # noqa: PLC0415  as above
-
-    return structs.replace(
-        spec, settings=pin_project(registry.find("systems", spec.system).value, spec.settings)
-    )
+    pinned = role_source(registry.find("systems", spec.system).value).pin(spec.settings, spec.on)
+    return structs.replace(spec, settings={**spec.settings, **pinned})
 
 
 def load_defaults(
@@ -242,7 +234,7 @@ def load_defaults(
     """Return the defaults of a run that depend on its nodes: the commands of a compose project."""
     if not hasattr(system, "splitbrain_clients"):
         return {}
-    from ..servers.compose.system import load_options  # noqa: PLC0415  as above
+    from ..servers.compose.system import load_options  # noqa: PLC0415  few systems need it
 
     return load_options(system, workload, members, {**system.settings, **settings}, seed)
 
@@ -296,7 +288,12 @@ def may_mount(system: type[System], spec: RunSpec) -> bool:
     from ..agent.disks import device_problem  # noqa: PLC0415  only servers need it
 
     is_root = has(spec.on, NAMESPACES) or (not has(spec.on, REMOTE) and os.geteuid() == 0)
-    return can(system, OWN_CLIENT) and not compose_files(system) and is_root and device_problem() is None
+    return (
+        can(system, OWN_CLIENT)
+        and role_source(system).may_mount_unasked
+        and is_root
+        and device_problem() is None
+    )
 
 
 def _placement(spec: RunSpec, run: str, addresses: Mapping[str, str] | None) -> Placement:

@@ -11,7 +11,7 @@ from splitbrain.systems.topology import Up
 from ..backends.capabilities import BUILDS, STEPS, can
 from ..errors import UsageError, check_limit, meant
 from ..limits import NODES
-from ..servers.builds import is_build_setting
+from ..servers.builds import PROJECT_OPTIONS, is_build_setting, only_for_projects
 from ..servers.disk_model import DISK_SETTINGS
 from ..servers.skip_idle import SKIP_IDLE, skip_idle_seconds
 
@@ -85,6 +85,8 @@ def read_settings(system: type[System], words: Iterable[str], sizes: str) -> dic
         name, equals, text = word.partition("=")
         if not equals:
             raise UsageError(f"--setting takes NAME=VALUE, not {word!r}.")
+        if name in PROJECT_OPTIONS and not can(system, BUILDS):
+            raise only_for_projects(name, system.name)
         if is_build_setting(name) or name in DISK_SETTINGS:
             if not can(system, BUILDS):
                 lacks = "choice of disk" if name in DISK_SETTINGS else "image or other build"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.isolation.levels import LEVELS, SEQUENTIAL
@@ -16,7 +16,7 @@ from ..errors import UsageError
 from ..faults.lookup import find_fault
 from ..faults.targets import Cluster
 from ..plugins import registry
-from ..servers.roles import compose_files
+from ..servers.role_sources import role_source
 from .message_samples import sample_messages
 
 if TYPE_CHECKING:
@@ -81,11 +81,8 @@ class Resolved:
 
 def resolve(spec: RunSpec) -> Resolved:
     """Resolve the names in a run. Raises UsageError if one does not exist or can't be built."""
-    system: type[System] = registry.find("systems", spec.system).value
-    if compose_files(system):
-        from ..servers.compose.system import with_services  # noqa: PLC0415  few systems need it
-
-        system = with_services(cast("Any", system), spec.settings, [member.role for member in spec.members])
+    source = role_source(registry.find("systems", spec.system).value)
+    system = source.complete(spec.settings, [member.role for member in spec.members])
     # A run may name any workload; only the system's own come with it.
     own = spec.workload in registry.references(system, system.workloads)
     workload = registry.find("workloads", spec.workload, beside=system if own else None).value

@@ -28,11 +28,17 @@ if TYPE_CHECKING:
 IMAGE, PROGRAM, UPGRADE_TO = BUILD_SETTINGS = "server.image", "server.program", "server.upgrade_to"
 COMPOSE = "server.compose"
 """The ID of a resolved compose project, which has the images of its services."""
+LOAD, CHECK, WITHOUT = PROJECT_OPTIONS = "server.load", "server.check", "server.without"
+
+
+def only_for_projects(setting: str, system: str) -> UsageError:
+    """Return the error for one of the `PROJECT_OPTIONS` with another kind of system."""
+    return UsageError(f"{setting.replace('server.', '--')} is for a compose file, and {system} is none.")
 
 
 def is_build_setting(name: str) -> bool:
     """Return whether a setting chooses a build. `server.image.ROLE` is for a role with its own image."""
-    return name in (*BUILD_SETTINGS, COMPOSE) or name.startswith(f"{IMAGE}.")
+    return name in (*BUILD_SETTINGS, COMPOSE, *PROJECT_OPTIONS) or name.startswith(f"{IMAGE}.")
 
 
 def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str, Path | Image]:
@@ -42,11 +48,14 @@ def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str
         UsageError: one is malformed, or there are two to start with.
     """
     if compose_files(system):
-        for name in set(filter(is_build_setting, settings)) - {COMPOSE, UPGRADE_TO}:
+        for name in set(filter(is_build_setting, settings)) - {COMPOSE, UPGRADE_TO, *PROJECT_OPTIONS}:
             raise UsageError(
                 f"The compose file names the images, so leave out {name.replace('server.', '--')}."
             )
         return {}
+    for name in PROJECT_OPTIONS:
+        if name in settings:
+            raise only_for_projects(name, system.name)
     if IMAGE in settings and PROGRAM in settings:
         raise UsageError("--image and --program can't be combined; leave one out.")
     own = {UPGRADE_TO: system.upgrade_to} | ({} if PROGRAM in settings else {IMAGE: system.image})

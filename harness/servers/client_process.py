@@ -35,7 +35,8 @@ from .adapter import ADAPTERS_MISTAKE, Servers
 from .administration import Administrator, NotDoneError
 from .connections import watch_connections
 from .launch import TIMEOUT_SHARE, Deployment, blame, error_text
-from .roles import compose_files, method_of, roles_of
+from .role_sources import role_source
+from .roles import method_of, roles_of
 from .sessions import PROGRAMMING_ERRORS, Caller, Session
 
 if TYPE_CHECKING:
@@ -61,11 +62,8 @@ class SessionPool:
     """All sessions of a run. `output` is the descriptor on which the controller listens."""
 
     def __init__(self, deployment: Deployment, served: Sequence[str], output: int) -> None:
-        system = registry.find("systems", deployment.reference).value
-        if compose_files(system):
-            from .compose.system import with_services  # noqa: PLC0415  few adapters need it
-
-            system = with_services(system, deployment.settings)
+        source = role_source(registry.find("systems", deployment.reference).value)
+        system: Any = source.complete(deployment.settings)
         self._adapter = deployment.adapter(system)
         self._model = deployment.model
         self._nodes = {node.name: node for node in deployment.cluster(system)}

@@ -1,4 +1,4 @@
-"""The load of a compose project without an adapter: its test commands, or else its health checks.
+"""The load of a compose project without an adapter: `--load`, its test commands, or else its health checks.
 
 An operation's key is the command, as TEMPLATE/NAME, and its value the node in whose container it runs. It is
 ok if the command exits with status 0, fail with any other, and info if it was killed or took too long.
@@ -20,6 +20,8 @@ from .base import Workload
 AT_THE_END = ("finally", "eventually")
 """In this order: a check that the system has recovered may write, and the final checks don't expect that."""
 HEALTH_RETRY_SECONDS = 0.5
+LOAD_OVERTIME_SECONDS = 15.0
+"""The load is tried for longer than the judge's patience, so that its failures span all of that."""
 MAX_SENTENCE_OUTPUT = 200
 
 
@@ -63,10 +65,10 @@ class TestCommands(Workload):
     name = "test-commands"
     summary = "the test commands in the images of a compose project"
     functions = ("run",)
-    other_functions = ("first", *AT_THE_END)
-    promises = ("commands-succeed",)
+    other_functions = ("first", "final-health", *AT_THE_END)
+    promises = ("commands-succeed", "healthy-again")
     longest_silence = 3600.0  # each command ends by its own timeout
-    options = {"commands": []}
+    options = {"commands": [], "nodes": [], "patience": 30.0}
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
         """Return the first command, and then either one singleton driver or the other drivers."""
@@ -82,17 +84,47 @@ class TestCommands(Workload):
         )
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
-        """Return the commands of the end, one at a time."""
+        """Return the health checks, and then the commands of the end, one at a time."""
         last = [
             {"f": kind, "key": command, "value": node}
             for kind in AT_THE_END
             for node, command in _of(options, kind)
         ]
-        return gen.phases(*last) if last else None
+        return gen.phases(_until_healthy(options), *last)
 
 
 def _of(options: Mapping[str, Any], kind: str) -> tuple[tuple[str, str], ...]:
     return tuple((node, command) for node, command in options["commands"] if kind_of(command) == kind)
+
+
+class Load(Workload):
+    """`--load` on its `node`, one run at a time. The judge requires it to pass after each fault."""
+
+    name = "load"
+    summary = "the command of --load, against the published ports of a compose project"
+    functions = ("load",)
+    other_functions = ("final-health", "check")
+    promises = ("load-passes", "healthy-again")
+    longest_silence = 3600.0  # each command ends by its own timeout
+    options = {"node": "load", "check": False, "settle": 2.0, "nodes": [], "patience": 30.0}
+
+    def generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
+        # Few test suites can run beside a copy of themselves.
+        return gen.on_threads([0], gen.repeat({"f": "load", "value": options["node"]}))
+
+    def final_generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
+        """Wait for the health checks and the load to pass, and then run `--check` once."""
+        until_passed = gen.until_ok(gen.delay(HEALTH_RETRY_SECONDS, self.generator(options, random)))
+        steps: list[gen.Liftable] = [
+            _until_healthy(options),
+            gen.time_limit(options["patience"] + LOAD_OVERTIME_SECONDS, until_passed),
+        ]
+        if options["check"]:
+            steps += [
+                gen.sleep(options["settle"]),
+                {"f": "check", "key": "--check", "value": options["node"]},
+            ]
+        return gen.phases(*steps)
 
 
 class CommandsSucceed(Promise):
@@ -101,12 +133,13 @@ class CommandsSucceed(Promise):
     name = "commands-succeed"
     summary = "every test command exits with status 0"
     method = "operations"
+    functions: tuple[str, ...] = ("first", "run", *AT_THE_END)
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the first failure of each command, with its output."""
         seen = set()
         for operation in run.operations:
-            if operation.status == "fail" and operation.key not in seen:
+            if operation.f in self.functions and operation.status == "fail" and operation.key not in seen:
                 seen.add(operation.key)
                 status, _, output = _error(operation).partition("\n")
                 last = output.rpartition("\n")[2][-MAX_SENTENCE_OUTPUT:].rstrip(".")
@@ -119,10 +152,27 @@ class CommandsSucceed(Promise):
 
     def untested(self, run: Run) -> str:
         """Name a command of the start or the end whose result is not known."""
-        if not any(op.f in (*TestCommands.functions, *TestCommands.other_functions) for op in run.operations):
+        if not any(op.f in self.functions for op in run.operations):
             return "No test command ran"
-        unknown = (op for op in run.operations if op.status == "info" and op.f != "run")
+        unknown = (op for op in run.operations if op.status == "info" and op.f in ("first", *AT_THE_END))
         return next((f"{op.key} did not end: {_error(op).partition(chr(10))[0]}" for op in unknown), "")
+
+
+class LoadPasses(CommandsSucceed):
+    """`--load` passes at the end, and so does `--check`."""
+
+    name = "load-passes"
+    summary = "the load passes after the faults, and so does any check"
+    functions = ("check",)
+
+    def untested(self, run: Run) -> str:
+        """Say which of the two was not seen to pass."""
+        last = {operation.f: operation for operation in run.operations}
+        if "load" not in last or last["load"].status != "ok":
+            return "The load was not seen to pass at the end"
+        if "check" in last and last["check"].status == "info":
+            return f"--check had no result: {' '.join(_error(last['check']).split())[:MAX_SENTENCE_OUTPUT]}"
+        return ""
 
 
 class Health(Workload):
@@ -142,12 +192,16 @@ class Health(Workload):
         return gen.mix([gen.repeat({"f": "health", "value": node}) for node in options["nodes"]], random)
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
-        """Check each node until it passes, for `patience` seconds at most."""
-        checks = (gen.repeat({"f": "final-health", "value": node}) for node in options["nodes"])
-        return gen.time_limit(
-            options["patience"],
-            gen.any_of(*(gen.until_ok(gen.delay(HEALTH_RETRY_SECONDS, check)) for check in checks)),
-        )
+        return _until_healthy(options)
+
+
+def _until_healthy(options: Mapping[str, Any]) -> gen.Generator:
+    """Check each of the `nodes` until it passes, for `patience` seconds at most."""
+    checks = (gen.repeat({"f": "final-health", "value": node}) for node in options["nodes"])
+    return gen.time_limit(
+        options["patience"],
+        gen.any_of(*(gen.until_ok(gen.delay(HEALTH_RETRY_SECONDS, check)) for check in checks)),
+    )
 
 
 class HealthyAgain(Promise):
@@ -169,16 +223,23 @@ class HealthyAgain(Promise):
 
     def untested(self, run: Run) -> str:
         """Name a node that was not seen healthy at the end."""
-        if not any(op.f in Health.other_functions for op in run.operations):
+        # Earlier releases stored runs of test commands without any.
+        if not _has_load(run) and not any(op.f in Health.other_functions for op in run.operations):
             return "No final health check ran"
         return next((f"{node} was not seen healthy at the end" for node in _final_checks(run)), "")
 
     def unjudged(self, run: Run) -> str:
         """Say how little such a run tests."""
+        if _has_load(run):
+            return ""
         return (
-            "There was no load: only health checks, crashes and assertions were judged. Add test commands or "
-            "an adapter to test more."
+            "There was no load: only health checks, crashes and assertions were judged. Add --load, test "
+            "commands or an adapter to test more."
         )
+
+
+def _has_load(run: Run) -> bool:
+    return any(op.f in (*TestCommands.functions, *Load.functions) for op in run.operations)
 
 
 def _final_checks(run: Run) -> dict[Any, list[Any]]:

@@ -35,7 +35,7 @@ PROJECT = """services:
     networks: {default: {aliases: [front]}}
     secrets: [word]
     volumes: ["data:/data", "./bound:/bound"]
-    healthcheck: {test: "wget -qO- 127.0.0.1/first && grep 999 /data/user"}
+    healthcheck: {test: "wget -qO- 127.0.0.1/first && grep 999 /data/user", interval: 0.2s}
   migrate:
     build: image
     command: sh -c 'wget -qO /common/migrated front/first'
@@ -171,7 +171,7 @@ COUNTER = {
     build: image
     command: sh -c 'echo 0 >/tmp/count; exec httpd -f -p 80 -h /www'
     volumes: ["./cgi:/www/cgi-bin"]
-    healthcheck: {test: "wget -qO- 127.0.0.1/cgi-bin/get"}
+    healthcheck: {test: "wget -qO- 127.0.0.1/cgi-bin/get", interval: 0.2s}
   tester:
     build: image
     volumes: ["./counting:/opt/antithesis/test/v1/main"]

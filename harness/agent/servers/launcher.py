@@ -38,6 +38,7 @@ from ..json_pipe import JsonPipe
 from .account import Account
 from .backtrace import allow_core_dumps
 from .container import Container, Created
+from .events import variables
 from .sandbox import in_sandbox
 from .static_clocks import Tracer
 
@@ -53,9 +54,6 @@ RUNNING_SECONDS = 0.1
 COMMAND_TIMEOUT_SECONDS = 25.0
 """The time for the command of a fault. The nemesis gives up an action after 30 s."""
 MAX_OUTPUT_BYTES = 2_000
-
-HEALTH_POLL_SECONDS = 0.2
-"""Seconds between the health checks of a starting container, whatever its own interval is."""
 
 VERSION_TIMEOUT_SECONDS = 5.0
 MAX_VERSION_CHARACTERS = 200
@@ -167,7 +165,10 @@ class Launcher:
             report(0, "it runs")
             return
         try:
-            if self._container is None:
+            if "users_folder" in config:
+                environment = {**os.environ, **variables(config["events"]), MARK: config["environment"][MARK]}
+                child = self._start(command, environment, config["users_folder"], output)
+            elif self._container is None:
                 child = self._start(command, config["environment"], config["folder"], output)
             else:
                 words = self._container.entering(command)
@@ -206,7 +207,7 @@ class Launcher:
         elif is_server and config["up_when"] == "running":
             self._loop.after(RUNNING_SECONDS, self._up)
         elif is_server and config["up_when"] == "healthy":
-            self._await_health()
+            self._await_health(time.monotonic())
 
     def _start(
         self, command: list[str], environment: dict[str, str], folder: str, output: IO[Any]
@@ -272,16 +273,25 @@ class Launcher:
             return
         self._up()
 
-    def _await_health(self) -> None:
+    def _await_health(self, started: float) -> None:
+        """Check when Docker would. An earlier check could pass on a server that only runs during set-up."""
+        health = self._config["container"]["health"]
+
+        def check() -> None:
+            if not self._is_up:  # a job is up when it has finished
+                self._execute(health["command"], health["timeout"], checked)
+
         def checked(outcome: dict[str, Any]) -> None:
             if outcome["code"] == 0:
                 self._up()
             elif not self._is_up:
                 self._pipe.write({"unhealthy": outcome["output"].rpartition("\n")[2] or outcome["status"]})
-                self._loop.after(HEALTH_POLL_SECONDS, self._await_health)
+                self._await_health(started)
 
-        health = self._config["container"]["health"]
-        self._execute(health["command"], health["timeout"], checked)
+        if time.monotonic() - started < health["start_period"]:
+            self._loop.after(health["start_interval"], check)
+        else:
+            self._loop.after(health["interval"], check)
 
     def _up(self) -> None:
         if self._is_up:

@@ -12,7 +12,7 @@ from ...faults.trials import Call, Trial
 from ...generators import Invocation, Liftable
 from ...generators.dry_run import simulate
 from ...servers.compose.commands import kind_of
-from ...workloads.containers import TestCommands
+from ...workloads.containers import Load, TestCommands
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -167,6 +167,22 @@ class CommandCalls(Calls):
         return sample
 
 
+class LoadCalls(CommandCalls):
+    """The command of `--load`, as one operation that never runs beside itself."""
+
+    def _sample(self) -> None:
+        call = Call("load", value=self._options["node"])
+        self.setup.append(call)  # only what has worked in a run is owed at its end
+        self._samples["load"].append(call)
+
+    @property
+    def missing(self) -> list[str]:
+        return []
+
+    def may_overlap(self, name: str, rival: str) -> bool:  # noqa: ARG002  there is one operation
+        return False
+
+
 def calls_of(usual: Prepared) -> Calls:
     """Return the operations of a run's workload.
 
@@ -175,6 +191,8 @@ def calls_of(usual: Prepared) -> Calls:
     """
     if issubclass(usual.resolved.workload, TestCommands):
         return CommandCalls(usual)
+    if issubclass(usual.resolved.workload, Load):
+        return LoadCalls(usual)
     return Calls(usual)
 
 

@@ -123,14 +123,20 @@ class CommandClients(Clients):
         if self._awaits_setup:
             self._check_setup_deadline()
             return ()
-        if self._first is not None and self._first_result is None:
-            if not self._running:
-                node, command = self._first
-                self._execute(
-                    node, [str(TEMPLATES / command)], lambda result: setattr(self, "_first_result", result)
-                )
+        if not self._is_prepared():
             return ()
         return roles
+
+    def _is_prepared(self) -> bool:
+        """Run what has to come before any fault, and return whether it has ended."""
+        if self._first is None or self._first_result is not None:
+            return True
+        if not self._running:
+            node, command = self._first
+            self._execute(
+                node, [str(TEMPLATES / command)], lambda result: setattr(self, "_first_result", result)
+            )
+        return False
 
     def _check_setup_deadline(self) -> None:
         cluster = self._cluster
@@ -156,17 +162,20 @@ class CommandClients(Clients):
         elif command is not None:
             self._execute(node, [str(TEMPLATES / command)], ended)
         else:
-            health = self._cluster.launches[node]["container"]["health"] or {
-                "command": [],
-                "timeout": self._timeout,
-            }
-            # A check changes nothing, so one that doesn't end has simply failed.
-            self._execute(
-                node,
-                health["command"],
-                lambda result: ended([result[0].replace("info", "fail"), *result[1:]]),
-                health["timeout"],
-            )
+            self._check_health(node, ended)
+
+    def _check_health(self, node: str, ended: Callable[[list[Any]], None]) -> None:
+        def checked(result: list[Any]) -> None:
+            if result[0] == "info":  # a check changes nothing, so one that doesn't end has simply failed
+                result[0] = "fail"
+            ended(result)
+
+        health = self._cluster.launches[node]["container"]["health"]
+        # Whether a container was meant to finish is judged by its exit.
+        if health is None or self._cluster.records[node].has_finished:
+            self._execute(node, [], checked)
+        else:
+            self._execute(node, health["command"], checked, health["timeout"])
 
     def _execute(
         self, node: str, command: list[str], ended: Callable[[list[Any]], None], timeout: float = float("inf")

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ..adapter import ServerNode
 
 UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
-HEALTH_DEFAULTS = {"interval": 30.0, "timeout": 30.0, "start_period": 0.0}
+HEALTH_DEFAULTS = {"interval": 30.0, "timeout": 30.0, "start_period": 0.0, "start_interval": 5.0}
 """Docker's, in seconds."""
 INIT = "/sbin/docker-init"
 
@@ -90,20 +90,19 @@ class Service:
         return [INIT, "--", *words] if keys.get("init") and words else words
 
     def health(self) -> dict[str, Any] | None:
-        """Return its health check: the `command`, its `timeout`, and the `patience` that Docker has."""
+        """Return its health check: the `command`, its times in seconds, and Docker's `patience`."""
         own, inherited = self.keys.get("healthcheck", {}), self.image.get("Healthcheck") or {}
         kind, *words = own.get("test") or inherited.get("Test") or ["NONE"]
         if own.get("disable") or kind == "NONE":
             return None
-        interval, timeout, start_period = (
-            _seconds(own[name])
-            if name in own
-            else inherited.get(name.title().replace("_", ""), 0) / 1e9 or usual
-            for name, usual in HEALTH_DEFAULTS.items()
-        )
+        times = {}
+        for name, usual in HEALTH_DEFAULTS.items():
+            of_image = inherited.get(name.title().replace("_", ""), 0) * UNITS["ns"]
+            times[name] = _seconds(own.get(name, "")) or of_image or usual
         retries = own.get("retries") or inherited.get("Retries") or 3
         command = [*(self.image.get("Shell") or ("/bin/sh", "-c")), *words] if kind == "CMD-SHELL" else words
-        return {"command": command, "timeout": timeout, "patience": start_period + retries * interval}
+        patience = times["start_period"] + retries * times["interval"] + times["timeout"]
+        return {"command": command, **times, "patience": patience}
 
     def _image_name(self, node: ServerNode) -> str:
         return str((node.upgraded and self.keys.get("x-upgrade")) or self.keys["image"])
@@ -150,6 +149,8 @@ class Service:
         """Yield the lines of /etc/hosts: itself, and the containers with which it shares a network."""
         links = [link.partition(":")[::2] for link in self.keys.get("links", ())]
         for node in sorted(viewer.cluster, key=lambda node: node.name != viewer.name):
+            if node.role not in self.project["services"]:
+                continue
             other = Service(self.project, node.role)
             networks = other.keys.get("networks", {})
             common = [name for name in networks if name in self.keys.get("networks", {})]

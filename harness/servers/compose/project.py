@@ -19,7 +19,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ...errors import UsageError, writing
+from ...errors import UsageError, meant, writing
 from ..images import Image, cache_folder, check_tools, local_images
 from .keys import refusals, replicas
 
@@ -33,8 +33,8 @@ PINS = "SPLITBRAIN_COMPOSE_PROJECTS"
 LOG_LINES = 15
 
 
-def read_project(files: Sequence[Path]) -> dict[str, Any]:
-    """Return what Compose makes of its files, without the services that have no replica.
+def read_project(files: Sequence[Path], without: Sequence[str] = ()) -> dict[str, Any]:
+    """Return what Compose makes of its files, without the services that have no replica or are left out.
 
     Raises:
         UsageError: Compose is missing or refuses them, or they ask for what a run can't give.
@@ -51,8 +51,15 @@ def read_project(files: Sequence[Path]) -> dict[str, Any]:
         raise UsageError(f"Compose can't read {names}: {' '.join(done.stderr.split())[-500:].rstrip('.')}.")
     sys.stderr.writelines(f"{line}\n" for line in done.stderr.splitlines() if "obsolete" not in line)
     project: dict[str, Any] = json.loads(done.stdout.replace("$$", "$"))  # its output can be read again
+    services = project.get("services", {})
+    for name in without:
+        if name not in services:
+            raise UsageError(
+                f"--without: there is no service {name!r}{meant(name, services)}; there are "
+                f"{', '.join(services)}."
+            )
     project["services"] = {
-        name: entry for name, entry in project.get("services", {}).items() if replicas(entry)
+        name: entry for name, entry in services.items() if replicas(entry) and name not in without
     }
     if not project["services"]:
         raise UsageError(f"{names} has no service to run; if they have profiles, set COMPOSE_PROFILES.")
@@ -75,8 +82,15 @@ def _compose() -> list[str]:
     )
 
 
-def resolve_project(files: Sequence[Path], upgrade_to: str | None = None) -> str:
+def resolve_project(
+    files: Sequence[Path],
+    upgrade_to: str | None = None,
+    without: Sequence[str] = (),
+    extensions: Mapping[str, str] | None = None,
+) -> str:
     """Read a project and get its images. Return the ID by which `kept_project` finds it.
+
+    `extensions` are further keys to keep with it.
 
     Raises:
         UsageError: it can't be read, or an image can't be built or had.
@@ -89,11 +103,15 @@ def resolve_project(files: Sequence[Path], upgrade_to: str | None = None) -> str
         if not name.startswith(("SPLITBRAIN_", "_", "SHLVL"))
     }
     key = _digest(
-        [[str(file), file.is_file() and file.stat().st_mtime_ns] for file in files], variables, upgrade_to
+        [[str(file), file.is_file() and file.stat().st_mtime_ns] for file in files],
+        variables,
+        upgrade_to,
+        without,
+        extensions,
     )
     if key in pins and kept_project(pins[key]) is not None:
         return str(pins[key])
-    project = read_project(files)
+    project = {**read_project(files, without), **(extensions or {})}
     check_tools(TOOLS)
     _get_images(project["services"], upgrade_to)
     for entry in (*project.get("secrets", {}).values(), *project.get("configs", {}).values()):

@@ -6,23 +6,30 @@ its files at first. `with_services` gives it its roles once the project is resol
 
 from __future__ import annotations
 
+import math
 import os
 import re
+import shlex
 from collections import Counter
 from collections.abc import Mapping
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from ...backends.capabilities import NETNS
 from ...errors import UsageError, meant
 from ...plugins.allowed_code import admit_build
 from ...plugins.registry import Plugin
 from ...plugins.source_files import source_of
 from ..adapter import ServerNode, Servers
-from ..builds import COMPOSE, UPGRADE_TO
+from ..builds import CHECK, COMPOSE, LOAD, UPGRADE_TO, WITHOUT, only_for_projects
+from ..checks import check_backend
+from ..launch import TIMEOUT_SHARE
+from ..role_sources import RoleSource
 from ..roles import ServerRole, clients_roles, compose_files
 from .commands import CommandClients, announces_setup, find_commands, kind_of
 from .launches import Service
+from .load import FOLDER, LoadClients, forwarder_command, load_node, load_role
 from .project import kept_project, resolve_project
 
 if TYPE_CHECKING:
@@ -34,6 +41,8 @@ if TYPE_CHECKING:
     from ..launch import Deployment
 
 COMMAND_TIMEOUT_SECONDS = 120.0
+LOAD_TIMEOUT_SECONDS = 600.0
+MIN_HEALTH_TIMEOUT_SECONDS = 5.0
 CAN_TAKE_LONG = (
     "operations-overlapped",
     "served-during-faults",
@@ -44,12 +53,17 @@ CAN_TAKE_LONG = (
 
 
 class Project(Servers):
-    """A project without an adapter. Its load is its test commands, or else its health checks."""
+    """A project without an adapter. Its load is `--load`, its test commands, or else its health checks."""
 
     nodes = ServerRole()
     workloads = ("test-commands", "health")
     promises = ()
-    settings: ClassVar[Mapping[str, Any]] = {"template": "", "setup_complete": "auto", "startup": 30}
+    settings: ClassVar[Mapping[str, Any]] = {
+        "template": "",
+        "setup_complete": "auto",
+        "startup": 30,
+        "settle": 2,
+    }
     defaults: ClassVar[Mapping[str, Any]] = {"rate": 10.0, "concurrency": 4}
     services: ClassVar[Mapping[str, Service]] = {}
 
@@ -57,7 +71,9 @@ class Project(Servers):
     def for_run(cls, workload: type, settings: Mapping[str, Any]) -> type[System]:
         """Return the system without the sanity checks that don't apply to its load."""
         del settings
-        skipped = CAN_TAKE_LONG if getattr(workload, "name", "") == "test-commands" else CAN_TAKE_LONG[:1]
+        skipped: tuple[str, ...] = CAN_TAKE_LONG[:1]
+        if getattr(workload, "name", "") in ("test-commands", "load"):
+            skipped = CAN_TAKE_LONG
         return type(
             cls.__name__,
             (cls,),
@@ -77,6 +93,9 @@ class Project(Servers):
         ]
         awaits = {"yes": True, "no": False}.get(deployment.settings["setup_complete"])
         awaits = any(map(announces_setup, cls.services.values())) if awaits is None else awaits
+        if deployment.workload == "load":
+            load, check = deployment.settings[LOAD], deployment.settings.get(CHECK, "")
+            return LoadClients(load_node(cls.services), load, check, deployment.timeout, awaits_setup=awaits)
         return CommandClients(next(iter(first), None), deployment.timeout, awaits_setup=awaits)
 
 
@@ -91,19 +110,62 @@ def find_project(name: str) -> Plugin:
     return Plugin(str(attributes["name"]), ",".join(files), first, system)
 
 
+class ProjectRoles(RoleSource):
+    """The services of a compose project, as the roles of its system."""
+
+    may_mount_unasked = False
+
+    def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:
+        check_backend(self.system, on or NETNS, 0, 0)  # before anything is built
+        return {COMPOSE: pin_project(self.system, settings)[COMPOSE]}
+
+    def complete(self, settings: Mapping[str, Any], roles: Sequence[str] = ()) -> type[System]:
+        return with_services(self.system, settings, roles)
+
+    def visible_adapters(self) -> Sequence[Path]:
+        """Return none: a container sees only what the compose file mounts."""
+        return ()
+
+
 def pin_project(system: type[Servers], settings: Mapping[str, Any]) -> dict[str, Any]:
     """Return the settings with the ID of the system's project, which is resolved unless they name a kept one.
 
     Raises:
-        UsageError: the project can't be run, or the user has not allowed to build it.
+        UsageError: the project can't be run, or the user has not allowed to build it or to run its load.
     """
-    if kept_project(settings.get(COMPOSE)) is not None:
+    extensions = {}
+    if LOAD in settings or CHECK in settings:
+        _admit_commands(system, settings)
+        extensions[FOLDER] = str(Path.cwd())
+    kept = kept_project(settings.get(COMPOSE))
+    if kept is not None and kept.keys() >= extensions.keys():
         return dict(settings)
     files = compose_files(system)
     adapter = None if issubclass(system, Project) else Path(source_of(system))
     for file in files:
         admit_build(str(file), named_by=adapter, needs_fetching=True)
-    return {**settings, COMPOSE: resolve_project(files, settings.get(UPGRADE_TO))}
+    without = str(settings.get(WITHOUT, "")).replace(",", " ").split()
+    return {**settings, COMPOSE: resolve_project(files, settings.get(UPGRADE_TO), without, extensions)}
+
+
+def _admit_commands(system: type[Servers], settings: Mapping[str, Any]) -> None:
+    """Raise `UsageError` unless the user typed `--load` and `--check`, or allows those of a stored run."""
+    if LOAD not in settings:
+        raise UsageError("--check looks at what a load has left behind, so it needs --load.")
+    if not issubclass(system, Project):
+        raise only_for_projects(LOAD, f"the adapter {system.name}")
+    commands = [settings[name] for name in (LOAD, CHECK) if name in settings]
+    if not all(isinstance(command, str) and command.strip() for command in commands):
+        # An unset variable in a CI script must not pass for a check.
+        raise UsageError("--load and --check each take a shell command, which can't be empty.")
+    file = str(compose_files(system)[0])
+    try:
+        admit_build(file, named_by=None, needs_fetching=True)
+    except UsageError:
+        raise UsageError(
+            f"This would execute {' and '.join(map(repr, commands))} on this machine, outside any container; "
+            f"if you trust that add --allow {shlex.quote(file)}"
+        ) from None
 
 
 def with_services(
@@ -119,6 +181,8 @@ def with_services(
         "name": system.name,
         "summary": system.summary,
     }
+    if LOAD in settings:
+        attributes["workloads"] = ("load",)
     if project is None:
         attributes["nodes"] = {role: ServerRole(count) for role, count in Counter(roles).items()}
         attributes["services"] = {}
@@ -131,11 +195,15 @@ def with_services(
     startup = float(settings.get("startup", 0) if is_alone else system.startup)
 
     def start(_self: Servers, node: ServerNode) -> list[str]:
+        if node.role not in services:
+            return forwarder_command(project, node)
         if words := services[node.role].command(node):
             return words
         raise UsageError(f"{node.role} has no `command`, and its image has none either.")
 
     def environment(self: Servers, node: ServerNode) -> dict[str, object]:
+        if node.role not in services:
+            return {}
         given = services[node.role].keys.get("environment", {})
         own = {name: value for name, value in given.items() if value is not None}
         return {"ANTITHESIS_OUTPUT_DIR": node.home, **own, **system.environment(self, node)}
@@ -155,9 +223,12 @@ def with_services(
         )
         for name, service in services.items()
     }
-    if is_alone:
-        attributes["workloads"] = Project.workloads[0 if holders else 1 :]
-    if is_alone and not holders:  # services without load may never talk, so a partition would prove nothing
+    if LOAD in settings:
+        slowest = max(role.startup for role in attributes["nodes"].values())
+        attributes["nodes"][load_node(services)] = load_role(project, slowest)
+    elif is_alone and not holders:
+        attributes["workloads"] = ("health",)
+        # Services without load may never talk, so a partition would prove nothing.
         attributes["tolerates"] = tuple(name for name in Project.tolerates if name != "partition")
     return type(system.__name__, (system,), attributes)
 
@@ -194,10 +265,32 @@ def load_options(
             f"The setting setup_complete takes auto, yes or no, not {settings['setup_complete']!r}."
         )
     roles: Any = system.nodes
-    if workload != "test-commands":
-        nodes = [member.name for member in members if not roles[member.role].once]
-        options = {"nodes": nodes, "patience": max(role.startup for role in roles.values())}
-        return {"workload_options": options, "operation_timeout": 5.0}
+    containers = [member for member in members if member.role in system.services]
+    options = {
+        "nodes": [member.name for member in containers if not roles[member.role].once],
+        "patience": max(role.startup for role in roles.values()),
+    }
+    timeout = MIN_HEALTH_TIMEOUT_SECONDS
+    if workload == "load":
+        timeout = LOAD_TIMEOUT_SECONDS
+        options |= {
+            "node": load_node(system.services),
+            "check": CHECK in settings,
+            "settle": settings["settle"],
+        }
+    elif workload == "test-commands":
+        timeout = COMMAND_TIMEOUT_SECONDS
+        options["commands"] = _chosen_commands(system, containers, settings, seed)
+    for service in system.services.values():
+        if health := service.health():
+            timeout = max(timeout, float(math.ceil(health["timeout"] / TIMEOUT_SHARE)))
+    return {"workload_options": options, "operation_timeout": timeout}
+
+
+def _chosen_commands(
+    system: type[Project], members: Sequence[Any], settings: Mapping[str, Any], seed: int
+) -> list[list[str]]:
+    """Return the test commands of one template as [node, command], with at most one `first_` command."""
     found = [
         (member.name, command)
         for member in members
@@ -221,7 +314,4 @@ def load_options(
         *random.sample(firsts, min(1, len(firsts))),
         *(entry for entry in commands if entry not in firsts),
     ]
-    return {
-        "workload_options": {"commands": [list(entry) for entry in chosen]},
-        "operation_timeout": COMMAND_TIMEOUT_SECONDS,
-    }
+    return [list(entry) for entry in chosen]
