@@ -1,16 +1,23 @@
 """A verdict states what was lost and when each violation showed. Only a trial names a cause."""
 
+import json
+from contextlib import closing
+from datetime import UTC, datetime
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.faults.occurrence import FaultRecord
+from splitbrain.findings import catalog
 from splitbrain.findings.fingerprint import fingerprints
 from splitbrain.histories import build_history
+from splitbrain.main import main
 from splitbrain.runner.signatures import first_in_time
 from splitbrain.runner.strikes import last_strike
 from splitbrain.shrink.files import harmful_files
+from splitbrain.store.index import Index
 
 
 def cut(name, time, *files):
@@ -65,3 +72,19 @@ def test_the_first_violation_in_time_leads_and_each_distinct_one_is_a_finding():
     ordered = [found.to_json() for check in first_in_time(checks) for found in check.violations]
     findings = [(finding.kind, finding.shape) for finding in fingerprints("db", ordered)]
     assert findings == [("LIN", "read"), ("LIN", "cas applied"), ("CRASH", "")]
+
+
+def test_the_store_lists_a_run_under_each_of_its_findings(tmp_path):
+    main(["run", "kv", "--on=sim", "--faults=none", "--time-limit=1", "--store", str(tmp_path)])
+    stored = tmp_path / "kv/latest/verdict.json"
+    violations = [violation("STALE", 1).to_json(), violation("TWICE", 2).to_json()]
+    stored.write_text(
+        json.dumps({**json.loads(stored.read_text()), "valid": False, "violations": violations})
+    )
+    with closing(Index(tmp_path)) as index:
+        index.refresh(0)
+        listed = catalog.findings(index, datetime.now(UTC).date())
+    assert [(finding.kind, finding.runs, finding.of) for finding in listed] == [
+        ("STALE", 1, 1),
+        ("TWICE", 1, 1),
+    ]
