@@ -138,3 +138,12 @@ def test_a_step_of_recovery_that_came_by_chance_is_tried_after_another_fault():
 
     verdict = swept(grid_of(["harmless"] * 3), kind=Recovering)
     assert (verdict["valid"], [row["group"] for row in verdict["grid"][3:]]) == (True, ["after 1"])
+
+
+def test_an_experiment_that_could_not_be_checked_does_not_hide_behind_another_of_its_kind():
+    class SecondUnchecked(Model):
+        def observe(self, experiments, run):
+            first, *others = super().observe(experiments, run)
+            return [first, *(Observed(is_reached=True) for _ in others)]
+
+    assert swept(grid_of(["seen at once"] * 2), kind=SecondUnchecked)["trials"]["broken"] == 2
