@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from ..real.space import Space
     from .steps import Observed, Steps
 
+SHORT_BATCH = 12
 ATTEMPTS = 3
 """How often an experiment may miss its step or stay undecided. A violation is never tried away."""
 
@@ -121,6 +122,9 @@ class Sweep:
 
         waiting.sort(key=staleness)
         batch = [other for other in waiting if self.steps.may_share_a_run(waiting[0], other)]
+        # Where runs keep ending early, a long batch would only withhold experiments from other clusters.
+        if any(experiment.group == batch[0].group for experiment in broken):
+            del batch[SHORT_BATCH:]
         return batch[: self.steps.per_run]
 
     # Reading their verdicts
