@@ -54,8 +54,12 @@ def members_of(
             least = "a member" if role.least == 1 else f"{role.least} members"
             raise ValueError(f"the role {name!r} needs at least {least}, not {count}")
     members = []
+    single = {name for name, role in roles.items() if counts.get(name, role.count) == role.groups == 1}
     for name, role in roles.items():
         stem, count = "n" if len(roles) == 1 else name, counts.get(name, role.count)
+        # The second member of `worker` must not have the name of the role `worker2`.
+        while count > 1 and len(roles) > 1 and not single.isdisjoint(f"{stem}{n + 1}" for n in range(count)):
+            stem += "-"
         for group in range(1, role.groups + 1):
             for number in range(1, count + 1):
                 member = stem if len(roles) > 1 and count == role.groups == 1 else f"{stem}{number}"

@@ -22,6 +22,17 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 COMPOSE_FILES = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml")
+SUITES = {
+    "tests/e2e/**/*.py": "pytest tests/e2e",
+    "tests/integration/**/*.py": "pytest tests/integration",
+    "e2e/**/*.py": "pytest e2e",
+    "playwright.config.*": "npx playwright test",
+    "cypress.config.*": "npx cypress run",
+    "tests/**/test_*.py": "pytest tests",
+    "package.json": "npm test",
+    "go.mod": "go test -count=1 ./...",
+}
+"""Files that point to a test suite, with its command. End-to-end suites come first."""
 PLACEHOLDER = "mydb"
 """The name that the starters' own text uses."""
 
@@ -63,6 +74,7 @@ def init(file: Path | None) -> None:
 
 def _init_project(project: Path) -> None:
     """Write a test template, and a second compose file that mounts it into a copy of a service."""
+    from ..servers.compose.load import published_ports  # noqa: PLC0415  keeps --help fast
     from ..servers.compose.project import read_project  # noqa: PLC0415  keeps --help fast
 
     services = read_project([project.absolute()])["services"]
@@ -81,7 +93,20 @@ def _init_project(project: Path) -> None:
     }
     fields = {"source": source, "service": front, "networks": json.dumps(list(keys.get("networks", ())))}
     _write({path: Template(_starter(name)).safe_substitute(fields) for path, name in texts.items()})
-    emit(f"Wrote {overlay} and test commands in {folder}. Try it:\n\n    splitbrain run {project},{overlay}")
+    if ports := published_ports({"services": {front: keys}}) or published_ports({"services": services}):
+        load = shlex.quote(_likely_load(min(ports)))
+        emit(f"To test the project with what it has, try:\n\n    splitbrain run {project} --load {load}\n")
+    emit(
+        f"Wrote {overlay}, and starters of test commands in {folder}. Once you have filled them in:\n\n"
+        f"    splitbrain run {project},{overlay}"
+    )
+
+
+def _likely_load(port: int) -> str:
+    for pattern, command in SUITES.items():
+        if any(Path().glob(pattern)):
+            return command
+    return f"curl -fsS http://127.0.0.1:{port}/"
 
 
 def _write(texts: Mapping[Path, str]) -> None:

@@ -163,6 +163,10 @@ def plain_container(node: ServerNode) -> dict[str, Any]:
         "sysctls": {},
         "shm_size": "64m",
         "health": None,
+        "tty": False,
+        "stdin_open": False,
+        "group_add": [],
+        "no_new_privileges": False,
     }
 
 

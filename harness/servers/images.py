@@ -1,7 +1,9 @@
 """Fetches OCI images with skopeo, and unpacks each once with umoci, into a cache by digest.
 
 No container engine is involved: `agent/servers/sandbox.py` or `container.py` runs a server from the unpacked
-files. They belong to the current user, except in root's copy for containers, which has the image's owners.
+files. They belong to the current user, except in the copy for containers, which has the image's owners.
+
+An image of buildah's store shares the files of its base with the cached image that is most like it.
 """
 
 from __future__ import annotations
@@ -23,6 +25,7 @@ from typing import TYPE_CHECKING, Any
 from ..agent.commands import WHERE
 from ..agent.servers.account import has_one_user
 from ..errors import UsageError
+from .subordinate_ids import with_subordinate_ids
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -40,6 +43,15 @@ LOOKUP_TIMEOUT_SECONDS = 120
 PINS = "SPLITBRAIN_IMAGE_DIGESTS"
 """A variable with the digests of the tags that were looked up. All runs of a command then use one image, and
 a command that restarts itself in a network namespace needs no registry there."""
+
+COPY_FROM_STORE = """
+container=$(buildah from --quiet --pull-never "$1") || exit
+trap 'buildah rm "$container"' EXIT
+root=$(buildah mount "$container") || exit
+shift
+rsync --archive --hard-links --xattrs --numeric-ids --no-devices "$@" "$root/" rootfs
+"""
+"""One script, since a mount lasts only as long as its namespace. It takes an image, and options of rsync."""
 
 MOUNT_POINTS = ("dev", "proc", "sys", "tmp", "var", "var/tmp")
 
@@ -159,6 +171,36 @@ class Image:
             source = f"{re.sub(r':[^:/]+$', '', source)}@{self.digest}"
         elif (now := _digest(source)) != self.digest:
             raise UsageError(f"{source} has changed: its digest is {now}, and the run needs {self.digest}.")
+        done = work / "done"
+        done.mkdir()
+        # Not the configuration of the OCI copy, which has no health checks.
+        (done / "config.json").write_bytes(_run("skopeo", "inspect", "--config", "--raw", source, about=self))
+        is_in_store = source.startswith("containers-storage:") and "[" not in source
+        if is_in_store and self.keeps_owners and shutil.which("buildah") and shutil.which("rsync"):
+            self._copy_from_store(done)
+        else:
+            self._extract(source, work)
+            (work / "bundle" / "rootfs").chmod(0o755)
+            (work / "bundle" / "rootfs").rename(done / "rootfs")
+        for path in (done / "rootfs" / each for each in MOUNT_POINTS):
+            if not path.parent.is_symlink() and not os.path.lexists(path):  # a link may lead out of the image
+                path.mkdir()
+        done.rename(self.folder)
+
+    def _copy_from_store(self, folder: Path) -> None:
+        """Copy the files that buildah has unpacked already. Those that a cached image has become links."""
+        layers = _layers(folder)
+        cached = cache_folder().glob("*-owners")
+        options = []
+        if nearest := max(cached, key=lambda other: len(layers & _layers(other)), default=None):
+            # By content: a reproducible build gives all versions of a file the same time.
+            options = ["--checksum", f"--link-dest={nearest.absolute()}/rootfs"]
+        name = self.source.partition(":")[2]
+        _run(*with_own_mounts(), "sh", "-c", COPY_FROM_STORE, "sh", name, *options, about=self, folder=folder)
+        (folder / "rootfs").chmod(0o755)
+
+    def _extract(self, source: str, work: Path) -> None:
+        """Fetch all layers, and extract them into the folder `bundle`."""
         copy = partial(_run, "skopeo", "copy", "--quiet", about=self, folder=work)
         copy("--dest-oci-accept-uncompressed-layers", source, "oci:layout:image")
         if b"tar+zstd" in _run("skopeo", "inspect", "--raw", "oci:layout:image", about=self, folder=work):
@@ -166,20 +208,10 @@ class Image:
             copy("--dest-decompress", "oci:layout:image", "dir:plain")
             _remove(work / "layout")
             copy("--dest-oci-accept-uncompressed-layers", "dir:plain", "oci:layout:image")
-        rootless = () if self.keeps_owners else ("--rootless",)
-        _run("umoci", "unpack", *rootless, "--image", "layout:image", "bundle", about=self, folder=work)
-        done = work / "done"
-        done.mkdir()
-        (work / "bundle" / "rootfs").chmod(0o755)
-        root = (work / "bundle" / "rootfs").rename(done / "rootfs")
-        config = _run(
-            "skopeo", "inspect", "--config", "--raw", source, about=self
-        )  # OCI has no health checks
-        (done / "config.json").write_bytes(config)
-        for path in (root / each for each in MOUNT_POINTS):
-            if not path.parent.is_symlink() and not os.path.lexists(path):  # a link may lead out of the image
-                path.mkdir()
-        done.rename(self.folder)
+        unpack = ["umoci", "unpack", "--rootless"]
+        if self.keeps_owners:
+            unpack = [*with_subordinate_ids(), "umoci", "unpack"]
+        _run(*unpack, "--image", "layout:image", "bundle", about=self, folder=work)
 
     def config(self) -> dict[str, Any]:
         """Return the `config` of a cached image: `Env`, `User`, `Entrypoint` and so on."""
@@ -189,6 +221,17 @@ class Image:
 def cache_folder() -> Path:
     """Return the folder of unpacked images."""
     return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "splitbrain" / "images"
+
+
+def with_own_mounts() -> tuple[str, ...]:
+    """Return the prefix for a command that uses buildah, so that its mounts end with it."""
+    if os.geteuid() == 0:
+        return ("unshare", "--mount")
+    return ("buildah", "unshare", "--")
+
+
+def _layers(folder: Path) -> set[str]:
+    return set(json.loads((folder / "config.json").read_bytes()).get("rootfs", {}).get("diff_ids") or ())
 
 
 def local_images() -> dict[str, str]:
@@ -232,7 +275,9 @@ def _run(*command: str, about: Image, folder: Path | None = None, timeout: float
 
 
 def _remove(folder: Path) -> None:
-    """Delete a tree in which folders may be read-only."""
+    """Delete a tree in which folders may be read-only, or belong to subordinate IDs."""
+    if prefix := with_subordinate_ids():
+        subprocess.call([*prefix, "rm", "-rf", "--", folder])  # noqa: S603  a folder of our cache
     for parent, names, _ in os.walk(folder):
         for path in (Path(parent, name) for name in names):
             if not path.is_symlink():

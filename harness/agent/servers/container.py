@@ -96,7 +96,14 @@ class Container:
         shutil.rmtree(self._bundle / "state", ignore_errors=True)
         (self._bundle / "config.json").write_text(json.dumps(self._runtime_spec(command, environment)))
         pid_file = self._bundle / "pid"
-        self._run(["create", "--bundle", str(self._bundle), "--pid-file", str(pid_file), NAME], output)
+        source = subprocess.DEVNULL
+        if self._spec["tty"]:
+            source = output  # the launcher has made that a terminal
+        elif self._spec["stdin_open"]:
+            source, _never_closed = os.pipe()
+        self._run(
+            ["create", "--bundle", str(self._bundle), "--pid-file", str(pid_file), NAME], output, source
+        )
         created(pid := int(pid_file.read_text()))
         self._run(["start", NAME], output)
         return Created(pid)
@@ -105,8 +112,8 @@ class Container:
         """Return the command that runs another in the running container, as `docker exec` does."""
         return [*self._runc, "exec", NAME, *command]
 
-    def _run(self, words: Sequence[str], output: int) -> None:
-        if subprocess.call([*self._runc, *words], stdin=subprocess.DEVNULL, stdout=output, stderr=output):  # noqa: S603  made here
+    def _run(self, words: Sequence[str], output: int, source: int = subprocess.DEVNULL) -> None:
+        if subprocess.call([*self._runc, *words], stdin=source, stdout=output, stderr=output):  # noqa: S603  made here
             said = (self._bundle / "runc.log").read_text(errors="replace").strip().rpartition("\n")[2]
             raise OSError(0, said.partition(' msg="')[2].removesuffix('"').replace('\\"', '"'))
 
@@ -124,7 +131,9 @@ class Container:
             # By descriptor, since the options can't hold a path with a comma or a colon.
             options = f"lowerdir=/proc/self/fd/{os.open(lower, os.O_PATH)},upperdir={upper},workdir={work}"
             with suppress(OSError):  # as when this machine's own files are on an overlay
-                _mount("overlay", merged, "overlay", MS_NODEV, options + ",userxattr" * has_one_user())
+                _mount(
+                    "overlay", merged, "overlay", MS_NODEV, options + ",userxattr" * _is_in_user_namespace()
+                )
                 return merged
             _copy(lower, copy)
         return copy
@@ -159,10 +168,20 @@ class Container:
         first = Path(mount["source"]) if "source" in mount else self._image.on_host(mount["target"])
         with (parent.parent / "volumes.lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
+            if "source" in mount and first.is_file():
+                if not volume.exists():
+                    _copy(first, volume)
+                return volume
             volume.mkdir(exist_ok=True)
             if first.is_dir() and not mount.get("nocopy") and not any(volume.iterdir()):
                 _copy(first, volume)
-        return volume
+        part = volume / str(mount.get("part", ""))
+        if not part.resolve().is_relative_to(volume.resolve()):  # or the user's own files would be written
+            raise OSError(
+                0, f"the link {first / mount['part']} leads out of a shared folder; mount its target"
+            )
+        part.mkdir(parents=True, exist_ok=True)
+        return part
 
     def _write(self, name: str, text: str) -> Path:
         (path := self._bundle / name).write_text(text, encoding="utf-8")
@@ -178,7 +197,7 @@ class Container:
         yield _kernel_mount("/dev/shm", "tmpfs", "nosuid", "nodev", "mode=1777", f"size={spec['shm_size']}")  # noqa: S108  its own
         yield _kernel_mount("/sys", "sysfs", "nosuid", "noexec", "nodev", "ro")
         hosts = "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost\n" + spec["hosts"]
-        # No name server listens there, so any other name fails at once.
+        # Only a compose project has a name server there. Without one, any other name fails at once.
         texts = {
             "hosts": hosts,
             "hostname": f"{spec['hostname']}\n",
@@ -199,12 +218,17 @@ class Container:
         spec = self._spec
         uid, gid = self._image.ids(None)
         if has_one_user() and (uid or gid):
-            raise OSError(0, "without root, a container can't have any user but root; run splitbrain as root")
-        groups = [] if has_one_user() else self._image.groups(uid)
+            raise OSError(
+                0,
+                "a container needs subordinate IDs for any user but root; install uidmap and add yourself "
+                "to /etc/subuid and /etc/subgid, or run splitbrain as root",
+            )
+        groups = [] if has_one_user() else self._image.groups(uid, spec["group_add"])
         allowed = [f"CAP_{name}" for name in spec["capabilities"] if _is_ours_to_give(name)]
         process = {
             "args": command,
             "env": [f"{name}={value}" for name, value in environment.items()],
+            "noNewPrivileges": spec["no_new_privileges"],
             "cwd": spec["working_dir"],
             "user": {"uid": uid, "gid": gid, "additionalGids": groups},
             # Any user but root loses the last two when its program is executed.
@@ -228,6 +252,10 @@ class Container:
                 "namespaces": [{"type": kind} for kind in ("pid", "ipc", "uts", "mount")],
             },
         }
+
+
+def _is_in_user_namespace() -> bool:
+    return Path("/proc/self/uid_map").read_text(encoding="ascii").split() != ["0", "0", str(2**32 - 1)]
 
 
 def _is_ours_to_give(capability: str) -> bool:

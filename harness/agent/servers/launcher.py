@@ -26,6 +26,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import tty
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -233,7 +234,11 @@ class Launcher:
     def _log_pipe(self) -> int:
         """Return a pipe to the log. Programs in images open /dev/stderr anew, which would truncate a file."""
         if self._log is None:
-            self._log, self._log_input = os.pipe()
+            if self._config["container"]["tty"]:
+                self._log, self._log_input = os.openpty()
+                tty.setraw(self._log_input)  # or each line of the log would end with a carriage return
+            else:
+                self._log, self._log_input = os.pipe()
             os.set_blocking(self._log, False)
             self._loop.selector.register(self._log, selectors.EVENT_READ, self._copy_log)
         return self._log_input

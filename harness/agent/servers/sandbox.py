@@ -82,12 +82,15 @@ class Sandbox:
             return 0 if name == "root" else int(name)
         if entry := self._entry(table, name):
             return int(entry[2])
-        raise OSError(f"The image runs as {self._config['User']}, but has no {name} in /etc/{table}.")
+        raise OSError(
+            f"The image runs as {self._config.get('User') or 'root'}, but has no {name} in /etc/{table}."
+        )
 
-    def groups(self, user: int) -> list[int]:
-        """Return the further groups of a user."""
+    def groups(self, user: int, added: Sequence[str] = ()) -> list[int]:
+        """Return the further groups of a user, with those `added` by name or number."""
         name = (self._entry("passwd", str(user)) or [":"])[0]  # no name has a colon
-        return [int(group[2]) for group in self._entries("group") if name in group[3].split(",")]
+        own = [int(group[2]) for group in self._entries("group") if name in group[3].split(",")]
+        return [*own, *(self._number("group", group) for group in added)]
 
     def _entry(self, table: str, name: str) -> list[str] | None:
         return next((entry for entry in self._entries(table) if name in (entry[0], entry[2])), None)

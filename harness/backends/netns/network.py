@@ -24,10 +24,12 @@ from typing import TYPE_CHECKING, Self
 
 from ...agent.namespaces import NETWORK, enter, leave
 from ...errors import UsageError
+from ...servers.builds import COMPOSE
+from ...servers.subordinate_ids import with_subordinate_ids
 from ..capabilities import NAMESPACES, NETNS, has
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
 OURS = "/proc/thread-self/ns/net"
 CONTROLLER = "10.0.0.254"
@@ -122,18 +124,20 @@ class Network:
         self._hosts.clear()
 
 
-def become_root(on: str = NETNS) -> None:
+def become_root(on: str = NETNS, settings: Collection[str] = ()) -> None:
     """Re-execute this command as root of a user namespace, if its backend creates networks. Root skips this.
 
     Raises:
         UsageError: the machine doesn't allow that. The message has advice.
     """
-    if prefix := as_root(on):
+    if prefix := as_root(on, settings):
         os.execvp(prefix[0], [*prefix, sys.executable, "-m", "splitbrain", *sys.argv[1:]])  # noqa: S606  no shell is wanted
 
 
-def as_root(on: str = NETNS) -> list[str]:
+def as_root(on: str = NETNS, settings: Collection[str] = ()) -> list[str]:
     """Return the command prefix that grants the right to create a backend's networks, if that is lacking.
+
+    If the run's `settings` name a compose project, its containers get the user's subordinate IDs too.
 
     Raises:
         UsageError: the machine doesn't allow that. The message has advice.
@@ -144,6 +148,8 @@ def as_root(on: str = NETNS) -> list[str]:
         raise UsageError("--on netns needs Linux; use --on local.")
     if os.geteuid() == 0:
         return []
+    if COMPOSE in settings and with_subordinate_ids():
+        return [*with_subordinate_ids(), "--net"]
     prefix = ["unshare", "--user", "--map-root-user", "--net"]
     try:
         subprocess.run([*prefix, "true"], capture_output=True, text=True, check=True)  # noqa: S603  as it says

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 import secrets
+import selectors
+from contextlib import ExitStack
 from pathlib import Path
 from typing import IO, TYPE_CHECKING
 
@@ -31,7 +33,8 @@ class InsideTransport(CommandTransport):
 
 def hosts_of(network: Network) -> list[Host]:
     # Root of a user namespace has a different UID outside it, where the folder is.
-    user = Path("/proc/self/uid_map").read_text(encoding="ascii").split()[1]
+    ranges = [line.split() for line in Path("/proc/self/uid_map").read_text(encoding="ascii").splitlines()]
+    user = min(ranges, key=lambda numbers: int(numbers[0]))[1]
     folder = f"/var/tmp/splitbrain-{user}"  # noqa: S108  the agent checks its owner
     return [
         Host(name, InsideTransport(network, name), address, folder=folder)
@@ -44,15 +47,33 @@ class Namespaces(Hosts):
 
     def __init__(self, nodes: Sequence[str], fixed: Mapping[str, str] | None = None) -> None:
         self._network = Network(nodes, fixed)
+        self._name_servers = ExitStack()
         super().__init__(nodes, hosts_of(self._network), f"netns-{secrets.token_hex(6)}")
 
     def enter(self) -> None:
         self._network.open()
+        for node, launch in self.cluster.launches.items():
+            if names := launch.get("container", {}).get("names"):
+                self._serve_names(node, names)
+
+    def _serve_names(self, node: str, names: Mapping[str, Sequence[str]]) -> None:
+        from .names import NameServer  # noqa: PLC0415  only compose projects need the library
+
+        with self._network.inside(node):
+            server = NameServer(names, self._network.addresses, self._has_name)
+        self._name_servers.enter_context(server.socket)
+        self.cluster.selector.register(server.socket, selectors.EVENT_READ, server.serve)
+
+    def _has_name(self, node: str) -> bool:
+        # One that has yet to start has its name too, since the order of our starts is not Docker's.
+        lives = self.cluster.records[node].lives
+        return not lives or lives[-1].ended is None
 
     def close(self) -> None:
         try:
             super().close()
         finally:
+            self._name_servers.close()
             self._network.close()
 
 

@@ -20,7 +20,7 @@ from ...backends.events import ClientMessage
 from ...backends.parts import Clients
 from ...errors import UndecidedError, UsageError
 from ..clients import check_none_exited, refuse_for_servers
-from .project import image_of
+from .cache import image_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping
@@ -31,6 +31,9 @@ if TYPE_CHECKING:
 
 TEMPLATES = PurePosixPath("/opt/antithesis/test/v1")
 KINDS = ("first", "parallel_driver", "serial_driver", "singleton_driver", "anytime", "eventually", "finally")
+STARTER_MARK = b"# splitbrain starter:"
+"""Begins the line of a starter of `init` that the user has to replace."""
+MAX_STARTER_BYTES = 4096
 MAX_PROGRAM_BYTES = 256 << 20
 
 
@@ -51,6 +54,12 @@ def find_commands(service: Service) -> Iterator[str]:
                 if not os.access(file, os.X_OK):
                     raise UsageError(f"{service.name}: the test command {name} is not executable.")
                 yield f"{template}/{name}"
+
+
+def is_starter(service: Service, command: str) -> bool:
+    """Return whether a test command is still as `init` wrote it."""
+    with _on_host(service, TEMPLATES / command).open("rb") as file:
+        return STARTER_MARK in file.read(MAX_STARTER_BYTES)
 
 
 def announces_setup(service: Service) -> bool:

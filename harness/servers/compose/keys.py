@@ -21,10 +21,11 @@ HONOURED = {
     *("container_name", "networks", "links", "extra_hosts", "scale", "deploy", "depends_on", "healthcheck"),
     *("restart", "stop_signal", "stop_grace_period", "volumes", "tmpfs", "secrets", "configs", "read_only"),
     *("shm_size", "ulimits", "sysctls", "cap_add", "cap_drop", "init", "platform", "pull_policy"),
+    *("stdin_open", "tty", "group_add", "domainname", "volumes_from", "security_opt"),
 }
 HARMLESS = {
     *("ports", "expose", "labels", "label_file", "annotations", "logging", "profiles", "develop", "attach"),
-    *("stdin_open", "tty", "dns", "dns_opt", "dns_search", "env_file"),  # Compose has merged the last
+    *("dns", "dns_opt", "dns_search", "env_file"),  # Compose has merged the last
     # Limits on resources. A run uses no cgroups.
     *("cpus", "cpu_count", "cpu_shares", "cpu_period", "cpu_quota", "cpuset", "pids_limit", "blkio_config"),
     *("mem_limit", "mem_reservation", "mem_swappiness", "memswap_limit", "oom_score_adj", "oom_kill_disable"),
@@ -47,24 +48,54 @@ EXPOSING = {"privileged", "network_mode", "devices", "device_cgroup_rules", "gpu
 OF_THE_KERNEL = ("/dev", "/proc", "/sys", "/run", "/var/run")
 INITS = ("docker-init", "catatonit", "tini-static")
 """Static programs that can be PID 1 for `init: true`."""
+HOST_GATEWAY = "host-gateway"
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
 
-def refusals(project: Mapping[str, Any]) -> Iterator[str]:
-    """Yield a line for each part of a project that can't be honoured, or would expose this machine."""
+def refusals(project: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+    """Yield each part of a project that can't be honoured, or would expose this machine, and why."""
     for name, service in project["services"].items():
         if name == CLIENTS:
-            yield f"{name}: that name stands for splitbrain's own clients"
-        yield from (
-            f"{name}: {line}" for line in (*_of_keys(service), *_of_values(service), *_of_process(service))
-        )
+            yield name, "that name stands for splitbrain's own clients"
+        for why in (*_of_keys(service), *_of_values(service), *_of_process(service)):
+            yield name, why
         for mount in service.get("volumes", ()):
             if why := _of_mount(mount):
-                yield f"{name}: the volume {mount.get('source', '')}:{mount['target']} {why}"
-    for table in ("volumes", "secrets", "configs"):
-        for name, entry in project.get(table, {}).items():
-            for key in filter((entry or {}).get, ("external", "driver_opts", "template_driver")):
-                yield f"{table}.{name}: `{key}` needs something from outside the run"
+                yield name, f"the volume {mount.get('source', '')}:{mount['target']} {why}"
+        for entry in service.get("volumes_from", ()):
+            if entry.partition(":")[0] not in project["services"]:
+                yield name, f"`volumes_from` names {entry}, which is no service of the run"
+    yield from _from_outside(project)
+
+
+def _from_outside(project: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+    for name, volume in _used(project, "volumes").items():
+        if volume.get("driver_opts") and not is_in_memory(volume):
+            yield f"volumes.{name}", "`driver_opts` needs something from outside the run"
+    for table in ("secrets", "configs"):
+        for name, entry in _used(project, table).items():
+            for key in filter(entry.get, ("external", "driver_opts", "template_driver")):
+                yield f"{table}.{name}", f"`{key}` needs something from outside the run"
+
+
+def remarks(project: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a sentence for each way in which a run gives a project less than Docker would."""
+    if external := [name for name, volume in _used(project, "volumes").items() if volume.get("external")]:
+        yield f"External volumes start empty: {', '.join(external)}."
+    for name, service in project["services"].items():
+        if any(entry.endswith(HOST_GATEWAY) for entry in service.get("extra_hosts", ())):
+            yield f"{name} has a name for this machine in `extra_hosts`, but nothing answers there."
+
+
+def _used(project: Mapping[str, Any], table: str) -> dict[str, Mapping[str, Any]]:
+    """Return the volumes, secrets or configs that some service of the run mounts."""
+    names = {entry.get("source") for keys in project["services"].values() for entry in keys.get(table, ())}
+    return {name: entry or {} for name, entry in project.get(table, {}).items() if name in names}
+
+
+def is_in_memory(volume: Mapping[str, Any]) -> bool:
+    """Return whether a named volume is a tmpfs."""
+    return bool(volume.get("driver_opts", {}).get("type") == "tmpfs")
 
 
 def _unknown(table: Mapping[str, Any], known: Iterable[str]) -> list[str]:
@@ -100,8 +131,6 @@ def _of_values(service: Mapping[str, Any]) -> Iterator[str]:
             yield f"`sysctls` {name} is not a setting of its own network"
     if service.get("deploy", {}).get("resources", {}).get("reservations", {}).get("devices"):
         yield "`deploy.resources.reservations.devices` would share a device of this machine"
-    if any(entry.endswith("host-gateway") for entry in service.get("extra_hosts", ())):
-        yield "`extra_hosts` names this machine, which services can't reach"
     if len(fixed_addresses(service)) > 1 or (fixed_addresses(service) and replicas(service) > 1):
         yield "`ipv4_address` needs one replica with one address"
 
@@ -136,8 +165,10 @@ def replicas(service: Mapping[str, Any]) -> int:
 
 def restart_policy(service: Mapping[str, Any]) -> str:
     """Return when a service is started again, in the words of either place that may say it."""
-    deployed = service.get("deploy", {}).get("restart_policy", {}).get("condition")
-    return str(deployed or service.get("restart") or "no")
+    deployed = service.get("deploy", {}).get("restart_policy")
+    if deployed is not None:
+        return str(deployed.get("condition") or "any")
+    return str(service.get("restart") or "no")
 
 
 def fixed_addresses(service: Mapping[str, Any]) -> list[str]:

@@ -5,15 +5,16 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from functools import cached_property
-from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any, Literal
 
 from ...agent.launch import START_SECONDS
 from ...agent.servers.container import CAPABILITIES
+from ...backends.netns.network import CONTROLLER
 from ..builds import describe_image, plain_container, signal_name
 from ..roles import ServerRole
-from .keys import fixed_addresses, init_program, replicas, restart_policy
-from .project import image_of
+from .cache import image_of
+from .keys import HOST_GATEWAY, fixed_addresses, replicas, restart_policy
+from .mounts import INIT, Mounts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -23,7 +24,8 @@ if TYPE_CHECKING:
 UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
 HEALTH_DEFAULTS = {"interval": 30.0, "timeout": 30.0, "start_period": 0.0, "start_interval": 5.0}
 """Docker's, in seconds."""
-INIT = "/sbin/docker-init"
+NO_NEW_PRIVILEGES = re.compile(r"no-new-privileges([:=]true)?")
+"""The rest of `security_opt` chooses profiles of seccomp, AppArmor or SELinux, of which a run uses none."""
 
 
 @dataclass(frozen=True)
@@ -68,9 +70,7 @@ class Service:
             stop_signal=signal_name(keys.get("stop_signal") or self.image.get("StopSignal") or "SIGTERM"),
             stop_grace=_seconds(keys.get("stop_grace_period", "10s")),
             address=next(iter(fixed_addresses(keys)), None),
-            keeps_data=any(
-                mount["type"] == "volume" and not self._sharing(mount) for mount in self._volumes()
-            ),
+            keeps_data=Mounts(self.project, keys, self.image).has_own_volume(),
             launch=lambda node: self._launch(node, once=once, restarts=restart is True),
         )
 
@@ -120,7 +120,12 @@ class Service:
             "hostname": self._hostname(node),
             "hosts": "".join(self._hosts(node)),
             "working_dir": keys.get("working_dir") or build["config"].get("WorkingDir") or "/",
-            "mounts": [*(self._placed(mount, node) for mount in self._volumes()), *self._other_mounts()],
+            "names": self._known_names(node),
+            "mounts": list(Mounts(self.project, keys, self.image).of(node)),
+            "tty": keys.get("tty", False),
+            "stdin_open": keys.get("stdin_open", False),
+            "group_add": [str(group) for group in keys.get("group_add", ())],
+            "no_new_privileges": any(map(NO_NEW_PRIVILEGES.fullmatch, keys.get("security_opt", ()))),
             "has_folder": False,
             "read_only": keys.get("read_only", False),
             "capabilities": sorted(added.union(() if "ALL" in dropped else set(CAPABILITIES) - dropped)),
@@ -145,111 +150,40 @@ class Service:
     def _hostname(self, node: ServerNode) -> str:
         return str(self.keys.get("hostname") or node.name)
 
-    def _hosts(self, viewer: ServerNode) -> Iterator[str]:
-        """Yield the lines of /etc/hosts: itself, and the containers with which it shares a network."""
+    def _hosts(self, node: ServerNode) -> Iterator[str]:
+        """Yield the lines of /etc/hosts. Other containers are known only to the name server."""
+        names = self._hostname(node)
+        if domain := self.keys.get("domainname"):
+            names = f"{names}.{domain} {names}"
+        yield f"{node.address}\t{names}\n"
+        for entry in self.keys.get("extra_hosts", ()):
+            name, address = re.split("[=:]", entry, maxsplit=1)
+            if address == HOST_GATEWAY:
+                address = CONTROLLER  # the run's own bridge, which refuses connections
+            yield f"{address.strip('[]')}\t{name}\n"
+
+    def _known_names(self, viewer: ServerNode) -> dict[str, list[str]]:
+        """Return the names of each container with which one of this service shares a network."""
         links = [link.partition(":")[::2] for link in self.keys.get("links", ())]
-        for node in sorted(viewer.cluster, key=lambda node: node.name != viewer.name):
+        known = {}
+        for node in viewer.cluster:
             if node.role not in self.project["services"]:
                 continue
             other = Service(self.project, node.role)
             networks = other.keys.get("networks", {})
             common = [name for name in networks if name in self.keys.get("networks", {})]
-            names = [other._hostname(node), node.role]
-            names.append(
+            container = (
                 other.keys.get("container_name") or f"{self.project['name']}-{node.role}-{node.number}"
             )
+            names = [other._hostname(node), node.role, container]
             names += [alias for name in common for alias in (networks[name] or {}).get("aliases", ())]
             names += [alias for name, alias in links if name == node.role and alias]
             names += [
                 f"{name}.{self.project['networks'][network]['name']}" for network in common for name in names
             ]
-            if common or node.name == viewer.name:
-                yield f"{node.address}\t{' '.join(dict.fromkeys(names))}\n"
-        for entry in self.keys.get("extra_hosts", ()):
-            name, address = re.split("[=:]", entry, maxsplit=1)
-            yield f"{address.strip('[]')}\t{name}\n"
-
-    # Mounts
-
-    def _volumes(self) -> Iterator[dict[str, Any]]:
-        """Yield its volumes and bind mounts, and the volumes that its image declares."""
-        taken = {PurePosixPath(entry.partition(":")[0]) for entry in self.keys.get("tmpfs", ())}
-        for entry in self.keys.get("volumes", ()):
-            taken.add(PurePosixPath(entry["target"]))
-            mount = {
-                "type": entry["type"],
-                "target": entry["target"],
-                "read_only": entry.get("read_only", False),
-            }
-            if entry["type"] == "volume":
-                name = entry.get("source") or _name_for(entry["target"])
-                yield mount | {
-                    "name": name,
-                    "of": entry.get("source"),
-                    "nocopy": entry.get("volume", {}).get("nocopy"),
-                }
-            elif entry["type"] == "bind":
-                mount |= {"source": entry["source"], "of": entry["source"]}
-                source = Path(entry["source"])
-                # An empty folder is meant for data. One that several write to has to be one copy.
-                is_volume = not source.exists() or (
-                    source.is_dir() and (not any(source.iterdir()) or self._sharing(mount))
-                )
-                yield mount | ({"type": "volume", "name": _name_for(entry["source"])} if is_volume else {})
-        for target in self.image.get("Volumes") or ():
-            if PurePosixPath(target) not in taken:
-                yield {"type": "volume", "target": target, "read_only": False, "name": _name_for(target)}
-
-    def _sharing(self, mount: Mapping[str, Any]) -> list[str]:
-        """Return the services that mount the same source, if that makes several containers and one writes."""
-        uses = [
-            (name, entry)
-            for name, keys in self.project["services"].items()
-            for entry in keys.get("volumes", ())
-            if mount.get("of") and entry.get("source") == mount["of"]
-        ]
-        services = list(dict.fromkeys(name for name, _ in uses))
-        containers = sum(replicas(self.project["services"][name]) for name in services)
-        return services if containers > 1 and not all(entry.get("read_only") for _, entry in uses) else []
-
-    def _placed(self, mount: dict[str, Any], node: ServerNode) -> dict[str, Any]:
-        """Put a shared volume into the place of the first node that uses it."""
-        holder = next((other for other in node.cluster if other.role in self._sharing(mount)), None)
-        return mount if holder is None else mount | {"holder": str(holder.folder.parent)}
-
-    def _other_mounts(self) -> Iterator[dict[str, Any]]:
-        keys = self.keys
-        for target, _, options in (entry.partition(":") for entry in keys.get("tmpfs", ())):
-            yield {"type": "tmpfs", "target": target, "options": list(filter(None, options.split(",")))}
-        for entry in (entry for entry in keys.get("volumes", ()) if entry["type"] == "tmpfs"):
-            given = entry.get("tmpfs", {})
-            options = [f"size={given.get('size', '50%')}", f"mode={_mode(given.get('mode', 0o1777)):o}"]
-            yield {"type": "tmpfs", "target": entry["target"], "options": options}
-        for table, folder in (("secrets", "/run/secrets"), ("configs", "/")):
-            for entry in keys.get(table, ()):
-                given = self.project[table][entry["source"]]
-                yield {
-                    **(
-                        {"type": "bind", "source": given["file"]}
-                        if "file" in given
-                        else {"type": "text", "text": given.get("content", "")}
-                    ),
-                    "target": str(PurePosixPath(folder, entry.get("target") or entry["source"])),
-                    "read_only": True,
-                    "mode": _mode(entry.get("mode", 0o444)),
-                    **{name: int(entry.get(name, 0)) for name in ("uid", "gid")},
-                }
-        if keys.get("init"):
-            yield {"type": "bind", "source": init_program(), "target": INIT, "read_only": True}
-
-
-def _name_for(path: str) -> str:
-    """Return the name of the volume for a path. No named volume can have it."""
-    return "@" + path.strip("/").replace("/", "@")[-200:]
-
-
-def _mode(mode: str | int) -> int:
-    return int(mode, 8) if isinstance(mode, str) else mode
+            if common:
+                known[node.name] = names
+        return known
 
 
 def _seconds(duration: str) -> float:

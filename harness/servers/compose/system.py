@@ -27,7 +27,7 @@ from ..checks import check_backend
 from ..launch import TIMEOUT_SHARE
 from ..role_sources import RoleSource
 from ..roles import ServerRole, clients_roles, compose_files
-from .commands import CommandClients, announces_setup, find_commands, kind_of
+from .commands import CommandClients, announces_setup, find_commands, is_starter, kind_of
 from .launches import Service
 from .load import FOLDER, LoadClients, forwarder_command, load_node, load_role
 from .project import kept_project, resolve_project
@@ -309,6 +309,13 @@ def _chosen_commands(
     commands = [entry for entry in found if entry[1].startswith(f"{template}/")]
     if not any(kind_of(command) not in ("first", "eventually", "finally") for _, command in commands):
         raise UsageError(f"The test template {template} needs a driver or an anytime_ command.")
+    roles = {member.name: member.role for member in members}
+    for node, command in commands:
+        if is_starter(system.services[roles[node]], command):
+            raise UsageError(
+                f"The test command {command} is still the starter, which tests nothing; replace its marked "
+                "line, or use --load."
+            )
     firsts = [entry for entry in commands if kind_of(entry[1]) == "first"]
     chosen = [
         *random.sample(firsts, min(1, len(firsts))),
