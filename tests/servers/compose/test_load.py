@@ -2,7 +2,6 @@
 
 import json
 import shutil
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -10,18 +9,15 @@ import pytest
 import splitbrain as api
 from splitbrain.errors import UsageError
 
-from .test_compose import compose, project  # noqa: F401  fixtures
-from .test_runs import splitbrain
+from ..test_runs import splitbrain
 
-EXAMPLE = Path(__file__).parents[2] / "docs/examples/compose"
+EXAMPLE = Path(__file__).parents[3] / "docs/examples/compose"
 LOAD = "busybox wget -Y off -qO- 127.0.0.1:8000/price"
 NO_FAULTS = ("--faults", "none", "--time-limit", "0.5", "--setting", "settle=0")
 
 
 @pytest.fixture
-def shop(project):  # noqa: F811  a fixture
-    build = ["buildah", "bud", "--isolation=chroot", "--tag=busybox", project / "image"]
-    subprocess.run(build, check=True, capture_output=True)
+def shop(busybox, project):
     return shutil.copytree(EXAMPLE, project.with_name("shop"))
 
 
