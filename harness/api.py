@@ -118,7 +118,7 @@ def execute_run(
         raise UsageError(
             f'{file} starts a run whenever it is loaded; put that under `if __name__ == "__main__":`.'
         )
-    if prefix := as_root(prepared.spec.on, prepared.spec.settings):
+    if prefix := as_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project):
         again = partial(_execute_again, prepared.spec, prepared.require, store, fail_fast=fail_fast)
         directory = RunDirectory(call_in_child(again, prefix=prefix))
         return judge(directory), directory

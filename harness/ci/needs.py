@@ -71,7 +71,12 @@ def needs_of(
         for build in builds.values():
             wanted += TOOLS.values() if isinstance(build, Image) else [f"the program {build}"]
     if compose_files(system):
-        wanted += [*PROJECT_TOOLS.values(), "buildah", "the program docker-compose, version 2 or later"]
+        wanted += [
+            *PROJECT_TOOLS.values(),
+            "buildah",
+            "rsync",
+            "the program docker-compose, version 2 or later",
+        ]
     if is_server and not wanted:
         wanted.append(f"the programs of {system.name}, which names no `packages`")
     # As in `Servers.packages`, a text with a blank is no Debian package.

@@ -73,7 +73,7 @@ def until_enough(search: Search, is_enough: Callable[[Progress], bool]) -> Progr
 def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) -> int:
     """Search, shrink what was found and print the verdict; return the exit code."""
     space = open_space(run_options(options))
-    become_root(space.fixed.on or "", space.usual[space.workloads[0]].spec.settings)
+    become_root(space.fixed.on or "", all_users=space.usual[space.workloads[0]].spec.is_of_compose_project)
     if options["faults"] is None and (left_out := strikes_left_out(space.system, space.fixed.on or "")):
         click.echo(left_out, err=True)
     seconds = options["seconds"] or (None if options["seeds"] else DEFAULT_SECONDS)

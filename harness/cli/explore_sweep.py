@@ -46,7 +46,7 @@ def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool)
     grid = Grid(digest=digest)
     if options["resume"]:
         grid = resumed(folder / STATE, digest)
-    become_root(space.fixed.on or "", space.usual[space.workloads[0]].spec.settings)
+    become_root(space.fixed.on or "", all_users=space.usual[space.workloads[0]].spec.is_of_compose_project)
     sweep = Sweep(space, steps, grid, folder / STATE, options["first"])
     budget = Budget(options["seconds"], options["seeds"], options["jobs"])
     with LiveLine() as line:

@@ -209,7 +209,7 @@ def show_run(
     from ..report.progress import LiveLine  # noqa: PLC0415  keeps --help fast
     from ..report.verdict import render_verdict  # noqa: PLC0415  as above
 
-    become_root(prepared.spec.on, prepared.spec.settings)
+    become_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project)
     click.echo(describe(prepared), err=True)
     plan = prepared.spec.plan
     duration = plan.duration + plan.recovery

@@ -145,7 +145,7 @@ def shrink_run(
     system = prepare_again(spec).resolved.system
     output = output or folder / f"shrunk-{kind}.plan.json"
     write_plan(output, spec.plan)  # fail now if the folder can't be written
-    become_root(spec.on, spec.settings)
+    become_root(spec.on, all_users=spec.is_of_compose_project)
     violations = [each for each in directory.read("verdict.json")["violations"] if each["kind"] == kind]
     records, strikes = _suspects(directory, violations)
     with tempfile.TemporaryDirectory(prefix="splitbrain-shrink-") as store:

@@ -114,6 +114,11 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         return tuple(each.name for each in self.members)
 
     @property
+    def is_of_compose_project(self) -> bool:
+        """Whether its nodes are the containers of a compose project."""
+        return "server.compose" in self.settings
+
+    @property
     def chosen_settings(self) -> dict[str, Any]:
         """The settings to show: all but the ID under which a compose project was built."""
         return {name: value for name, value in self.settings.items() if name != "server.compose"}

@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Any
 from ..agent.commands import WHERE
 from ..agent.servers.account import has_one_user
 from ..errors import UsageError
-from .subordinate_ids import with_subordinate_ids
+from ..support.subordinate_ids import with_subordinate_ids
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

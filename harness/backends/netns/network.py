@@ -24,12 +24,11 @@ from typing import TYPE_CHECKING, Self
 
 from ...agent.namespaces import NETWORK, enter, leave
 from ...errors import UsageError
-from ...servers.builds import COMPOSE
-from ...servers.subordinate_ids import with_subordinate_ids
+from ...support.subordinate_ids import with_subordinate_ids
 from ..capabilities import NAMESPACES, NETNS, has
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
 OURS = "/proc/thread-self/ns/net"
 CONTROLLER = "10.0.0.254"
@@ -124,20 +123,20 @@ class Network:
         self._hosts.clear()
 
 
-def become_root(on: str = NETNS, settings: Collection[str] = ()) -> None:
+def become_root(on: str = NETNS, *, all_users: bool = False) -> None:
     """Re-execute this command as root of a user namespace, if its backend creates networks. Root skips this.
 
     Raises:
         UsageError: the machine doesn't allow that. The message has advice.
     """
-    if prefix := as_root(on, settings):
+    if prefix := as_root(on, all_users=all_users):
         os.execvp(prefix[0], [*prefix, sys.executable, "-m", "splitbrain", *sys.argv[1:]])  # noqa: S606  no shell is wanted
 
 
-def as_root(on: str = NETNS, settings: Collection[str] = ()) -> list[str]:
+def as_root(on: str = NETNS, *, all_users: bool = False) -> list[str]:
     """Return the command prefix that grants the right to create a backend's networks, if that is lacking.
 
-    If the run's `settings` name a compose project, its containers get the user's subordinate IDs too.
+    With `all_users` it also maps the subordinate IDs of the user, if there are any. Containers need them.
 
     Raises:
         UsageError: the machine doesn't allow that. The message has advice.
@@ -148,7 +147,7 @@ def as_root(on: str = NETNS, settings: Collection[str] = ()) -> list[str]:
         raise UsageError("--on netns needs Linux; use --on local.")
     if os.geteuid() == 0:
         return []
-    if COMPOSE in settings and with_subordinate_ids():
+    if all_users and with_subordinate_ids():
         return [*with_subordinate_ids(), "--net"]
     prefix = ["unshare", "--user", "--map-root-user", "--net"]
     try:

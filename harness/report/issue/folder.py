@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import json
+import os
 import re
 import shlex
 import shutil
@@ -24,6 +25,7 @@ from ...runner.run_code import CODE
 from ...runner.saved_folders import START
 from ...runner.signatures import read_shrunk
 from ...search.real.runs import run_words, write_plan
+from ...servers.builds import COMPOSE
 from ...store.directory import RunDirectory, is_run
 from ...store.index import Index
 from ...support.log_lines import telling_lines
@@ -156,11 +158,15 @@ def _command(record: RunRecord, run: RunDirectory) -> str:
         return "splitbrain replay replay.json" + (" --allow adapter" if (run.path / CODE).is_dir() else "")
     roles = [member.role for member in spec.members]
     sizes = {role: roles.count(role) for role in roles}
+    system = spec.system.replace(".toml:Servers", ".toml")
+    if COMPOSE in spec.settings and not record.code:
+        files = system.split(",")
+        system = ",".join(os.path.relpath(file, Path(files[0]).parent) for file in files)
     options = RunOptions(
-        system=spec.system.replace(".toml:Servers", ".toml"),
+        system=system,
         on="netns" if spec.hosts else spec.on,
         nodes=as_typed(sizes).replace(" ", "") if len(sizes) > 1 else str(len(roles)),
-        settings=tuple(as_typed({name: value}) for name, value in spec.settings.items()),
+        settings=tuple(as_typed({name: value}) for name, value in spec.chosen_settings.items()),
         workload=spec.workload,
         plan="plan.json",
         bugs=spec.bugs,
@@ -216,6 +222,8 @@ def _recurrence(directory: RunDirectory, kind: str) -> Iterator[str]:
 
 def _starts(run: RunDirectory, record: RunRecord) -> dict[str, dict[str, Any]]:
     """Return how each node starts: on loopback, in the folder `WORK`, with the adapter's files in `HERE`."""
+    if COMPOSE in record.spec.settings:  # the project's own files say that
+        return {}
     nodes = sorted(path.parent.name for path in run.nodes.glob(f"*/{START}"))
     starts = {node: run.read(f"nodes/{node}/{START}") for node in nodes}
     paths = {str(PurePosixPath(start["folder"]).parent): WORK for start in starts.values()}

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ...faults.trials import Call
-from ...servers.builds import COMPOSE
+from ...servers.builds import COMPOSE, LOAD
 from ...verdict import KINDS
 from ..race import call_in_words, race_of, render_race
 from ..real_search import what_is_needed, which_files
@@ -133,14 +133,20 @@ def title(material: Material, witness: Witness) -> str:
 def _configuration(material: Material) -> Iterator[str]:
     record, spec = material.record, material.record.spec
     programs = record.outcome.programs if record.outcome else ()
-    versions = dict.fromkeys(
-        f"{code(program.version or 'version not known')} "
+    versions = [
+        f"Version: {code(program.version or 'version not known')} "
         f"({code(program.image or program.path.rpartition('/')[2])})"
         for program in programs
-    )
+    ]
+    if COMPOSE in spec.settings:
+        versions = [
+            f"Image of {text(program.node)}: {code(program.image.removeprefix('containers-storage:'))}"
+            for program in programs
+            if program.image
+        ]
     where = "each on a host of its own" if spec.hosts else "on one machine"
     facts = [
-        *(f"Version: {version}" for version in versions),
+        *dict.fromkeys(versions),
         (
             f"{plural(len(spec.members), 'node')} ({text(', '.join(spec.names))}), {where}; "
             f"{text(record.platform)}"
@@ -224,6 +230,10 @@ def _steps(material: Material, witness: Witness) -> Iterator[str]:
             "They never retry. The adapter has a short method for each request."
         )
     ]
+    if LOAD in spec.settings:
+        load, finals = [f"Run {code(spec.settings[LOAD])} again and again."], []
+    elif COMPOSE in spec.settings and not material.record.code:
+        load, finals = ["Run its test commands, or else its health checks, again and again."], []
     if race := race_of(context):
         load, faults = [], [text(step) for step in trial_steps(race.trial)]
     elif spec.plan.trials:
@@ -240,9 +250,12 @@ def _steps(material: Material, witness: Witness) -> Iterator[str]:
         yield what_is_needed(material.shrunk) or "No trial has shown yet which of the faults are needed."
     for node in material.struck_nodes:
         yield from _folder_steps(material, node)
+    needed = "With that, the client library and the server installed"
+    if COMPOSE in spec.settings:
+        needed = "With that installed, and `plan.json` in the project's folder"
     yield (
         f"The test was run with splitbrain {text(material.record.splitbrain)}, a fault-injection tool for "
-        "Linux that needs root or user namespaces. With that, the client library and the server installed, "
+        f"Linux that needs root or user namespaces. {needed}, "
         "this runs the test again, and exits with 1 if the bug shows. Timing differs from run to run, so "
         "that may take several tries:\n\n" + block([material.command])
     )

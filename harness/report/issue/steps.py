@@ -82,7 +82,7 @@ def trial_steps(trial: Trial) -> Iterator[str]:
         return listed([f"`{call_in_words(call)}`" for call in calls])
 
     if trial.before:
-        yield f"Send {sent(trial.before)}, as the adapter does."
+        yield f"Send {sent(trial.before)}, as the test does."
     yield f"Send {sent([trial.operation])}, while nothing else goes on."
     for fault in trial.faults:
         lasting = ""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import resource
 import sys
 import tempfile
 from contextlib import suppress
@@ -91,6 +92,13 @@ def _build(name: str, build: Mapping[str, Any], tag: str | None, recipe: str) ->
 def _options(build: Mapping[str, Any], tag: str | None) -> Iterator[str]:
     # Only Docker's format has HEALTHCHECK and SHELL. With chroot a build needs no cgroups.
     yield from ("--isolation=chroot", "--format=docker", "--layers", "--force-rm")
+    # A newer buildah raises these limits by default, and fails where even root may not.
+    most_processes = int(Path("/proc/sys/kernel/pid_max").read_text(encoding="ascii"))
+    _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    _, processes = resource.getrlimit(resource.RLIMIT_NPROC)
+    yield f"--ulimit=nofile={files}:{files}"
+    if 0 < processes < most_processes:  # which is its default
+        yield f"--ulimit=nproc={processes}:{processes}"
     for key, value in build.get("args", {}).items():
         if value is not None:
             yield f"--build-arg={key}={value}"

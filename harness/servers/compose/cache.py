@@ -8,8 +8,8 @@ import subprocess
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ...support.subordinate_ids import with_subordinate_ids
 from ..images import Image, cache_folder
-from ..subordinate_ids import with_subordinate_ids
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -45,6 +45,10 @@ def test_a_failing_check_is_a_violation_and_a_stored_run_needs_leave_to_repeat_i
         refused = splitbrain(command, "store/shop/latest", folder=shop)
         assert (refused.returncode, "--allow" in refused.stderr) == (64, True), refused.stderr
     assert splitbrain("check", "store/shop/latest", folder=shop).returncode == 1
+    splitbrain("report", "store/shop/latest", "--issue", "issue", folder=shop)
+    issue = (shop / "issue/issue.md").read_text()
+    assert "splitbrain run compose.yaml" in issue
+    assert [word for word in ("not known", "adapter", "ports.py", str(shop)) if word in issue] == []
     assert (shop / "checked").read_text() == "\n"
     assert splitbrain("replay", "store/shop/latest", "--allow", "compose.yaml", folder=shop).returncode == 1
 
