@@ -158,6 +158,7 @@ class Launcher:
             if self._awaited.get(child.pid) is exited:
                 self._awaited[child.pid] = lambda code: setattr(child, "returncode", code)
                 with suppress(ProcessLookupError):
+                    os.kill(child.pid, signal.SIGSTOP)  # or a shell would go on to its next command
                     process_tree.kill(child.pid)
                     os.kill(child.pid, signal.SIGKILL)
                 report(None, f"a timeout of {timeout:g} s")

@@ -97,8 +97,9 @@ def _options(build: Mapping[str, Any], tag: str | None) -> Iterator[str]:
     _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
     _, processes = resource.getrlimit(resource.RLIMIT_NPROC)
     yield f"--ulimit=nofile={files}:{files}"
-    if 0 < processes < most_processes:  # which is its default
-        yield f"--ulimit=nproc={processes}:{processes}"
+    if not 0 < processes < most_processes:  # an older one has lowered its own limit to that
+        processes = most_processes
+    yield f"--ulimit=nproc={processes}:{processes}"
     for key, value in build.get("args", {}).items():
         if value is not None:
             yield f"--build-arg={key}={value}"
