@@ -208,6 +208,9 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
         "refused": [] if is_silent else kinds,
         "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),
     }
+    if facts.has_load_command:  # its last pass may have ended long before the fault that broke the next
+        failures = facts.tracks[worst.kind][nodes[0]].last_refusals(0, quiet.end)
+        evidence["time"] = failures[0].ended
     excuse = adapters_mistake(refusals) or excuse_for_silence(facts, stopped, () if worst.is_total else nodes)
     if excuse is None and not (is_silent or facts.has_load_command) and worst.kind not in NEVER_REFUSED:
         excuse = Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")
