@@ -5,6 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from ..backends.capabilities import NETNS
+from .builds import COMPOSE
+from .checks import check_backend
 from .local_files import adapter_files
 from .roles import compose_files
 
@@ -17,7 +20,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class RoleSource:
-    """A system that declares its roles itself. `compose.system.ProjectRoles` is the other source."""
+    """A system that declares its roles itself."""
 
     system: Any
     may_mount_unasked: ClassVar[bool] = True
@@ -37,10 +40,29 @@ class RoleSource:
         return adapter_files(self.system)
 
 
+class ProjectRoles(RoleSource):
+    """The services of a compose project, as the roles of its system."""
+
+    may_mount_unasked = False
+
+    def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:
+        from .compose.system import pin_project  # noqa: PLC0415  few systems need it
+
+        check_backend(self.system, on or NETNS, 0, 0)  # before anything is built
+        return {COMPOSE: pin_project(self.system, settings)[COMPOSE]}
+
+    def complete(self, settings: Mapping[str, Any], roles: Sequence[str] = ()) -> type[System]:
+        from .compose.system import with_services  # noqa: PLC0415  as above
+
+        return with_services(self.system, settings, roles)
+
+    def visible_adapters(self) -> Sequence[Path]:
+        """Return none: a container sees only what the compose file mounts."""
+        return ()
+
+
 def role_source(system: type) -> RoleSource:
     """Return the source of a system's roles."""
     if not compose_files(system):
         return RoleSource(system)
-    from .compose.system import ProjectRoles  # noqa: PLC0415  few systems need it
-
     return ProjectRoles(system)

@@ -169,7 +169,7 @@ class Launcher:
         try:
             if "users_folder" in config:
                 environment = {**os.environ, **variables(config["events"]), MARK: config["environment"][MARK]}
-                child = self._start(command, environment, config["users_folder"], output)
+                child = self._start(command, self._with_clock(environment), config["users_folder"], output)
             elif self._container is None:
                 child = self._start(command, config["environment"], config["folder"], output)
             else:
@@ -194,10 +194,7 @@ class Launcher:
         self._pipe.write({"running": shlex.join(command)})
         environment = dict(config["environment"])
         if is_server and config["clock"]:
-            preloaded = (
-                f"{config['clock']['LD_PRELOAD']} {config['libdl']} {environment.get('LD_PRELOAD', '')}"
-            )
-            environment |= {**config["clock"], "LD_PRELOAD": preloaded.strip()}
+            environment = self._with_clock(environment)
             if "SPLITBRAIN_CLOCK_VDSO" in environment:
                 self._tracer = Tracer(environment)
         try:
@@ -210,6 +207,14 @@ class Launcher:
             self._loop.after(RUNNING_SECONDS, self._up)
         elif is_server and config["up_when"] == "healthy":
             self._await_health(time.monotonic())
+
+    def _with_clock(self, environment: dict[str, str]) -> dict[str, str]:
+        """Add the variables that give a program the node's clock, if it has one of its own."""
+        clock = self._config["clock"]
+        if not clock:
+            return environment
+        preloaded = f"{clock['LD_PRELOAD']} {self._config['libdl']} {environment.get('LD_PRELOAD', '')}"
+        return {**environment, **clock, "LD_PRELOAD": preloaded.strip()}
 
     def _start(
         self, command: list[str], environment: dict[str, str], folder: str, output: IO[Any]
@@ -305,6 +310,7 @@ class Launcher:
         self._is_up = True
         if self._tracer is not None:
             self._tracer.detach()
+            self._tracer = None  # later commands have none to attach to
         self._pipe.write({"ready": {"client": self._config["port"], "peer": self._config["ports"][1]}})
 
     def _terminate(self) -> None:

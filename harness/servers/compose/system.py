@@ -16,16 +16,13 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from ...backends.capabilities import NETNS
 from ...errors import UsageError, meant
 from ...plugins.allowed_code import admit_build
 from ...plugins.registry import Plugin
 from ...plugins.source_files import source_of
 from ..adapter import ServerNode, Servers
 from ..builds import CHECK, COMPOSE, LOAD, UPGRADE_TO, WITHOUT, only_for_projects
-from ..checks import check_backend
 from ..launch import TIMEOUT_SHARE
-from ..role_sources import RoleSource
 from ..roles import ServerRole, clients_roles, compose_files
 from .commands import CommandClients, announces_setup, find_commands, is_starter, kind_of
 from .launches import Service
@@ -108,23 +105,6 @@ def find_project(name: str) -> Plugin:
     attributes["name"] = re.sub(r"[^\w.-]+", "-", stem).lstrip(".-") or "compose"
     system = type(Project.__name__, (Project,), attributes)
     return Plugin(str(attributes["name"]), ",".join(files), first, system)
-
-
-class ProjectRoles(RoleSource):
-    """The services of a compose project, as the roles of its system."""
-
-    may_mount_unasked = False
-
-    def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:
-        check_backend(self.system, on or NETNS, 0, 0)  # before anything is built
-        return {COMPOSE: pin_project(self.system, settings)[COMPOSE]}
-
-    def complete(self, settings: Mapping[str, Any], roles: Sequence[str] = ()) -> type[System]:
-        return with_services(self.system, settings, roles)
-
-    def visible_adapters(self) -> Sequence[Path]:
-        """Return none: a container sees only what the compose file mounts."""
-        return ()
 
 
 def pin_project(system: type[Servers], settings: Mapping[str, Any]) -> dict[str, Any]:
