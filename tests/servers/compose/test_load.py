@@ -8,6 +8,8 @@ import pytest
 
 import splitbrain as api
 from splitbrain.errors import UsageError
+from splitbrain.runner.record import read_record
+from splitbrain.store.directory import RunDirectory
 
 from ..test_runs import splitbrain
 
@@ -33,6 +35,7 @@ def test_the_load_has_to_pass_again_before_the_next_kill_can_cure_it(shop, monke
     verdict = json.loads(done.stdout)
     assert verdict["valid"] is is_valid, verdict["reason"]
     assert ("no run of the load passed" in verdict["reason"]) is not is_valid
+    assert read_record(RunDirectory(shop / "store/shop/latest")).spec.plan.paced is True
 
 
 @pytest.mark.cluster
