@@ -296,7 +296,7 @@ def main() -> None:
         disk = FaultyDisk(Path(folder), loop, emit, seed)
     except OSError as error:
         sys.exit(f"mount failed: {error.strerror}")
-    while not disk.detector.armed:
+    while not disk.detector.arm():  # a sync at this moment cleans the page again
         loop.turn(loop.clock() + 10**9)
 
     def obey(_mask: int) -> None:

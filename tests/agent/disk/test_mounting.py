@@ -93,3 +93,28 @@ def test_a_disk_ends_with_the_agent_that_mounted_it(tmp_path, wait_until):
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
     wait_until(lambda: not Path("/proc", done.stdout.strip(), "fd/0").exists())
     assert list((tmp_path / "disk").iterdir()) == []
+
+
+SYNCED_AS_IT_STARTS = """
+import os, subprocess, sys
+from splitbrain.agent.disk import faulty_disk
+
+def sync_before_the_first_answer(descriptor, data):
+    if (descriptor, data) == (1, b"."):
+        os.write = write
+        subprocess.run(["sh", "-c", 'sync --file-system "$0"; sleep 0.2', sys.argv[2]], check=True)
+    return write(descriptor, data)
+
+write, os.write = os.write, sync_before_the_first_answer
+faulty_disk.main()
+"""
+
+
+@pytest.mark.timeout(60)
+def test_a_disk_that_is_synced_as_it_starts_does_not_hang(tmp_path):
+    disk = Disk(tmp_path / "disk", [sys.executable, "-c", SYNCED_AS_IT_STARTS, "disk"])
+    try:
+        disk.wait()
+        assert (tmp_path / "disk").is_mount()
+    finally:
+        disk.remove()
