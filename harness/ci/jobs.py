@@ -42,6 +42,8 @@ class Job:
     seconds: float
     setup: tuple[str, ...] = ()
     options: tuple[str, ...] = ()
+    search_options: tuple[str, ...] = ()
+    """For `explore`."""
 
     name: ClassVar[str] = "splitbrain"
     on_push: ClassVar[bool] = True
@@ -78,7 +80,7 @@ class Job:
         tests = {"Run it on real processes": _join("splitbrain", "run", *run)}
         if self.needs.simulated:
             tests["Search simulated runs"] = _join(
-                "splitbrain", "explore", self.system, "--time", seconds, *store
+                "splitbrain", "explore", self.system, "--time", seconds, *store, *self.search_options
             )
         return tests
 

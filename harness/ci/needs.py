@@ -24,7 +24,7 @@ from ..servers.builds import IMAGE, PROGRAM, asked_builds
 from ..servers.compose.project import TOOLS as PROJECT_TOOLS
 from ..servers.images import TOOLS, Image
 from ..servers.roles import compose_files
-from ..simulation.programs import programs_of
+from ..simulation.programs import are_in_python, programs_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -82,12 +82,32 @@ def needs_of(
     # As in `Servers.packages`, a text with a blank is no Debian package.
     packages = {each for each in wanted if " " not in each}
     return Needs(
-        simulated=not is_server and not programs,
+        simulated=not is_server and are_in_python(programs_of(nodes)),
         privileged=privileged,
         libraries=_libraries([system, *nodes]),
         packages=tuple(sorted(packages.union(FOR_REAL_FAULTS if privileged else ()))),
         others=tuple(sorted({each for each in wanted if " " in each})),
     )
+
+
+def search_options(found: Plugin, asked: Mapping[str, Any]) -> tuple[str, ...] | None:
+    """Return what `explore` needs of the parameters of `run`, or None if it can't follow them.
+
+    A Maelstrom program is written for one workload, which only its command line names.
+    """
+    if not programs_of(role.node for role in found.value.roles.values()):
+        return ()
+    settings = list(asked["settings"])
+    if any(word.startswith(("./", "../")) for word in asked["arguments"]):
+        return None  # only `run` resolves these paths in the job's folder
+    if asked["arguments"]:
+        settings.append(f"args={json.dumps(asked['arguments'])}")
+    options = [f"--{name}={asked[name]}" for name in ("workload", "nodes") if asked[name]]
+    if asked["faults"] is not None:
+        options.append(f"--faults={','.join(asked['faults']) or 'none'}")
+    # The simulator draws its own latencies.
+    options += [f"--setting={each}" for each in settings if not each.startswith("latency")]
+    return tuple(options)
 
 
 def _needs_a_disk(faults: Sequence[str] | None) -> bool:

@@ -9,7 +9,7 @@ import click
 
 from ..ci.campaigns import is_plan, needs_of_plan
 from ..ci.jobs import SERVICES, CampaignJob, Job, from_here
-from ..ci.needs import installed_from, needs_of, refusal
+from ..ci.needs import installed_from, needs_of, refusal, search_options
 from ..errors import UsageError
 from ..plugins import registry
 from ..support.typed_json import replace_file
@@ -63,13 +63,26 @@ def ci(
     names = click.get_current_context().help_option_names  # click keeps the first that a command is given
     parsed = command.make_context(f"splitbrain {command.name}", [system, *options], help_option_names=names)
     asked = as_settings(parsed.params)
+    searched = None
     if command is campaign:
         needs, seconds = needs_of_plan(Path(system))
     else:
-        needs = needs_of(registry.find("systems", system), asked["on"], asked["settings"], asked["faults"])
+        found = registry.find("systems", system)
+        needs = needs_of(found, asked["on"], asked["settings"], asked["faults"])
+        searched = search_options(found, asked)
+        if searched is None:
+            needs = needs._replace(simulated=False)
     if install and not install.startswith((".", "/", "~")) and os.path.exists(install):  # noqa: PTH110  it never raises
         install = f"./{install}"  # pip would fetch a package of that name
-    job = kind(from_here(system), needs, from_here(install or installed_from()), seconds, setup, options)
+    job = kind(
+        from_here(system),
+        needs,
+        from_here(install or installed_from()),
+        seconds,
+        setup,
+        options,
+        searched or (),
+    )
     write, usual = SERVICES[provider]
     target = Path(usual.format(job.name)) if output is None or str(output) == "-" else output
     text = write(job, str(target))

@@ -64,6 +64,11 @@ def has_python_programs(system: type[System]) -> bool:
     return any_can(nodes, WHOLE_PROGRAM) or any(map(_script_of, programs_of(nodes)))
 
 
+def are_in_python(programs: Iterable[type[Program]]) -> bool:
+    """Return whether all of these programs are Python scripts, which can be simulated."""
+    return all(map(_script_of, programs))
+
+
 def _script_of(node: type[BaseNode]) -> Any:
     command = getattr(node, "command", None)
     return _python_script(command) if isinstance(command, tuple | list) and command else None
@@ -77,7 +82,7 @@ def check_simulable_programs(system: type[System], settings: Mapping[str, Any]) 
     """
     if executable := executable_of(system):
         admit_program(executable, settings.get("args", ()))
-    if not all(map(_script_of, programs_of(role.node for role in system.roles.values()))):
+    if not are_in_python(programs_of(role.node for role in system.roles.values())):
         raise UsageError(
             f"{system.name} can't be simulated, because it is not in Python: run it with --on local. If it "
             "speaks the lockstep protocol instead of Maelstrom's, name it as PATH:lockstep."

@@ -257,3 +257,15 @@ def test_a_server_that_names_no_package_is_warned_of(tmp_path, capsys):
     [name] = re.findall(r"class (\w+)\(Servers", (tmp_path / "mine.py").read_text())
     assert main(["ci", "github", f"./mine.py:{name}", "--install", "here"]) == 0
     assert "names no `packages`; install or build it with --setup" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_a_maelstrom_program_in_python_is_searched_with_its_own_workload(written, splitbrain):
+    source = (Path(__file__).parents[1] / "maelstrom/all_workloads.py").read_text()
+    Path("node.py").write_text(f"#!/usr/bin/env python3\n{source}")
+    Path("node.py").chmod(0o755)
+    job = written("github", "./node.py", "--", "--workload", "g-set", "--nodes", "3", "--", "set").out
+    (search,) = calls_of([each for each in commands_of("github", job) if " explore " in each])
+    assert search[-3:] == ["--workload=g-set", "--nodes=3", '--setting=args=["set"]']
+    ended = splitbrain(*search[1:], "--seeds=2", "--jobs=1")
+    assert ended.code in (0, 2), ended.err
