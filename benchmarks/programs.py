@@ -48,9 +48,9 @@ def main() -> int:
                 began = time.process_time()
                 run, _ = summarise(space, draw(space, seed), {})
                 seconds[style] += time.process_time() - began
-                counts[style].update(seeds=1, alarms=bool(run.broken), undecided=bool(run.undecided))
-                if run.broken or run.undecided:
-                    print(f"{style}, seed {seed}: {dict(run.broken) or run.undecided}", flush=True)
+                counts[style].update(seeds=1, alarms=bool(run.broken), undecided=run.verdict == "unknown")
+                if run.verdict != "valid":
+                    print(f"{style}, seed {seed}: {dict(run.broken) or run.reason}", flush=True)
             print(f"seed {seed}", end="\r", file=sys.stderr)
     print(f"{'style':10} {'seeds':>6} {'alarms':>7} {'undecided':>10} {'seeds a processor second':>25}")
     for style, count in counts.items():

@@ -1,0 +1,53 @@
+"""Each benchmark runs to its end on a little work, so that it doesn't rot between two measurements."""
+
+import os
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+FOLDER = Path(__file__).parents[2] / "benchmarks"
+
+IN_CI = {
+    "feedback": "kv:ack-before-sync --seconds 0.5",
+    "invalid_memory": "2000",
+    "lines": "kv --time 0.2 --only seeded",
+    "matrix": "kv --on sim --seeds 2",
+    "programs": "Datagrams Maelstrom --seeds 1",
+    "rates": "kv --tries 1 --seeds 2 --jobs 1",
+    "replay_drift": "note --only clock-clock-runs-back",
+}
+AT_NIGHT = {
+    "alarms": "kv --seeds 2 --runs 0 --jobs 1",
+    "applications": "cost",
+    "compare": "--rounds 1 --only queue",
+    "durability": "etcd --seeds 1",
+    "install": "--against HEAD",
+    "published_bugs": "celery --tries 1 --seconds 5 --jobs 1",
+    "servers": "'etcd --workload watch' --tries 1",
+    "systems": "kv",
+    "time_under_faults": f"{shlex.quote(sys.executable)} -m splitbrain explore etcd --seeds 1 --jobs 1",
+}
+
+
+def test_each_benchmark_is_listed_here():
+    scripts = {file.stem for file in FOLDER.glob("*.py") if '__name__ == "__main__"' in file.read_text()}
+    assert scripts == {*IN_CI, *AT_NIGHT}
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        *(pytest.param(name, marks=pytest.mark.slow) for name in IN_CI),
+        *(pytest.param(name, marks=pytest.mark.nightly) for name in AT_NIGHT),
+    ],
+)
+def test_a_benchmark_prints_its_results(name, tmp_path):
+    command = [sys.executable, FOLDER / f"{name}.py", *shlex.split((IN_CI | AT_NIGHT)[name])]
+    environment = {**os.environ, "PYTHONHASHSEED": "0", "XDG_STATE_HOME": str(tmp_path)}
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+    assert "Traceback" not in done.stderr, done.stderr
+    assert done.returncode in (0, 1), done.stderr  # so little work may miss a benchmark's goal
+    assert any(map(str.isdigit, done.stdout))
