@@ -8,7 +8,6 @@ lowest package so that all others can import it.
 from __future__ import annotations
 
 import os
-import resource
 import sys
 from typing import NamedTuple
 
@@ -58,5 +57,13 @@ def resident_megabytes() -> float:
         with open(_STATM, encoding="ascii") as statm:  # noqa: PTH123 - Path costs ten times as much in a hot loop
             return int(statm.read().split()[1]) * os.sysconf("SC_PAGE_SIZE") / MEGABYTE
     except OSError:
-        peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-        return peak / MEGABYTE if sys.platform == "darwin" else peak / 1024
+        return _peak_megabytes()
+
+
+def _peak_megabytes() -> float:
+    try:
+        import resource  # noqa: PLC0415  only Unix has it
+    except ImportError:
+        return 0.0  # so no limit on memory applies
+    peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+    return peak / MEGABYTE if sys.platform == "darwin" else peak / 1024

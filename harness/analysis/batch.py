@@ -132,7 +132,7 @@ def check_batch(
     from ..support.workers import Pool, cores  # noqa: PLC0415  multiprocessing is slow to import
 
     count = min(cores(), len(paths) - done)
-    if count < 2:
+    if count < 2 or not hasattr(os, "fork"):
         yield from map(job.check, range(done, len(paths)))
         return
 

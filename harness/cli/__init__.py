@@ -5,13 +5,14 @@
 
 from __future__ import annotations
 
+import os
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
-from ..errors import meant
+from ..errors import UsageError, meant
 from ..plugins.allowed_code import OPTION, allow
 from .help import TASKS, TOPICS, VERBS, write_section
 
@@ -23,6 +24,9 @@ VERBS_WITH_ALLOW = (
     *("report", "replay", "serve", "shrink", "findings", "bisect", "ci"),
 )
 """Verbs that read files which can name code."""
+
+PORTABLE_VERBS = ("check", "verify", "explain", "report", "convert")
+"""They only read and write files. The others need the processes, signals or locks of Unix."""
 
 
 def _allow(_context: click.Context, _parameter: click.Parameter, paths: tuple[Path, ...]) -> None:
@@ -51,6 +55,10 @@ class VerbGroup(click.Group):
         """Import a verb's command."""
         if cmd_name not in VERBS:
             return None
+        if not hasattr(os, "fork") and cmd_name not in PORTABLE_VERBS:
+            raise UsageError(
+                f"`splitbrain {cmd_name}` needs Linux; run it in a virtual machine or a container."
+            )
         loaded = getattr(import_module(f"splitbrain.cli.{_module(cmd_name)}"), cmd_name)
         assert isinstance(loaded, click.Command)
         if cmd_name in VERBS_WITH_ALLOW and ALLOW not in loaded.params:

@@ -8,7 +8,6 @@ An image of buildah's store shares the files of its base with the cached image t
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import json
 import os
@@ -147,6 +146,8 @@ class Image:
         Raises:
             UsageError: that failed.
         """
+        import fcntl  # noqa: PLC0415  only Unix has it, and reports import this module
+
         work = self.folder.with_suffix(".partial")
         try:
             if not self.is_cached:

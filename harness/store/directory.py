@@ -13,7 +13,6 @@ STORE/SYSTEM/2026-11-21T02-03-04-SEED/
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import json
 import os
 import shutil
@@ -56,8 +55,10 @@ class RunDirectory:
     def is_going_on(self) -> bool:
         """Return whether a process on this machine is still executing the run."""
         try:
+            import fcntl  # noqa: PLC0415  only Unix has it, and only there can a run go on
+
             descriptor = os.open(self.path, os.O_RDONLY)
-        except OSError:
+        except (ImportError, OSError):
             return False
         try:
             fcntl.flock(descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
@@ -178,6 +179,8 @@ def withdraw(directory: RunDirectory) -> None:
 
 def _locked(path: Path) -> contextlib.ExitStack:
     """Lock a run directory until the returned stack is closed, if the file system has locks."""
+    import fcntl  # noqa: PLC0415  stored runs are also read where there is none
+
     lock, descriptor = contextlib.ExitStack(), os.open(path, os.O_RDONLY)
     lock.callback(os.close, descriptor)
     with contextlib.suppress(OSError):

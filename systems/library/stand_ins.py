@@ -32,12 +32,12 @@ from .patches import Patches
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-WALL_CLOCKS = (time.CLOCK_REALTIME, 5)
+WALL_CLOCKS = (getattr(time, "CLOCK_REALTIME", 0), 5)
 """The clock IDs that tell the time of day. 5 is Linux's CLOCK_REALTIME_COARSE, which Python doesn't name."""
 
 GREGORIAN_TO_UNIX_100NS = 0x01B2_1DD2_1381_4000
 WRITE_FLAGS = os.O_WRONLY | os.O_RDWR
-SYNC_FLAGS = os.O_SYNC | os.O_DSYNC
+SYNC_FLAGS = getattr(os, "O_SYNC", 0) | getattr(os, "O_DSYNC", 0)
 
 
 class SimulatedMachine(Protocol):

@@ -20,7 +20,7 @@ CHANGES = IN_MODIFY | IN_CLOSE_WRITE | IN_MOVE | IN_CREATE | IN_DELETE
 EVENT = struct.Struct("iIII")
 """Watch descriptor, mask, cookie, and the length of the name that follows."""
 
-_libc: Any = ctypes.CDLL(None)
+_libc: Any = ctypes.CDLL(None) if hasattr(os, "fork") else None
 
 
 class _Inotify:
@@ -51,7 +51,8 @@ class _Inotify:
 
 
 _local = threading.local()
-os.register_at_fork(after_in_child=lambda: vars(_local).clear())
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=lambda: vars(_local).clear())
 
 
 class FolderWatch:

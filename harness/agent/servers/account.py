@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import pwd
 from pathlib import Path
 
 from .. import namespaces
@@ -29,6 +28,8 @@ class Account:
     """
 
     def __init__(self, name: str | None, *, keeps_owner: bool = False) -> None:
+        import pwd  # noqa: PLC0415  only Unix has it, and reports import this module
+
         self._ids: tuple[int, int] | None = None
         self._mapped = False
         if name is None or os.geteuid() != 0:

@@ -16,10 +16,8 @@ This keeps honest programs from harming the machine. It is no security boundary.
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
-import resource
 import shutil
 import subprocess
 import time
@@ -158,6 +156,8 @@ class Container:
 
     def _volume(self, mount: Mapping[str, Any]) -> Path:
         """Return a volume. If it is empty, it first gets what the image has in its place, as in Docker."""
+        import fcntl  # noqa: PLC0415  only Unix has it, and reports import this module
+
         parent = Path(self._config["folder"])
         if mount.get("holder"):
             parent, deadline = Path(mount["holder"], "shared"), time.monotonic() + SHARED_PLACE_SECONDS
@@ -267,6 +267,8 @@ def _is_ours_to_give(capability: str) -> bool:
 
 def _limit(name: str, soft: int, hard: int) -> dict[str, Any]:
     """Return a limit, lowered to our own, which we may not be able to raise. -1 is none."""
+    import resource  # noqa: PLC0415  only Unix has it, and reports import this module
+
     ours = resource.getrlimit(getattr(resource, f"RLIMIT_{name.upper()}"))[1]
     soft, hard = (min(value % (1 << 64), ours % (1 << 64)) for value in (soft, hard))
     return {"type": f"RLIMIT_{name.upper()}", "soft": soft, "hard": hard}

@@ -11,7 +11,6 @@ that it can't truncate.
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import stat
@@ -171,6 +170,8 @@ class Events:
 
 def _has_no_writer(file: _File) -> bool:
     """Ask for a read lease, which Linux grants only on a file that nobody has open for writing."""
+    import fcntl  # noqa: PLC0415  only Unix has it, and reports import this module
+
     try:
         fcntl.fcntl(file.descriptor, fcntl.F_SETLEASE, fcntl.F_RDLCK)
     except OSError:

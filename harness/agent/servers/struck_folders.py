@@ -6,7 +6,6 @@ matters is known only when the run has been checked, so all are saved, and the c
 
 from __future__ import annotations
 
-import resource
 import subprocess
 from collections import deque
 from typing import TYPE_CHECKING
@@ -31,6 +30,8 @@ class StruckFolders:
 
     def save(self, pid: int) -> bool:
         """Archive the folder of a dead server, and return whether that worked. The oldest may have to go."""
+        import resource  # noqa: PLC0415  only Unix has it, and reports import this module
+
         if self._gave_up:
             return False
         archive = self._target / f"{pid}.tar"

@@ -157,7 +157,8 @@ def after(seconds: float) -> Callable[[], bool]:
 
 @contextmanager
 def _watching(watcher: Callable[[list[FrameType]], None]) -> Iterator[None]:
-    if threading.current_thread() is not threading.main_thread() or signal.getsignal(signal.SIGALRM) is None:
+    has_timer = hasattr(signal, "SIGALRM") and signal.getsignal(signal.SIGALRM) is not None
+    if not has_timer or threading.current_thread() is not threading.main_thread():
         yield
         return
     try:
