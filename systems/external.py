@@ -14,6 +14,9 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
+UPLOADED = "SPLITBRAIN_UPLOADED"
+"""An environment variable of a node on a remote host: its program's own folder and the copy, as JSON."""
+
 OWN_SOCKETS = "own-sockets"
 """A node that opens TCP connections itself, which the network must then carry and faults must reach."""
 WHOLE_PROGRAM = "whole-program"

@@ -12,9 +12,11 @@ from collections import defaultdict, deque
 from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
+from . import process_tree
 from .clock_readings import ClockReadings
 from .disk.crash_points import is_disk_effect
 from .hostile import HostileClient
+from .lapses import LAPSED
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -36,6 +38,10 @@ class Actions:
 
         Otherwise a SIGCONT could discard a pending SIGSTOP, which would never be observed.
         """
+        self._paused: dict[str, list[int]] = {}
+        """The processes of each paused node that were seen stopped."""
+        self._lapses: dict[int, str] = {}
+        """By ticket: why the fault that this action ends had ended already."""
         self._hostile: dict[str, HostileClient] = {}
         self.clocks = ClockReadings(supervisor.loop, self._done)
 
@@ -52,9 +58,7 @@ class Actions:
             case "Restart" if node:
                 self._restart(ticket, node)
             case "Pause" | "Resume" if node:
-                self._stops[node.name].append((ticket, command["action"] == "Pause"))
-                if len(self._stops[node.name]) == 1:
-                    self.advance_pauses(node)
+                self._pause_or_resume(ticket, node, stopped=command["action"] == "Pause")
             case "SetClock" if node:
                 self._set_clock(ticket, node, command["rate"], command["offset"])
             case "ChangeBuild":
@@ -111,6 +115,8 @@ class Actions:
         raise ValueError(f"Unknown action {command}")
 
     def _done(self, ticket: int, outcome: dict[str, Any], error: str | None = None) -> None:
+        if ticket in self._lapses:
+            outcome = {**outcome, LAPSED: [self._lapses.pop(ticket)]}
         self._supervisor.pipe.write({"done": {"ticket": ticket, "outcome": outcome, "error": error}})
 
     def _end(self, ticket: int, node: NodeProcess, how: str, cut: dict[str, Any] | None) -> None:
@@ -139,6 +145,7 @@ class Actions:
             error = f"The disk of {node.name} could not be updated after the node died: {problem}."
         for ticket in self._deaths.pop(node.name, ()):
             self._done(ticket, outcome, error)
+        self._paused.pop(node.name, None)
         self.clocks.died(node)
         self.advance_pauses(node)
         if self._starts.get(node.name) and incarnation.ending in ("kill", "power-cut"):
@@ -158,6 +165,25 @@ class Actions:
         for ticket in self._starts.pop(node, ()):
             self._done(ticket, {"pid": None, **outcome}, error)
 
+    def _pause_or_resume(self, ticket: int, node: NodeProcess, *, stopped: bool) -> None:
+        if not stopped:
+            self._check_still_paused(ticket, node)
+        self._stops[node.name].append((ticket, stopped))
+        if len(self._stops[node.name]) == 1:
+            self.advance_pauses(node)
+
+    def _note_paused(self, node: NodeProcess, incarnation: Incarnation) -> None:
+        self._paused.pop(node.name, None)
+        if incarnation.stopped:
+            tree = [incarnation.pid, *process_tree.descendants(incarnation.pid)]
+            self._paused[node.name] = list(filter(process_tree.is_stopped, tree))
+
+    def _check_still_paused(self, ticket: int, node: NodeProcess) -> None:
+        paused = self._paused.pop(node.name, ())
+        is_being_killed = node.incarnation is None or node.incarnation.ending is not None
+        if not is_being_killed and any(map(process_tree.is_running, paused)):
+            self._lapses[ticket] = f"something else let {node.name} continue (SIGCONT)"
+
     def advance_pauses(self, node: NodeProcess) -> None:
         """Complete the pauses and resumes that the last observed state satisfies; begin the next."""
         waiting = self._stops[node.name]
@@ -167,6 +193,7 @@ class Actions:
             if incarnation is None or incarnation.ending is not None:
                 self._done(ticket, {"pid": node.last_pid, "stopped": False})
             elif incarnation.stopped == stopped:
+                self._note_paused(node, incarnation)
                 self._done(ticket, {"pid": incarnation.pid, "stopped": stopped, **node.evidence()})
             else:
                 node.signal(signal.SIGSTOP if stopped else signal.SIGCONT)

@@ -6,6 +6,7 @@
     python3 -I -S agent.pyz serve DIR     the agent of a remote host
     python3 -I -S agent.pyz clean DIR     removes the leftovers of earlier runs
     python3 -I -S agent.pyz examine DIR   reports the host's properties and supported faults
+    python3 -I -S agent.pyz packages NAME...   identifies the packages that a node would import
 
 Packages keep their import names, so a user's `from splitbrain.systems.node import Node` works on a host where
 nothing is installed. The user's code is in the package `extensions`. That folder comes last on the module
@@ -30,7 +31,7 @@ from typing import TYPE_CHECKING
 from splitbrain import systems
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
 EXTENSIONS = "extensions"
 """The package of the archive that holds a user's own system."""
@@ -59,6 +60,9 @@ elif sys.argv[1:2] == ["clean"]:
     from splitbrain.agent.leftovers import main
 elif sys.argv[1:2] == ["examine"]:
     from splitbrain.agent.examine import main
+elif sys.argv[1:2] == ["packages"]:
+    import extensions
+    from splitbrain.agent.user_code import main
 else:
     from splitbrain.agent.supervisor import main
 
@@ -81,10 +85,16 @@ Those of the node's Python come first, then the controller's, which exist only i
 """
 
 
-def build_archive(target: Path, extra: Path | None = None, siblings: Sequence[Path] = ()) -> Path:
+def build_archive(
+    target: Path,
+    extra: Path | None = None,
+    siblings: Sequence[Path] = (),
+    uploads: Mapping[str, Path] | None = None,
+) -> Path:
     """Write the archive to `target` and return it; `extra` is a user's file, or a package's folder.
 
-    `siblings` are the modules and packages that it imports from beside itself.
+    `siblings` are the modules and packages that it imports from beside itself. `uploads` has further files,
+    by their names in the archive.
 
     Raises:
         OSError: a file can't be read, or the target can't be written.
@@ -103,6 +113,7 @@ def build_archive(target: Path, extra: Path | None = None, siblings: Sequence[Pa
     contents[f"{EXTENSIONS}/__init__.py"] = b"" if extra is None else _imports(extra)
     for root in () if extra is None else (extra, *siblings):
         contents |= _user_files(root)
+    contents |= {name: file.read_bytes() for name, file in (uploads or {}).items()}
     with target.open("wb") as file:
         file.write(b"#!/usr/bin/env python3\n")
         with zipfile.ZipFile(file, "w") as archive:

@@ -6,6 +6,10 @@ and its orders as the second. The archive follows if the host reports that it ha
     {"run": name, "mode": "serve", "digest": sha256, "size": bytes, "folder": path or null} -> {"booted":
     {"have": true | false, "python": version}}   or   {"unfit": {"step": "folder", "why": text, "full": bool}}
 
+The orders may also have `environment` for the agent, `timeout`, and `sudo`. With that, a login that may use
+sudo answers {"again": login} and starts over as root. It is sent both lines again, with `login` among the
+orders, and turns back into that user, but keeps the capabilities that faults need.
+
 All files are in one folder owned by the user: the archive, cached for the next run, and a subfolder per run.
 `/var/tmp` is on a local disk and survives a reboot, so leftovers can still be found. Runs share the folder,
 and the last one may delete it. Its lock must therefore be held to change it or to rely on its contents.
@@ -13,6 +17,7 @@ and the last one may delete it. Its lock must therefore be held to change it or 
 
 from __future__ import annotations
 
+import ctypes
 import errno
 import fcntl
 import hashlib
@@ -21,6 +26,7 @@ import os
 import shutil
 import signal
 import stat
+import subprocess
 import sys
 import time
 from contextlib import suppress
@@ -52,13 +58,32 @@ LOCK = "splitbrain-lock"
 OWNER = "owner"
 """A file in a run's folder with the mode of its agent. It is locked while the agent or its guard runs."""
 
+PRIVILEGED = "SPLITBRAIN_PRIVILEGED"
+"""An environment variable with the ID of the agent's process, if it has `CAPABILITIES`."""
+
+CAPABILITIES = (
+    1,  # CAP_DAC_OVERRIDE: to open /dev/fuse, and a server's files whatever their mode
+    12,  # CAP_NET_ADMIN: to hold packets in a queue
+    13,  # CAP_NET_RAW: to reset connections
+    21,  # CAP_SYS_ADMIN: to mount the faulty disks
+)
+CAPABILITY_VERSION = 0x20080522
+PR_SET_KEEPCAPS, PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE = 8, 47, 2
+
 
 def main() -> None:
     """Read the orders, install the archive and execute the agent. On failure, leave no files behind."""
     signal.signal(signal.SIGALRM, give_up)
-    signal.alarm(INPUT_TIMEOUT_SECONDS)
     orders = FileIO(0, closefd=False)  # unbuffered: what follows the archive is the agent's to read
     order = json.loads(orders.readline())
+    signal.alarm(0)  # the loader set it
+    timeout = order.get("timeout", INPUT_TIMEOUT_SECONDS)
+    if "login" in order:
+        return_to_login(**order["login"])
+    elif order.get("sudo") and may_use_sudo(timeout):
+        start_over_as_root()
+    os.environ.update(order.get("environment", {}))
+    signal.alarm(timeout)
     try:
         folder = Path(order["folder"] or f"/var/tmp/splitbrain-{os.getuid()}")  # noqa: S108  `own` checks it
         with suppress(FileNotFoundError):  # `enter` distinguishes a failure from a concurrent clean-up
@@ -66,7 +91,7 @@ def main() -> None:
         archive = folder / f"{ARCHIVE}{order['digest'][:16]}.pyz"
         content = read(archive, order["digest"])
         say({"booted": {"have": bool(content), "python": sys.version.split()[0]}})
-        content = content or receive(orders, order["size"])
+        content = content or receive(orders, order["size"], timeout)
         signal.alarm(0)
         # No clean-up may see the run's folder before it has an owner. This lock ends with the exec.
         _held = enter(folder)
@@ -92,6 +117,62 @@ def main() -> None:
     os.environ["TMPDIR"] = str(run)  # for the files of a compiler that is killed
     command = [sys.executable, "-I", "-S", str(run / "agent.pyz"), order["mode"], str(run)]
     os.execv(sys.executable, command)  # noqa: S606  no shell is wanted
+
+
+def may_use_sudo(timeout: int) -> bool:
+    """Return whether sudo would give this login `CAPABILITIES`, without asking for a password."""
+    if os.getuid() == 0:
+        return False
+    # The root of a container may lack them too.
+    show = "print(open('/proc/self/status').read().partition('CapPrm:')[2].split()[0])"
+    command = ["sudo", "-n", sys.executable, "-I", "-S", "-c", show]
+    try:
+        shown = subprocess.check_output(  # noqa: S603  this very Python
+            command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL, timeout=timeout
+        )
+        permitted = int(shown, 16)
+    except (OSError, ValueError, subprocess.SubprocessError):
+        return False
+    return all(permitted & (1 << capability) for capability in CAPABILITIES)
+
+
+def start_over_as_root() -> None:
+    login = {"user": os.getuid(), "group": os.getgid(), "groups": os.getgroups()}
+    say({"again": {**login, "environment": dict(os.environ)}})
+    os.execvp("sudo", ["sudo", "-n", sys.executable, *sys.orig_argv[1:]])  # noqa: S606, S607  wherever the host has it
+
+
+def return_to_login(user: int, group: int, groups: list[int], environment: dict[str, str]) -> None:
+    """Undo what sudo did, except for `CAPABILITIES`."""
+    prctl(PR_SET_KEEPCAPS, 1)
+    os.setgroups(groups)
+    os.setgid(group)
+    os.setuid(user)
+    set_capabilities(inherited=True)
+    os.environ.clear()
+    os.environ.update(environment)
+    os.environ[PRIVILEGED] = str(os.getpid())
+
+
+def set_capabilities(*, inherited: bool) -> None:
+    """Have `CAPABILITIES` and no others. If they are `inherited`, so has what this thread executes."""
+    mask = sum(1 << capability for capability in CAPABILITIES)
+    header = (ctypes.c_uint32 * 2)(CAPABILITY_VERSION, 0)
+    # Effective, permitted and inheritable: for the first 32 capabilities, and then for the others.
+    sets = (ctypes.c_uint32 * 6)(mask, mask, mask if inherited else 0)
+    call_libc("capset", header, sets)
+    if inherited:
+        for capability in CAPABILITIES:
+            prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, capability)
+
+
+def prctl(option: int, first: int, second: int = 0) -> None:
+    call_libc("prctl", option, *map(ctypes.c_ulong, (first, second, 0, 0)))
+
+
+def call_libc(name: str, *arguments: object) -> None:
+    if getattr(ctypes.CDLL(None, use_errno=True), name)(*arguments):
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), name)
 
 
 def give_up(_signal: int, _frame: object) -> None:
@@ -153,7 +234,7 @@ def read(archive: Path, digest: str) -> bytes:
     return b""
 
 
-def receive(orders: FileIO, size: int) -> bytes:
+def receive(orders: FileIO, size: int, timeout: int = INPUT_TIMEOUT_SECONDS) -> bytes:
     """Return the archive as the controller sends it."""
     content = bytearray()
     while len(content) < size:
@@ -161,5 +242,5 @@ def receive(orders: FileIO, size: int) -> bytes:
         if not part:
             raise ConnectionAbortedError(errno.ECONNABORTED, "closed by the controller", "the connection")
         content += part
-        signal.alarm(INPUT_TIMEOUT_SECONDS)
+        signal.alarm(timeout)
     return bytes(content)

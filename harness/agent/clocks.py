@@ -181,6 +181,12 @@ class Clocks:
         Raises:
             OSError: it can't be compiled, or has no effect.
         """
+        if os.statvfs(folder).f_flag & getattr(os, "ST_NOEXEC", 0):
+            raise OSError(
+                f"Clock faults are not available on this host: {folder.parent} is mounted noexec, so the "
+                "clock library can't be loaded from there. Choose another folder: a host's with folder=PATH, "
+                "a local run's with --store."
+            )
         self._may_skip = may_skip
         self._files = [folder / LIBRARY]
         self._library = self._files[0]

@@ -13,6 +13,8 @@ import subprocess
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from .time_limits import stretched
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
@@ -35,6 +37,7 @@ def run(command: Sequence[str], text: str = "", *, as_root: bool = True) -> str:
     """
     rights = ["sudo", "-n"] if as_root and os.geteuid() != 0 else []
     environment = {**os.environ, "PATH": f"{os.environ.get('PATH', '')}:{WHERE}"}
+    timeout = stretched(COMMAND_TIMEOUT_SECONDS)
     try:
         done = subprocess.run(  # noqa: S603  a list of arguments, made here
             [*rights, *command],
@@ -42,15 +45,17 @@ def run(command: Sequence[str], text: str = "", *, as_root: bool = True) -> str:
             input=text,
             capture_output=True,
             text=True,
-            timeout=COMMAND_TIMEOUT_SECONDS,
+            timeout=timeout,
             check=False,
         )
     except FileNotFoundError as error:
         raise OSError(f"{error.filename} is not installed on this host.") from None
     except subprocess.TimeoutExpired:
-        raise OSError(f"{command[0]} timed out after {COMMAND_TIMEOUT_SECONDS:.0f} s.") from None
+        raise OSError(f"{command[0]} timed out after {timeout:.0f} s.") from None
     if done.returncode:
         said = (done.stderr or done.stdout).strip().splitlines()
+        if f"sudo: {command[0]}: command not found" in said:
+            raise OSError(f"{command[0]} is not installed on this host.")
         if said and said[0].startswith("sudo:"):
             raise OSError(
                 f"{command[0]} needs root, and sudo doesn't let it run without a password ({said[0]}). Allow "

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 IDLE_TIME = "idle-time"
 """Among the needs of a run that may skip idle time."""
+NEED_DISKS = frozenset({"disks", "full-disk"})
+"""The capabilities for which the faulty disks are mounted."""
 
 
 class HostDevices:
@@ -47,7 +49,7 @@ class HostDevices:
             self._clocks = Clocks(folder, command[0], may_skip=IDLE_TIME in needs)
         self._disks: dict[str, Disk] = {}
         self._disk_command = (*command, "disk")
-        self._mounts = bool({"disks", "full-disk"}.intersection(needs))
+        self._mounts = bool(NEED_DISKS.intersection(needs))
         if self._mounts:
             enter_mount_namespace(allow_user_namespace=not sudo)
 

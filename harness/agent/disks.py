@@ -15,7 +15,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from . import namespaces
+from . import namespaces, privileges
 from .commands import run
 from .disk import fuse
 from .json_pipe import JsonPipe
@@ -40,7 +40,7 @@ class Disk:
         """The folder under the mount. Walking it costs the disk nothing, and works while that is frozen."""
         self._log = folder.with_name("disk.log")
         self._events, events = os.pipe()
-        with self._log.open("wb") as errors:
+        with self._log.open("wb") as errors, privileges.passed_on():
             self._process = subprocess.Popen(  # noqa: S603  this Python, and our own archive
                 [*command, str(folder.absolute()), str(events), seed],
                 stdin=subprocess.PIPE,  # it ends with us
@@ -120,9 +120,12 @@ def enter_mount_namespace(*, allow_user_namespace: bool) -> None:
     Raises:
         OSError: the host or user lacks permission or support.
     """
-    unprivileged = os.geteuid() != 0
+    unprivileged = not privileges.is_privileged()
     if unprivileged and not allow_user_namespace:
-        raise OSError(f"{UNAVAILABLE}: combining them with firewall faults needs root.")
+        raise OSError(
+            f"{UNAVAILABLE}: combining them with firewall faults needs root, or a login that may run any "
+            "command with sudo."
+        )
     try:
         if unprivileged:
             namespaces.become_root()

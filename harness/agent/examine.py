@@ -2,7 +2,10 @@
 
     {"examine": {ports: [first, last]}}       -> {"examined": {...}}, listening on its `port`
     {"lease": {sent}}                         -> {"alive": {sent, steady, wall}}
-    {"reach": {host: [address, port]}}        -> {"reached": {host: why not, or null}}
+    {"reach": {name, places}}                 -> {"reached": {host: why not, or null}}
+    {"finish": {name, places}}                -> {"finished": {faults, netem, tc}}
+
+`name` is this host's own, and `places` has the address and port of each host.
 
 It exits at the end of its input, and leaves nothing behind.
 """
@@ -19,16 +22,21 @@ import socket
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from .commands import UndoJournal
+from . import privileges
+from .commands import UndoJournal, undo_all
 from .devices import HostDevices
-from .firewall import find_firewall
+from .event_loop import Loop
+from .firewall import check_source_address, find_firewall
 from .host import identity
 from .leftovers import undo
 from .real_links import EVERYWHERE
-from .traffic_control import netem_problem
+from .servers.links import ServerLinks
+from .time_limits import stretched
+from .traffic_control import TrafficControl
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -36,43 +44,111 @@ if TYPE_CHECKING:
 MAX_RUNTIME_SECONDS = 60
 """Seconds after which it exits regardless of its controller."""
 CONNECT_SECONDS = 2.0
+NEEDS_PRIVILEGES = "That needs root, or a login that may run any command with sudo."
+DATAGRAMS = 3
+"""Sent to each host, so that one that is lost is not taken for a firewall."""
 
 
 def main() -> None:
     """Answer requests until EOF. The argument is a private folder."""
-    signal.alarm(MAX_RUNTIME_SECONDS)
+    signal.alarm(round(stretched(MAX_RUNTIME_SECONDS)))
+    privileges.withhold()
     folder = Path(sys.argv[2])
-    listeners = []
+    examination = Examination(folder)
     try:
         for line in sys.stdin:
-            order = json.loads(line)
-            if "examine" in order:
-                listeners.append(listener := _listen(*order["examine"]["ports"]))
-                answer = {"examined": {**examine(folder), "port": listener and listener.getsockname()[1]}}
-            elif "lease" in order:
-                answer = {"alive": {**order["lease"], "steady": time.monotonic_ns(), "wall": time.time_ns()}}
-            else:
-                answer = {"reached": reach(order["reach"])}
+            answer = examination.answer(json.loads(line))
             os.write(1, json.dumps(answer).encode() + b"\n")
     finally:
         undo(folder)
 
 
+class Examination:
+    """One host's part of `splitbrain hosts check`."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._journal = UndoJournal(folder)
+        self._listener: socket.socket | None = None
+        self._datagrams = socket.socket(type=socket.SOCK_DGRAM)
+
+    def answer(self, order: Mapping[str, Any]) -> dict[str, Any]:
+        if "examine" in order:
+            return {"examined": {**examine(self._folder), "port": self._listen(*order["examine"]["ports"])}}
+        if "lease" in order:
+            return {"alive": {**order["lease"], "steady": time.monotonic_ns(), "wall": time.time_ns()}}
+        if "reach" in order:
+            return {"reached": self._reach(**order["reach"])}
+        return {"finished": self._try_faults(**order["finish"])}
+
+    def _listen(self, first: int, last: int) -> int | None:
+        """Listen on the first port that is free for both TCP and UDP, and return it."""
+        for port in range(first, last + 1):
+            with suppress(OSError):
+                self._listener = socket.create_server((EVERYWHERE, port))
+                self._datagrams.bind((EVERYWHERE, port))
+                return port
+        return None
+
+    def _reach(self, name: str, places: Mapping[str, tuple[str, int]]) -> dict[str, str | None]:
+        others = {other: place for other, place in places.items() if other != name}
+        for address, port in [*others.values()] * DATAGRAMS:
+            with suppress(OSError):  # the other host reports what it has not received
+                self._datagrams.sendto(name.encode(), (address, port))
+        return reach(others)
+
+    def _try_faults(self, name: str, places: Mapping[str, tuple[str, int]]) -> dict[str, Any]:
+        """Try what runs will do. `faults` maps each capability to why it is missing, or null."""
+        address, port = places[name]
+        peers = {other: place[0] for other, place in places.items() if other != name}
+        command = (sys.executable, "-I", "-S", str(self._folder / "agent.pyz"))
+
+        def cut() -> None:
+            check_source_address(address, peers.values())
+            find_firewall("splitbrain-trial", self._journal)
+
+        def hold_packets() -> None:
+            links = ServerLinks({name: (address, 0, port)}, name, self._folder, Loop(time.monotonic_ns))
+            links.prepare({"delay", "strike"})
+
+        def use_devices(need: str) -> None:
+            devices = HostDevices({need}, self._folder, command, sudo=False)
+            devices.prepare_devices({"n1": self._folder / "disk"})
+            devices.remove()
+
+        faults = {
+            "udp": self._missing_datagrams(set(peers), port),
+            "cut": _problem(cut),
+            "packets": _problem(hold_packets),
+            "clocks": _problem(lambda: use_devices("clocks")),
+            "cut-and-disks": None if privileges.is_privileged() else NEEDS_PRIVILEGES,
+        }
+        tc_problem = _problem(lambda: TrafficControl(self._journal).reserve(peers.values()))
+        # The disk comes last, since it may enter a user namespace, in which sudo doesn't work.
+        undo_all(self._folder)
+        faults["disks"] = _problem(lambda: use_devices("disks"))
+        return {"faults": faults, "netem": tc_problem is None, "tc": tc_problem}
+
+    def _missing_datagrams(self, senders: set[str], port: int) -> str | None:
+        self._datagrams.settimeout(stretched(CONNECT_SECONDS))
+        with suppress(TimeoutError):
+            while senders:
+                senders.discard(self._datagrams.recv(1 << 16).decode(errors="replace"))
+        if not senders:
+            return None
+        return (
+            f"Their links are probed with UDP, and none arrived on port {port} from "
+            f"{', '.join(sorted(senders))}. Open this host's ports for UDP as well as TCP."
+        )
+
+
 def examine(folder: Path) -> dict[str, Any]:
-    """Return the host's properties. `faults` maps each capability to why it is missing, or null."""
-    command = (sys.executable, "-I", "-S", str(folder / "agent.pyz"))
-    tried: dict[str, Callable[[], object]] = {
-        "cut": lambda: find_firewall("splitbrain-trial", UndoJournal(folder)),
-        "clocks": lambda: HostDevices({"clocks"}, folder, command, sudo=False).remove(),
-        "disks": lambda: _try_disk(HostDevices({"disks"}, folder, command, sudo=False), folder / "disk"),
-    }
+    """Return the host's properties."""
     return {
         "identity": identity(folder.parent),
         "user": getpass.getuser(),
         "python": platform.python_version(),
         "free": shutil.disk_usage(folder).free,
-        "netem": netem_problem() is None,
-        "faults": {capability: _problem(attempt) for capability, attempt in tried.items()},
     }
 
 
@@ -84,26 +160,13 @@ def _problem(attempt: Callable[[], object]) -> str | None:
     return None
 
 
-def _try_disk(devices: HostDevices, folder: Path) -> None:
-    devices.prepare_devices({"trial": folder})
-    devices.remove()
-
-
-def _listen(first: int, last: int) -> socket.socket | None:
-    """Listen on the first port that is free."""
-    for port in range(first, last + 1):
-        try:
-            return socket.create_server((EVERYWHERE, port))
-        except OSError:
-            continue
-    return None
-
-
 def reach(places: Mapping[str, tuple[str, int]]) -> dict[str, str | None]:
     """Connect to all addresses in parallel; return each one's error, or null."""
 
     def attempt(place: tuple[str, int]) -> str | None:
-        return _problem(lambda: socket.create_connection((place[0], place[1]), CONNECT_SECONDS).close())
+        return _problem(
+            lambda: socket.create_connection((place[0], place[1]), stretched(CONNECT_SECONDS)).close()
+        )
 
     with ThreadPoolExecutor(max(1, len(places))) as pool:
         return dict(zip(places, pool.map(attempt, places.values()), strict=True))

@@ -12,19 +12,23 @@ from __future__ import annotations
 import hashlib
 import json
 import re
+import socket
 from abc import ABC, abstractmethod
 from collections import Counter
-from typing import TYPE_CHECKING, Literal, NamedTuple
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from .commands import UndoJournal, run
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
     from pathlib import Path
 
 
 PRIORITY = -450
 """The priority of our chains: before the kernel's defragmentation (-400)."""
+
+RULES = "firewall rules"
 
 MILLION = 1_000_000
 IP_HEADER_BYTES = 20
@@ -67,6 +71,8 @@ class Firewall(ABC):
     def __init__(self, name: str, journal: UndoJournal) -> None:
         self._name = name
         self._journal = journal
+        self.on_loss: Callable[[str], None] = lambda _rules: None
+        """Called when `replace` finds that something else has removed some of the former rules."""
 
     @abstractmethod
     def check(self) -> None:
@@ -85,14 +91,27 @@ class Nftables(Firewall):
     """Our own nftables table. Each change is one transaction, and the counters survive it."""
 
     _there = False
+    _rule_count = 0
 
     def check(self) -> None:
         run(["nft", "-c", "-f", "-"], self._script(SAMPLE))
 
     def replace(self, rules: Sequence[Rule]) -> None:
         self._journal.add(["nft", "delete", "table", "inet", self._name])
+        if self._rule_count and len(self._listed("rule")) != self._rule_count:
+            self.on_loss(RULES)
         run(["nft", "-f", "-"], self._script(rules))
-        self._there = True
+        self._there, self._rule_count = True, len(rules)
+
+    def _listed(self, kind: str) -> list[dict[str, Any]]:
+        """Return each "rule" or "counter" of our table, or nothing if the table is gone."""
+        try:
+            listing = run(["nft", "-j", "list", "table", "inet", self._name])
+        except OSError:
+            if self._name in run(["nft", "list", "tables"]):
+                raise
+            return []
+        return [entry[kind] for entry in json.loads(listing)["nftables"] if kind in entry]
 
     def _script(self, rules: Sequence[Rule]) -> str:
         table = f"inet {self._name}"
@@ -125,9 +144,7 @@ class Nftables(Firewall):
     def counts(self) -> Counter[str]:
         if not self._there:
             return Counter()
-        listed = json.loads(run(["nft", "-j", "list", "counters", "table", "inet", self._name]))["nftables"]
-        counters = [entry["counter"] for entry in listed if "counter" in entry]
-        return Counter({counter["name"]: counter["packets"] for counter in counters})
+        return Counter({counter["name"]: counter["packets"] for counter in self._listed("counter")})
 
 
 class Iptables(Firewall):
@@ -150,9 +167,15 @@ class Iptables(Firewall):
         run(["iptables-restore", "-w", "--noflush", "--test"], self._script({False: list(SAMPLE)}, [False]))
 
     def replace(self, rules: Sequence[Rule]) -> None:
-        before = self.counts()
+        saved = self._saved()
+        before = self._counts_in(saved)
         for command, ipv6 in (("iptables", False), ("ip6tables", True)):
             had = self._installed.get(command, {})
+            hooked = {leaving for leaving in had if self._is_hooked(leaving, saved[command])}
+            for leaving, former in had.items():
+                is_whole = leaving in hooked and len(self._packets(leaving, saved[command])) == len(former)
+                if former and not is_whole:
+                    self.on_loss(RULES)
             chains: dict[bool, list[Rule]] = {leaving: [] for leaving in had}
             for rule in rules:
                 if rule.ipv6 == ipv6:
@@ -162,7 +185,7 @@ class Iptables(Firewall):
                 for undo in (["-X", chain], ["-F", chain], ["-D", hook, "-j", chain]):
                     self._journal.add([command, "-w", "-t", self._table, *undo])
             if chains:
-                run([f"{command}-restore", "-w", "--noflush"], self._script(chains, chains.keys() - had))
+                run([f"{command}-restore", "-w", "--noflush"], self._script(chains, chains.keys() - hooked))
                 self._installed[command] = chains
         self._before = before
 
@@ -195,13 +218,25 @@ class Iptables(Firewall):
         return " ".join([*words, targets[rule.action]])
 
     def counts(self) -> Counter[str]:
+        return self._counts_in(self._saved())
+
+    def _saved(self) -> dict[str, str]:
+        """Return the listing of our table, for each command that has rules of ours."""
+        return {command: run([f"{command}-save", "-c", "-t", self._table]) for command in self._installed}
+
+    def _is_hooked(self, leaving: bool, saved: str) -> bool:  # noqa: FBT001  a key
+        hook, chain = self._chain(leaving)
+        return f"-A {hook} -j {chain}\n" in saved
+
+    def _packets(self, leaving: bool, saved: str) -> list[str]:  # noqa: FBT001  a key
+        """Return the count of each rule of a chain. Rules have no names, but are listed in their order."""
+        return re.findall(rf"^\[(\d+):\d+\] -A {self._chain(leaving)[1]} ", saved, re.MULTILINE)
+
+    def _counts_in(self, saved: Mapping[str, str]) -> Counter[str]:
         counts = Counter(self._before)
-        for command, chains in self._installed.items() if self._queue is None else ():
-            saved = run([f"{command}-save", "-c", "-t", self._table])
+        for command, chains in self._installed.items():
             for leaving, rules in chains.items():
-                # Its rules have no names, but a chain lists them in the order in which they were added.
-                packets = re.findall(rf"^\[(\d+):\d+\] -A {self._chain(leaving)[1]} ", saved, re.MULTILINE)
-                for rule, count in zip(rules, packets, strict=False):
+                for rule, count in zip(rules, self._packets(leaving, saved[command]), strict=False):
                     if rule.counted_as:
                         counts[rule.counted_as] += int(count)
         return counts
@@ -214,6 +249,31 @@ SAMPLE = (Rule("192.0.2.1", 1, 0.5),)
 def name_for(folder: Path) -> str:
     """Return the name of the table or chains of the run that has this folder."""
     return f"splitbrain-{hashlib.sha256(str(folder).encode()).hexdigest()[:12]}"
+
+
+def check_source_address(own: str, peers: Iterable[str]) -> None:
+    """Raise OSError if this host sends from another of its addresses than `own`, which peers' rules match."""
+    if own.startswith("127.") or not _is_local(own):  # behind NAT, only the peers see the address
+        return
+    for peer in sorted(set(peers) - {own}):
+        source = own
+        with socket.socket(type=socket.SOCK_DGRAM) as route, suppress(OSError):
+            route.connect((peer, 1))  # sends nothing
+            source = route.getsockname()[0]
+        if source != own:
+            raise OSError(
+                f"Links can't be cut here: packets to {peer} have the source address {source}, not {own}. "
+                f"Set address={source}, or give that route `src {own}`."
+            )
+
+
+def _is_local(address: str) -> bool:
+    with socket.socket(type=socket.SOCK_DGRAM) as trial:
+        try:
+            trial.bind((address, 0))
+        except OSError:
+            return False
+    return True
 
 
 def find_firewall(name: str, journal: UndoJournal) -> Firewall:

@@ -3,6 +3,7 @@
     {"reserve": {nodes, ports: [first, last]}} -> {"reserved": {node: [client port, peer port]}}
                                                   or {"unfit": {"step": "ports", "why": text}}
     {"lease": {sent}}                          -> {"alive": {sent, steady, wall}}
+    {"measure": {sent}}                        -> {"measured": {sent, load}}
 
 The controller may vanish without an EOF, so the run has a lease, which each request for the time renews. When
 it expires, the guard kills all processes, undoes every fault and removes every file of the run
@@ -24,10 +25,13 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from . import privileges, user_code
 from .guard import Guard
 from .leftovers import CLOSED, clean, end
+from .load import measure_load
 from .real_links import EVERYWHERE
 from .supervisor import Supervisor, raise_open_file_limit
+from .time_limits import stretched
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -58,6 +62,8 @@ class HostAgent(Supervisor):
             self.pipe.write(
                 {"alive": {**message["lease"], "steady": time.monotonic_ns(), "wall": time.time_ns()}}
             )
+        elif "measure" in message:
+            self.pipe.write({"measured": {**message["measure"], "load": measure_load()}})
         elif "reserve" in message:
             self._reserve(**message["reserve"])
         else:
@@ -94,7 +100,17 @@ class HostAgent(Supervisor):
         archive = str(self._directory / "agent.pyz")
         command = [sys.executable, "-I", "-S", archive]
         directory = str(self._directory / "nodes")
-        super()._open({**what, "archive": archive, "command": command, "directory": directory})
+        site = {**what, "archive": archive, "command": command, "directory": directory}
+        if code := site.pop("user_code", None):
+            try:
+                user_code.check_files(code["files"])
+                user_code.check_packages(code["packages"], command)
+                user_code.unpack_programs(Path(archive))
+            except OSError as error:
+                self._refuse({"refused": {"sentence": str(error), "blame": "user"}})
+                return
+            site["programs"] = code["programs"]
+        super()._open(site)
 
     def run(self) -> None:
         """Serve until the run is closed or the controller is gone."""
@@ -112,7 +128,7 @@ class HostAgent(Supervisor):
             while piece := file.read(CHUNK_BYTES):
                 data = base64.b64encode(zlib.compress(piece, 1)).decode()
                 self.pipe.write({"file": {"name": name, "data": data}})
-                self.pipe.flush(TRANSFER_TIMEOUT_SECONDS)
+                self.pipe.flush(stretched(TRANSFER_TIMEOUT_SECONDS))
 
 
 def identity(folder: Path) -> tuple[str, str]:
@@ -127,7 +143,8 @@ def identity(folder: Path) -> tuple[str, str]:
 def main() -> None:
     """Run the agent over standard input and output, in the folder that its argument names."""
     directory = Path(sys.argv[2])
-    guard = Guard(LEASE_SECONDS, partial(end, directory))
+    privileges.withhold()
+    guard = Guard(stretched(LEASE_SECONDS), partial(end, directory))
     raise_open_file_limit()
     clean(directory)  # a partition that an earlier run left would be taken for one of this run
     agent = HostAgent(guard, directory)
@@ -136,4 +153,4 @@ def main() -> None:
     finally:
         guard.close()
     agent.pipe.write({"closed": {}})
-    agent.pipe.flush(TRANSFER_TIMEOUT_SECONDS)
+    agent.pipe.flush(stretched(TRANSFER_TIMEOUT_SECONDS))

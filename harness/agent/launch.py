@@ -6,9 +6,12 @@ Systems of Python nodes, Maelstrom executables, adapters, TOML files and compose
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import json
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Required, TypedDict
+
+from splitbrain.systems.external import UPLOADED
 
 from .devices import HostDevices, NodeDevices
 
@@ -94,6 +97,15 @@ class Site:
     command: list[str]
     addresses: Mapping[str, tuple[str, int, int]] | None = None
     devices: HostDevices | None = None
+    programs: Mapping[str, tuple[str, str]] = field(default_factory=dict)
+    """For each role with an uploaded program: its folder on the controller, and its copy in `folder`."""
+
+    def environment(self, role: str) -> dict[str, str]:
+        """Return the variables by which a node finds its uploaded program."""
+        if role not in self.programs:
+            return {}
+        original, copy = self.programs[role]
+        return {UPLOADED: json.dumps([original, str(self.folder / copy)])}
 
     @property
     def folder(self) -> Path:

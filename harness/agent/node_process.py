@@ -120,7 +120,7 @@ class NodeProcess:
             pid = os.posix_spawn(
                 self._command[0],
                 self._command,
-                {**os.environ, **self.devices.environment},
+                {**os.environ, **self.devices.environment, **self._site.environment(self.launch["role"])},
                 file_actions=[
                     (os.POSIX_SPAWN_DUP2, control_read, 0),
                     (os.POSIX_SPAWN_DUP2, report_write, 1),

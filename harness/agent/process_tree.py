@@ -58,6 +58,16 @@ def is_alive(pid: int) -> bool:
     return not _states(pid) <= DEAD
 
 
+def is_stopped(pid: int) -> bool:
+    """Return whether a signal has stopped all threads of a process."""
+    return _states(pid) == {"T"}
+
+
+def is_running(pid: int) -> bool:
+    """Return whether a process has a thread that runs or sleeps, as none of a stopped process does."""
+    return not _states(pid).isdisjoint("RS")
+
+
 def stop(root: int, unblock: Callable[[], None] = lambda: None) -> tuple[list[int], list[int]]:
     """Stop all descendants of a process. Return them, and those that were not seen stopped in time."""
     deadline = time.monotonic() + TIMEOUT_SECONDS

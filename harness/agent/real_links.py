@@ -10,7 +10,7 @@ TCP retransmits lost packets. So a lossy link is a slow one, and messages in fli
 after it, just as in a partition of real machines.
 
 Some faults can't be applied to packets. Holding, duplicating and striking work on whole messages, not every
-kernel can delay packets, and packets of two nodes on one host look the same. If a run's faults need any of
+host can delay packets, and packets of two nodes on one host look the same. If a run's faults need any of
 that, each node reaches its peers through proxies on its own host, as in a local cluster.
 """
 
@@ -23,10 +23,13 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.external import OWN_SOCKETS
 
 from .commands import UndoJournal
-from .firewall import Firewall, Rule, find_firewall, name_for
+from .devices import NEED_DISKS
+from .firewall import Firewall, Rule, check_source_address, find_firewall, name_for
+from .lapses import Lapses
 from .link_policy import LINK_CAPABILITIES, LinkPolicy, combine
 from .links import Links, ProxiedLinks
-from .traffic_control import Shape, TrafficControl, netem_problem
+from .privileges import is_privileged
+from .traffic_control import Shape, TrafficControl
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping
@@ -59,6 +62,10 @@ class RealLinks(Links):
         self._proxies: ProxiedLinks | None = None
         self._firewall: Firewall | None = None
         self._traffic = TrafficControl(self._journal)
+        self._lapses = Lapses(here)
+        self._traffic.on_loss = self._lapses.lost
+        self._own_address = addresses[next(iter(here))][0]
+        self._other_addresses = {host for host, _, _ in addresses.values()} - {self._own_address}
         self._policies: dict[tuple[str, str], dict[str, LinkPolicy]] = {}
         residents = Counter(host for host, _, _ in addresses.values())
         self._alone = {node for node, (host, _, _) in addresses.items() if residents[host] == 1}
@@ -79,7 +86,7 @@ class RealLinks(Links):
         if (
             {"hold", "duplicate", "strike"}.intersection(needs)
             or len(self._alone) < len(self._addresses)
-            or ("delay" in needs and netem_problem() is not None)
+            or ("delay" in needs and not self._kernel_can_delay(needs))
         ):
             self._proxies = self._proxied(
                 {
@@ -89,7 +96,21 @@ class RealLinks(Links):
                 }
             )
         if self._alone and {"cut", "loss"}.intersection(needs):
-            self._firewall = find_firewall(self._name, self._journal)
+            self._open_firewall()
+
+    def _kernel_can_delay(self, needs: Collection[str]) -> bool:
+        if NEED_DISKS.intersection(needs) and not is_privileged():
+            return False  # the disks will be in a user namespace, where sudo can't run tc
+        try:
+            self._traffic.reserve(self._other_addresses)
+        except OSError:
+            return False
+        return True
+
+    def _open_firewall(self) -> None:
+        check_source_address(self._own_address, self._other_addresses)
+        self._firewall = find_firewall(self._name, self._journal)
+        self._firewall.on_loss = self._lapses.lost
 
     def need_root(self) -> bool:
         """Return whether the firewall will be used."""
@@ -107,12 +128,16 @@ class RealLinks(Links):
         if self._proxies is not None:
             self._proxies.lay(fault, for_proxies)
         self._apply()
+        self._lapses.laid(fault)
 
     def lift(self, fault: str) -> dict[str, Any]:
         lifted = [policies.pop(fault, None) for policies in self._policies.values()]
         if any(lifted):
             self._apply()
-        return {} if self._proxies is None else self._proxies.lift(fault)
+        evidence: dict[str, Any] = self._lapses.lifted(fault)
+        if self._proxies is not None:
+            evidence |= self._proxies.lift(fault)
+        return evidence
 
     def _apply(self) -> None:
         rules, shapes = [], []
@@ -127,7 +152,7 @@ class RealLinks(Links):
             if self._proxies is None and source in self._here and slow:
                 shapes.append(Shape(peer, port, policy.delay, policy.jitter, policy.duplicate, policy.rate))
         if rules and self._firewall is None:
-            self._firewall = find_firewall(self._name, self._journal)
+            self._open_firewall()
         if self._firewall is not None:
             self._firewall.replace(rules)
         self._traffic.replace(shapes)

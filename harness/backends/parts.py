@@ -6,13 +6,15 @@ from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
 
     from ..agent.json_pipe import JsonPipe
     from ..agent.launch import Launch
+    from ..agent.load import Load
     from ..plugins.registry import Shipment
     from .base import Action, LinkPolicy
     from .events import HostClock
+    from .hosts.user_code import UserCode
     from .process_cluster import ProcessCluster
 
 
@@ -20,6 +22,8 @@ class Placement(ABC):
     """Where the agents of a cluster run, and the pipes to them. `homes` has the host of each node."""
 
     cluster: ProcessCluster
+    user_code: UserCode | None = None
+    """What remote hosts need besides the shipment."""
 
     def __init__(self, homes: Mapping[str, str]) -> None:
         self.homes = homes
@@ -57,6 +61,9 @@ class Placement(ABC):
     def lag(self, source: str, destination: str) -> int:  # noqa: ARG002  negligible locally
         """Return about how long it takes to give one host an order and to hear from another."""
         return 0
+
+    def measure_hosts(self, measured: Callable[[str, Load, int], None]) -> None:  # noqa: B027  most places are this machine
+        """Have each remote host measure its load. `measured` also gets how long its answer took."""
 
     def clocks(self) -> Sequence[HostClock]:
         """Return the clocks of all hosts but the controller's own."""

@@ -22,6 +22,7 @@ from ..agent import exits
 from ..agent.devices import IDLE_TIME
 from ..agent.launch import START_SECONDS, Launch
 from ..agent.strikes import dated
+from ..agent.time_limits import stretched
 from ..errors import HarnessError, UndecidedError, UsageError
 from .base import CLIENTS, Action, ClearLinks, LinkCounters, Probe, SetLinks
 from .client_connections import NodeClients
@@ -39,6 +40,7 @@ from .events import (
     Skip,
     Triggered,
 )
+from .hosts.failures import check_setup_factor
 from .idle.skipper import Skipper
 from .lives import NodeRecord
 from .orders import Orders
@@ -88,7 +90,12 @@ class ProcessCluster:
         needs: Collection[str] = (),
         clock: Callable[[], int] = time.monotonic_ns,
     ) -> None:
-        self.placement, self.launches, self.clients = placement, setup.launches, setup.clients
+        check_setup_factor()
+        self.placement, self.clients = placement, setup.clients
+        self.launches: Mapping[str, Launch] = {
+            node: {**launch, "startup": stretched(launch["startup"])}
+            for node, launch in setup.launches.items()
+        }
         self.directory, self.seed, self.clock = directory, seed, clock
         self.nodes: Sequence[str] = tuple(self.launches)
         self.startup = max(launch["startup"] for launch in self.launches.values())
@@ -112,7 +119,7 @@ class ProcessCluster:
         self.skipper = Skipper(self.launches) if IDLE_TIME in needs else None
         self.skips: list[Skip] = []
         self.programs: list[ServerProgram] = []
-        self._setup, self._needs = setup, sorted(needs)
+        self._setup, self.needs = setup, sorted(needs)
         self._came_up: set[str] = set()
         self._failure: Exception | None = None
         """Why an agent has given up."""
@@ -126,6 +133,7 @@ class ProcessCluster:
         """Gets what the taps report (`agent/servers/tap.py`). Data waits until `answer_tap`."""
         self._notes: dict[str, list[tuple[int, Note]]] = defaultdict(list)
         self.send, self.retire = self.clients.send, self.clients.retire
+        self.measure_hosts = placement.measure_hosts
         placement.cluster = self
 
     def __enter__(self) -> Self:
@@ -149,7 +157,7 @@ class ProcessCluster:
             self.placement.enter()
             self.clients.open(self)
             placed = self.placement.start_agents(self._setup.shipment)
-            site = {**placed, "seed": self.seed, "needs": self._needs}
+            site = {**placed, "seed": self.seed, "needs": self.needs}
             site["config"] = {**self._setup.config, "token": self.token}
             for host, agent in self.placement.agents.items():
                 launches = {node: self.launches[node] for node in self.placement.nodes_of(host)}

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.runtime.streams import connect
 
+from ..agent.time_limits import stretched
 from ..errors import UsageError
 from .base import Probe
 from .events import Aborted, ActionDone, NodeExited
@@ -21,7 +22,7 @@ LINK_SECONDS = 10.0
 def await_links(cluster: ProcessCluster) -> None:
     """Wait until clients and peers can reach every node. Raises UsageError if a link is blocked."""
     addresses, events = cluster.placement.addresses, cluster.events
-    deadline = cluster.clock() + round(LINK_SECONDS * SECOND)
+    deadline = cluster.clock() + round(stretched(LINK_SECONDS) * SECOND)
     clients = {
         node: connect(cluster.selector, address, lambda _data: None, lambda: None)
         for node, address in cluster.listening.items()
@@ -33,7 +34,7 @@ def await_links(cluster: ProcessCluster) -> None:
     while (missing or unreached) and not any(isinstance(event, NodeExited | Aborted) for event in events):
         if cluster.clock() >= deadline:
             raise UsageError(_unlinked(cluster, missing, unreached))
-        asked = {cluster.perform(Probe(*link, 0.3)): link for link in missing}
+        asked = {cluster.perform(Probe(*link, stretched(0.3))): link for link in missing}
         while asked:
             cluster.turn(0.1)
             cluster.placement.check(is_starting=False)
@@ -53,12 +54,14 @@ def await_links(cluster: ProcessCluster) -> None:
 def _unlinked(cluster: ProcessCluster, missing: set[tuple[str, str]], unreached: set[str]) -> str:
     """Describe the blocked links, and the ports to open."""
     addresses, homes = cluster.placement.addresses, cluster.placement.homes
-    blocked = [("this machine", node, 1) for node in sorted(unreached)]
-    blocked += [(homes[source], node, 2) for source, node in sorted(missing)]
-    told = [
-        f"  {source} can't reach {node}: {addresses[node][0]} port {addresses[node][which]}"
-        for source, node, which in blocked
-    ]
+    told = []
+    for node in sorted(unreached):
+        address, port, _ = addresses[node]
+        told.append(f"  this machine can't reach {node}: {address} port {port} (TCP)")
+    for source, node in sorted(missing):
+        address, _, port = addresses[node]
+        protocol = "UDP" if cluster.launches[node]["protocol"] == "own" else "TCP"
+        told.append(f"  {homes[source]} can't reach {node}: {address} port {port} ({protocol})")
     return (
         "The logins worked, but some nodes can't be reached; nothing was run. Open these ports in the "
         "firewall, or choose others (address=IP ports=FIRST-LAST):\n" + "\n".join(told)

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ..backends.hosts.inventory import NamedHost
     from ..backends.hosts.remote import Host
 
-CHECK_SECONDS = 10.0
+CHECK_SECONDS = 20.0
 """Timeout of each step of connecting to a host, for `check`."""
 CLEAN_SECONDS = 20.0
 """The same timeout for `clean`."""

@@ -12,6 +12,7 @@ once the nemesis has settled.
 
 Evidence is gathered during a fault and after its end (`observation.Watch`). Whether it took effect is judged
 once more at the very end, since some evidence appears only then, such as the new pid of a killed process.
+The actions that end a fault also report whether it was still in place (`FaultRecord.lapsed`).
 """
 
 from __future__ import annotations
@@ -386,6 +387,9 @@ class Nemesis:
         each.took_effect = each.took_effect if final is None else final
         each.has_ended, each.phase = has_ended, Phase.OVER
         record = each.record()
+        if record.lapsed:
+            each.took_effect, each.error = False, each.error or record.lapsed
+            record = each.record()
         seen = {"took_effect": record.took_effect, "has_ended": has_ended, "evidence": list(record.evidence)}
         self._say(each, "observed", now, **seen)
 

@@ -11,6 +11,7 @@ from msgspec import Struct
 
 from splitbrain.systems.contract import SECOND
 
+from ..agent.lapses import LAPSED
 from ..backends.base import Kill, Pause, PowerCut, SetDisk, SetLinks
 from .evidence import Link, Observation, observation_to_json
 
@@ -47,6 +48,17 @@ class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):
     triggered_by: Mapping[str, Any] | None = None
     error: str | None = None
     series: str = ""
+
+    @property
+    def lapsed(self) -> str:
+        """Why it ended before `ended`, as a sentence, or "". Then `took_effect` is false.
+
+        Nobody knows when such a fault was on, so its run can't be valid.
+        """
+        reasons = [reason for seen in self.evidence for reason in seen.get("outcome", {}).get(LAPSED, ())]
+        if not reasons:
+            return ""
+        return f"It did not hold until its end: {'; '.join(sorted(reasons))}."
 
 
 class Phase(Enum):

@@ -102,7 +102,7 @@ def _took_effect(facts: Facts) -> Gate:
     tested = {fault.fault for fault in expected if fault.id not in failed and fault.id not in missing}
     excused = {}
     for fault in expected:
-        if fault.id in failed and fault.fault in tested:
+        if fault.id in failed and fault.fault in tested and not fault.lapsed:
             excused[fault.id] = failed[fault.id]
         elif fault.id in failed:
             missing[fault.id] = failed[fault.id]

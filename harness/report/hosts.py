@@ -11,7 +11,14 @@ if TYPE_CHECKING:
 
     from ..backends.hosts.admin import Report
 
-FAULTS = {"cut": "partitions and lossy links", "clocks": "clock faults", "disks": "disk faults"}
+FAULTS = {
+    "udp": "servers",
+    "cut": "partitions and lossy links",
+    "packets": "slow links or lost replies of servers",
+    "clocks": "clock faults",
+    "disks": "disk faults",
+    "cut-and-disks": "disk faults together with partitions",
+}
 """The faults that each capability of a host enables."""
 
 
@@ -49,7 +56,7 @@ def _checked(report: Report) -> str:
     parts = [f"Python {told['python']}", f"user {told['user']}", f"{told['free'] / 1e9:.1f} GB free"]
     if clock is not None:
         parts.append(f"clock {clock.wall / 1e6:+.1f} ms (give or take {clock.margin / 1e6:.1f})")
-    if not told["netem"]:
-        parts.append("no netem (proxies slow links down instead)")
     lacks = {FAULTS[name]: why for name, why in told["faults"].items() if why is not None and name in FAULTS}
+    if not told["netem"]:
+        lacks["tc, so proxies slow links down instead"] = told.get("tc", "This kernel has no netem.")
     return ", ".join(parts) + "".join(f"\n    no {what}: {why}" for what, why in lacks.items())

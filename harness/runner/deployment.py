@@ -6,7 +6,6 @@ adapter. `source_of_launches` is the one place that tells them apart.
 
 from __future__ import annotations
 
-import hashlib
 import os
 import secrets
 from dataclasses import dataclass, replace
@@ -43,7 +42,7 @@ from ..servers.builds import UPGRADE_TO, fetch_builds
 from ..servers.checks import check_backend, check_methods
 from ..servers.disk_model import disk_model
 from ..servers.launch import TIMEOUT_SHARE, Deployment, describe
-from ..servers.local_files import files_beside, texts_of
+from ..servers.local_files import adapter_files, files_beside, texts_of
 from ..servers.role_sources import role_source
 from ..servers.roles import roles_of
 from .members import read_settings
@@ -92,6 +91,15 @@ class SteppedNodes:
             )
         return spec, ()
 
+    def files_of_hosts(self, setup: Setup) -> tuple[Path, ...]:
+        """Return the user's files that are not uploaded, so that a remote host runs its own copies."""
+        from ..backends.hosts.user_code import command_files  # noqa: PLC0415  simulations don't need it
+
+        if setup.config.get("is_shipped"):
+            return ()
+        named = [file for node in self.resolved.classes.values() for file in command_files(node)]
+        return files_beside(named, map(str, named))
+
     def setup(self, placement: Placement) -> Setup:
         """Return what a cluster at that place runs."""
         from ..backends.process_cluster import stepped  # noqa: PLC0415  simulations don't need it
@@ -129,18 +137,17 @@ class Programs(SteppedNodes):
             }
             for name, role, _ in spec.members
         }
-        shipment, digest = registry.Shipment("", None), ""
+        shipment = registry.Shipment("", None)
         if spec.hosts and (file := executable_of(resolved.system)):
             siblings = siblings_of(file, file).values() if file.suffix == ".py" else ()
             shipment = registry.Shipment("", file, (*siblings,))
-            digest = hashlib.sha256(file.read_bytes()).hexdigest()
         config = {
             "names": list(placement.homes),
             "setup": _setup_requests(resolved, spec),
             "strict": issubclass(workload, MaelstromWorkload),
             "latency": settings.get("latency", 0) / 1000,
             "distribution": settings.get("latency_dist", "constant"),
-            "digest": digest,
+            "is_shipped": shipment.source is not None,
         }
         return Setup(launches, NodeClients(), shipment, config)
 
@@ -202,6 +209,10 @@ class Roles(SteppedNodes):
         )
         config = {"watch": self.resolved.workload.awaited_notes, "disk_model": disk_model(self.spec.settings)}
         return Setup(describe(self.system, deployment), clients, registry.Shipment("", None), config)
+
+    def files_of_hosts(self, setup: Setup) -> tuple[Path, ...]:
+        texts = [text for launch in setup.launches.values() for text in texts_of(launch)]
+        return files_beside(adapter_files(self.system), texts)
 
     def _deployment(self, places: dict[str, tuple[str, str]]) -> Deployment:
         spec, workload = self.spec, self.resolved.workload
@@ -274,7 +285,11 @@ def cluster_for(
     source = source_of_launches(resolved, spec)
     placement = _placement(spec, directory.parent.name, source.addresses())
     setup = source.setup(placement)
-    if not spec.hosts:  # agents on this machine save large files where they belong, instead of sending them
+    if spec.hosts:
+        from ..backends.hosts.user_code import user_code  # noqa: PLC0415  as above
+
+        placement.user_code = user_code(resolved.classes, source.files_of_hosts(setup))
+    else:  # agents on this machine save large files where they belong, instead of sending them
         setup = setup._replace(config={**setup.config, "nodes_folder": str(directory.absolute())})
     return ProcessCluster(placement, setup, directory=directory, seed=spec.seed, needs=needs)
 

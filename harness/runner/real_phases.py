@@ -131,6 +131,7 @@ class RealRun:
     def _forget_starvation(self) -> None:
         """Let a busy moment excuse nothing that comes after the system has served again."""
         self._starvation = Starvation()
+        self._starvation.include_hosts(self._phases.backend)
         self._phases.longest_stall = 0
 
     def _measure_machine(self, now: int) -> None:

@@ -1,21 +1,19 @@
-"""Finds out whether this machine is too busy for a silent system to be blamed.
-
-Load averages don't tell: a server that is stuck may well spin. So the controller spins for a moment itself,
-and sees what share of a core it gets. A node that was ready to work would have got about as much.
-"""
+"""Finds out whether this machine, or a host of the nodes, is too busy for a silent system to be blamed."""
 
 from __future__ import annotations
 
-import re
-import time
-from contextlib import suppress
-from pathlib import Path
+from collections import defaultdict
 from statistics import median
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from splitbrain.systems.contract import SECOND
 
+from ..agent.load import Load, measure_load
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
 INTERVAL = SECOND
-SPIN_SECONDS = 0.05
 MIN_SHARE = 0.1
 """With a tenth of a core, the wait for a recovery still has a second of work in it."""
 MAX_STALL = 3 * SECOND
@@ -23,42 +21,67 @@ MAX_PRESSURE_PERCENT = 40.0
 """The share of time in which all runnable processes waited for memory, or for a disk."""
 
 
+@runtime_checkable
+class HasHosts(Protocol):
+    """A backend whose nodes may be on other machines."""
+
+    def measure_hosts(self, measured: Callable[[str, Load, int], None]) -> None: ...
+
+
 class Starvation:
     """Measures while a run waits for a system that doesn't serve. Times are nanoseconds."""
 
     def __init__(self) -> None:
-        self._shares: list[float] = []
-        self._pressures: dict[str, float] = {}
+        self._backend: HasHosts | None = None
+        self._own_loads: list[Load] = []
+        self._host_loads: dict[str, list[Load]] = defaultdict(list)
+        self._host_stalls: dict[str, int] = defaultdict(int)
         self._measured = -INTERVAL
+
+    def include_hosts(self, backend: object) -> None:
+        """Also measure on the hosts of a backend, if it has any."""
+        if isinstance(backend, HasHosts):
+            self._backend = backend
 
     def measure(self, now: int) -> None:
         """Take a sample, if one is due."""
         if now < self._measured + INTERVAL:
             return
         self._measured = now
-        began, worked = time.monotonic(), time.thread_time()
-        while (passed := time.monotonic() - began) < SPIN_SECONDS:
-            pass
-        self._shares.append((time.thread_time() - worked) / passed)
-        for resource in ("memory", "io"):
-            self._pressures[resource] = max(self._pressures.get(resource, 0.0), _pressure(resource))
+        self._own_loads.append(measure_load())
+        if self._backend is not None:
+            self._backend.measure_hosts(self._host_measured)
+
+    def _host_measured(self, host: str, load: Load, answered_after: int) -> None:
+        self._host_loads[host].append(load)
+        self._host_stalls[host] = max(self._host_stalls[host], answered_after)
 
     def reason(self, longest_stall: int = 0) -> str:
-        """Return how the machine was starved, or "". `longest_stall` is that of the controller's loop."""
+        """Return how a machine was starved, or "". `longest_stall` is that of the controller's loop."""
         if longest_stall > MAX_STALL:
             return f"splitbrain itself did not run for {longest_stall / SECOND:.0f} s"
-        if self._shares and (share := median(self._shares)) < MIN_SHARE:
-            return f"a process got only {share:.0%} of a core"
-        for resource, percent in self._pressures.items():
-            if percent > MAX_PRESSURE_PERCENT:
-                waited_for = "a disk" if resource == "io" else resource
-                return f"all processes waited for {waited_for} {percent:.0f}% of the time"
+        if shortage := _shortage(self._own_loads):
+            return shortage
+        for host, loads in self._host_loads.items():
+            if self._host_stalls[host] > MAX_STALL:
+                return f"the host {host} did not answer for {self._host_stalls[host] / SECOND:.0f} s"
+            if shortage := _shortage(loads):
+                return f"on the host {host}, {shortage}"
         return ""
 
 
-def _pressure(resource: str) -> float:
-    """Return Linux's pressure stall information for the last ten seconds, or 0 if there is none."""
-    with suppress(OSError):
-        if found := re.search(r"full avg10=([\d.]+)", Path("/proc/pressure", resource).read_text("ascii")):
-            return float(found[1])
-    return 0.0
+def _shortage(loads: Sequence[Load]) -> str:
+    """Return what one machine was short of, or ""."""
+    if not loads:
+        return ""
+    share = median(load.share_of_core for load in loads)
+    if share < MIN_SHARE:
+        return f"a process got only {share:.0%} of a core"
+    pressures = {
+        "memory": max(load.memory_pressure for load in loads),
+        "a disk": max(load.disk_pressure for load in loads),
+    }
+    for resource, percent in pressures.items():
+        if percent > MAX_PRESSURE_PERCENT:
+            return f"all processes waited for {resource} {percent:.0f}% of the time"
+    return ""

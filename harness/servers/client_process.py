@@ -30,6 +30,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import Complete
 
+from ..agent.time_limits import stretched
 from ..plugins import registry
 from .adapter import ADAPTERS_MISTAKE, Servers
 from .administration import Administrator, NotDoneError
@@ -126,7 +127,7 @@ class SessionPool:
     def _form(self, roles: Sequence[str]) -> None:
         """Wait until the nodes of a role, or of the clients' roles, serve, as their methods say."""
         adapter, system, role = self._adapter, type(self._adapter), roles[0]
-        startup = roles_of(system)[role].startup or adapter.startup
+        startup = stretched(roles_of(system)[role].startup or adapter.startup)
         call, deadline = Caller(startup), time.monotonic() + startup
         sessions = [Session(adapter, node, call) for node in self._nodes.values() if node.role in roles]
         form, ready, leads = (method_of(system, event, role) for event in ("form", "ready", "leads"))
@@ -177,7 +178,8 @@ class SessionPool:
                     text, count = errors.most_common(1)[0]
                     raise NotFormedError(
                         f"{' and '.join(each.node.name for each in sessions)} did not serve within "
-                        f"{roles_of(system)[role].startup:g} s, so nothing was tested. The most frequent "
+                        f"{stretched(roles_of(system)[role].startup or system.startup):g} s, so nothing was "
+                        "tested. The most frequent "
                         f"error of `{method}`, {count:,} times: {text.removesuffix('.')}.",
                         mistake=False,
                     ) from None

@@ -74,7 +74,12 @@ class Lockstep(External):
             ExternalError: it can't be started, or doesn't speak the protocol.
         """
         with _locked(_folder(_owner(cls, "build" if cls.build else "command")), fcntl.LOCK_SH):
-            return Process(cls.command, _folder(_owner(cls, "command")), isolated=isolated)
+            return Process(cls.command, cls.command_folder(), isolated=isolated)
+
+    @classmethod
+    def command_folder(cls) -> Path:
+        """Return the folder in which `command` runs."""
+        return _folder(_owner(cls, "command"))
 
     def step(self, event: Event, now: Now) -> list[Effect]:
         """Pass an event to the program and return its effects.

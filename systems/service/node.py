@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import importlib.util
 import inspect
+import json
 import os
 import runpy
 import sys
 import threading
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar, NoReturn
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, NoReturn
 
-from ..external import OWN_SOCKETS, WHOLE_PROGRAM
+from ..external import OWN_SOCKETS, UPLOADED, WHOLE_PROGRAM
 from ..program import TOLERATED
 from .checks import check_service
 from .describe import describe_bytes
@@ -74,6 +75,8 @@ class Service(ProgramNode):
 
     def run_script(self, path: str | Path, *arguments: object, **environment: object) -> None:
         """Do what `NAME=VALUE python PATH ARGUMENTS` does. The path is relative to `source`."""
+        if (upload := _upload()) and Path(path).is_relative_to(upload.original):
+            path = Path(path).relative_to(upload.original)
         file = (self.source_folder() / path).resolve()
         if not file.is_file():
             raise ImportError(f"{file} does not exist")
@@ -105,6 +108,8 @@ class Service(ProgramNode):
     @classmethod
     def source_folder(cls) -> Path:
         """Return `source` as seen from the class that sets it, or else from the first to define `main`."""
+        if upload := _upload():
+            return upload.copy
         own = [each for each in cls.__mro__ if each is not Service]
         setting = [each for each in own if "source" in vars(each)]
         owner = setting[0] if setting else next((each for each in own[::-1] if "main" in vars(each)), cls)
@@ -147,6 +152,18 @@ class Service(ProgramNode):
         """Call `main`, and keep its event loop running."""
         if inspect.iscoroutine(started := self.main()):
             self.operation_runner.run_loop(started, for_operations=not self.has_remote_clients())
+
+
+class _Upload(NamedTuple):
+    original: Path
+    copy: Path
+
+
+def _upload() -> _Upload | None:
+    """Return the program's folders, if this process is a node on a remote host."""
+    if UPLOADED not in os.environ:
+        return None
+    return _Upload(*map(Path, json.loads(os.environ[UPLOADED])))
 
 
 def _finish() -> NoReturn:

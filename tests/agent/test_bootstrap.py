@@ -19,7 +19,7 @@ from splitbrain.backends.hosts.remote import LOADER
 def begin(folder: Path, size: int = 100, digest: str = "0" * 64) -> subprocess.Popen[bytes]:
     """Start a bootstrap that is told to expect an archive."""
     process = subprocess.Popen(
-        [sys.executable, "-I", "-S", "-c", LOADER],
+        [sys.executable, "-I", "-S", "-c", LOADER, "30"],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.DEVNULL,

@@ -124,3 +124,29 @@ def test_named_counters_count_each_direction_and_an_accepted_packet_meets_no_lat
     counts = firewall.counts()
     assert counts["answers"] >= 1
     assert counts["dropped"] == 0
+
+
+@pytest.mark.parametrize(
+    ("kind", "removal"),
+    [
+        (Nftables, "nft flush ruleset"),
+        (Nftables, "nft flush table inet splitbrain-test"),
+        (Iptables, "iptables -t raw -F PREROUTING"),
+        (Iptables, "iptables -t raw -F splitbrain-test"),
+        (Iptables, "iptables -t raw -F && iptables -t raw -X"),
+    ],
+)
+def test_rules_that_something_else_removed_are_noticed_and_later_ones_work(network, tmp_path, kind, removal):
+    firewall, losses = kind("splitbrain-test", UndoJournal(tmp_path)), []
+    firewall.on_loss = losses.append
+    cut = [Rule(network.addresses["a"], PORT)]
+    with network.inside("c"):
+        firewall.replace(cut)
+        firewall.replace(cut)
+        assert losses == []
+        subprocess.run(removal, shell=True, check=True)
+        assert firewall.counts()["dropped"] == 0
+        firewall.replace(cut)
+        assert losses == ["firewall rules"]
+        assert not connects(network, "a", "c", PORT, 0.1)
+        undo_all(tmp_path)

@@ -110,3 +110,30 @@ def test_a_delay_is_laid_or_said_to_be_impossible_beforehand(network, tmp_path):
             assert "This kernel has no netem" in problem
             with pytest.raises(OSError, match="failed"):
                 control.replace([shape])
+            control.replace([])
+
+
+def test_neither_a_run_nor_its_clean_up_removes_the_discipline_of_another(network, tmp_path):
+    shapes = [Shape(network.addresses["b"], PORT, rate=1000)]
+    (tmp_path / "later").mkdir()
+    earlier, later = TrafficControl(UndoJournal(tmp_path)), TrafficControl(UndoJournal(tmp_path / "later"))
+    with network.inside("a"):
+        earlier.replace(shapes)
+        earlier.replace([])
+        later.replace(shapes)
+        with pytest.raises(OSError, match="already has"):
+            earlier.replace(shapes)
+        undo_all(tmp_path)
+        assert disciplines()[0]["kind"] == "htb"
+        later.replace([])
+
+
+def test_a_discipline_that_something_else_removed_is_noticed(network, tmp_path):
+    control, losses = TrafficControl(UndoJournal(tmp_path)), []
+    control.on_loss = losses.append
+    with network.inside("a"):
+        for rate in (1000, 2000):
+            control.replace([Shape(network.addresses["b"], PORT, rate=rate)])
+        subprocess.run(["tc", "qdisc", "delete", "dev", "eth0", "root"], check=True)
+        control.replace([])
+    assert losses == ["queueing disciplines (tc)"]

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import shutil
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
+from machines import EmulatedMachines, Machines, debian_kernel
 from sshd_hosts import Servers
 
 from splitbrain.agent.leftovers import processes_of
@@ -104,18 +104,35 @@ def agent_of():
 
 
 @contextmanager
-def servers_in(folder: Path, count: int):
-    if shutil.which("sshd", path="/usr/sbin:/usr/bin") is None:
-        pytest.skip("there is no sshd; install openssh-server")
+def servers_in(folder: Path, count: int, kind=Servers):
     try:
-        with Servers(folder, count) as servers:
+        with kind(folder, count) as servers:
             yield servers
     except UsageError as error:
         pytest.skip(str(error))
 
 
 @pytest.fixture(scope="module")
-def servers(tmp_path_factory):
+def servers(tmp_path_factory, require):
     """Three hosts behind ssh; the thread of the tests is in their network meanwhile."""
+    require("sshd", "ip")
     with servers_in(tmp_path_factory.mktemp("ssh"), 3) as made:
+        yield made
+
+
+@pytest.fixture
+def machines(tmp_path_factory, require):
+    """Three hosts behind ssh that have their own files, users and sudo."""
+    require("sshd", "ip", "sudo", "nft", "iptables")
+    with servers_in(tmp_path_factory.mktemp("machines"), 3, Machines) as made:
+        yield made
+
+
+@pytest.fixture
+def emulated_machines(tmp_path_factory, require):
+    """Two such hosts with a kernel each."""
+    require("sshd", "ip", "sudo", "nft", "qemu-system-x86_64", "busybox", "modprobe")
+    if debian_kernel() is None:
+        pytest.skip("needs Debian's kernel, which `.ci/install nightly` unpacks")
+    with servers_in(tmp_path_factory.mktemp("emulated"), 2, EmulatedMachines) as made:
         yield made

@@ -26,6 +26,8 @@ SetEnv SHLVL=2
 class Servers:
     """Hosts h1, h2, ... of a network of their own, with an sshd each, and the way there for `ssh -F`."""
 
+    boot_seconds = 60
+
     def __init__(self, folder: Path, count: int) -> None:
         self.folder = folder
         self.names = [f"h{number}" for number in range(1, count + 1)]
@@ -36,24 +38,37 @@ class Servers:
         self._daemons: list[subprocess.Popen] = []
 
     def __enter__(self):
-        Path("/run/sshd").mkdir(exist_ok=True)  # which sshd wants, and Debian makes at its start
         self.network.open()
+        try:
+            self._start_hosts()
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def _start_hosts(self) -> None:
+        Path("/run/sshd").mkdir(exist_ok=True)  # which sshd wants, and Debian makes at its start
         self.make_key(self.key)
         lines = ["Host *", "User root", "IdentitiesOnly yes"]
         lines += [f"IdentityFile {self.key}", f"UserKnownHostsFile {self.known}"]
         for name, address in self.network.addresses.items():
-            home = self.folder / name
-            home.mkdir()
-            self.make_key(home / "host_key")
-            shutil.copy(self.key.with_suffix(".pub"), home / "authorized_keys")
-            (home / "sshd_config").write_text(SSHD.format(folder=home))
-            self.serve(name, ["/usr/sbin/sshd", "-D", "-e", "-f", str(home / "sshd_config")])
+            self.boot(name)
             lines += [f"Host {name}", f"  HostName {address}"]
         self.config.write_text("\n".join(lines) + "\n")
         self.know()
         for name in self.names:
             self.wait_for_port(name, 22)
-        return self
+
+    def boot(self, name: str) -> None:
+        home = self.folder / name
+        self.configure_sshd(home, seen_as=home)
+        self.serve(name, ["/usr/sbin/sshd", "-D", "-e", "-f", str(home / "sshd_config")])
+
+    def configure_sshd(self, home: Path, seen_as: Path) -> None:
+        home.mkdir()
+        self.make_key(home / "host_key")
+        shutil.copy(self.key.with_suffix(".pub"), home / "authorized_keys")
+        (home / "sshd_config").write_text(SSHD.format(folder=seen_as))
 
     def __exit__(self, *_):
         for daemon in self._daemons:
@@ -78,11 +93,12 @@ class Servers:
         subprocess.run(command, check=True)
 
     def wait_for_port(self, name: str, port: int) -> None:
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + self.boot_seconds
         while True:
             try:
                 socket.create_connection((self.network.addresses[name], port)).close()
-            except ConnectionRefusedError:
+            except OSError:
                 assert time.monotonic() < deadline, f"nothing listens on {name} port {port}"
+                time.sleep(0.02)
             else:
                 return

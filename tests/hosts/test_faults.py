@@ -9,15 +9,16 @@ import time
 
 import pytest
 
-from splitbrain.backends.base import ClearLinks, LinkPolicy, Probe, SetLinks
+from splitbrain.backends.base import ClearLinks, LinkPolicy, Pause, Probe, Resume, SetLinks
 from splitbrain.backends.hosts.inventory import NamedHost
 from splitbrain.backends.hosts.ssh import reach
 
-pytestmark = [pytest.mark.cluster, pytest.mark.needs("nft")]
+pytestmark = pytest.mark.cluster
 
 CUT = {("n1", "n2"): LinkPolicy(cut=True)}
 
 
+@pytest.mark.needs("nft")
 def test_a_partition_ends_with_its_fault_and_with_the_agent_that_laid_it(servers, deploy, tmp_path, agent_of):
     def tables():
         with servers.network.inside("h2"):
@@ -42,3 +43,11 @@ def test_a_partition_ends_with_its_fault_and_with_the_agent_that_laid_it(servers
     deadline = time.monotonic() + 30
     while "splitbrain" in tables():
         assert time.monotonic() < deadline
+
+
+def test_a_pause_that_something_else_ends_has_lapsed(here, deploy):
+    cluster = deploy(here(1))
+    cluster.do(Pause("n1"))
+    assert "lapsed" not in cluster.do(Resume("n1"))
+    os.kill(cluster.do(Pause("n1"))["pid"], signal.SIGCONT)
+    assert cluster.do(Resume("n1"))["lapsed"] == ["something else let n1 continue (SIGCONT)"]

@@ -66,20 +66,3 @@ def test_no_rule_and_no_file_is_left_after_sigkill(servers, start, tmp_path, wai
             controller.kill()
     wait_until(lambda: not list(start.folder.glob("*-server-*")), 30)
     assert "splitbrain" not in rules(servers)
-
-
-def test_an_executable_is_shipped_to_hosts_that_lack_it(servers, tmp_path):
-    """The hosts share this machine's files, so they are told another digest than the file has."""
-    source = (Path(__file__).parents[1] / "maelstrom" / "all_workloads.py").read_text()
-    node = tmp_path / "node"
-    node.write_text(f"#!/usr/bin/python3 -IS\nimport sys; print(__file__, file=sys.stderr)\n{source}")
-    node.chmod(0o755)
-    hosts = [f"--host={name} config={servers.config} folder={tmp_path}/{name}" for name in servers.names[:2]]
-    differs = (
-        "import hashlib, splitbrain.runner.deployment as d; d.hashlib = type('', (), {'sha256': hashlib.md5})"
-    )
-    main = f"{differs}; import sys; from splitbrain.main import main; sys.exit(main(sys.argv[1:]))"
-    words = ["run", "./node", "--nodes=3", "--time-limit=1", *hosts, "--", "set"]
-    environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path / "state")}
-    assert not subprocess.call([sys.executable, "-c", main, *words], cwd=tmp_path, env=environment)
-    assert "/extensions/node" in (tmp_path / "store/node/latest/nodes/n2/node.log").read_text()

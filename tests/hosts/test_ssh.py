@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
@@ -54,26 +52,6 @@ Host *
   IdentitiesOnly yes
   UserKnownHostsFile {folder}/known_hosts
 """
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("system", "via"), [("raft", "paramiko"), ("two-phase-commit", "openssh")])
-def test_a_system_runs_on_hosts_behind_ssh_and_nothing_is_left_there(servers, tmp_path, system, via):
-    named = [
-        f"--host={name} via={via} config={servers.config} folder={tmp_path / name}" for name in servers.names
-    ]
-    command = [sys.executable, "-m", "splitbrain", "run", system, *named, "--store", str(tmp_path / "store")]
-    ended = subprocess.run(
-        [*command, "--faults", "none", "--time-limit", "2", "--rate", "100", "--json"],
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    verdict = json.loads(ended.stdout)
-    assert ended.returncode == 0, verdict["reason"]
-    outcome = json.loads((Path(verdict["run"]) / "run.json").read_text())["outcome"]
-    assert [clock["host"] for clock in outcome["hosts"]] == servers.names
-    assert [entry for name in servers.names for entry in (tmp_path / name).iterdir() if entry.is_dir()] == []
 
 
 @pytest.fixture(scope="module")

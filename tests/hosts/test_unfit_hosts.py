@@ -11,6 +11,7 @@ import pytest
 from splitbrain.backends.hosts.admin import check, clean
 from splitbrain.backends.hosts.remote import Host
 from splitbrain.backends.hosts.transport import CommandTransport
+from splitbrain.errors import UsageError
 
 pytestmark = pytest.mark.cluster
 
@@ -79,3 +80,19 @@ def test_a_sudo_that_asks_for_a_password_is_told_with_the_fix():
         host = Host("h1", CommandTransport(other_user), "127.0.0.1", folder=str(folder / "files"))
         faults = check([host], patience=20.0)["h1"].told["faults"]
     assert "a password is required). Allow that in /etc/sudoers.d" in faults["cut"]
+
+
+@pytest.mark.slow
+def test_one_variable_gives_a_slow_host_more_time(tmp_path, monkeypatch):
+    slow_login = CommandTransport(["sh", "-c", 'sleep 1.5; exec "$@"', "sh"])
+    hosts = [Host("h1", slow_login, "127.0.0.1", folder=str(tmp_path / "files"))]
+    assert "SPLITBRAIN_SETUP_FACTOR" in clean(hosts, patience=0.3)["h1"].failure.advice
+    monkeypatch.setenv("SPLITBRAIN_SETUP_FACTOR", "100")
+    assert clean(hosts, patience=0.3)["h1"].failure is None
+
+
+@pytest.mark.parametrize("factor", ["slow", "0", "nan", "inf"])
+def test_a_wrong_factor_is_refused(here, monkeypatch, factor):
+    monkeypatch.setenv("SPLITBRAIN_SETUP_FACTOR", factor)
+    with pytest.raises(UsageError, match="a number from 1 to 100"):
+        clean(here(1), patience=1.0)

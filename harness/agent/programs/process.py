@@ -10,7 +10,6 @@ nothing, so it is aborted and ends undecided.
 
 from __future__ import annotations
 
-import hashlib
 import os
 import signal
 import zipfile
@@ -76,7 +75,7 @@ def deploy(site: Site) -> tuple[Network, Mapping[str, NodeProcess]]:
     network.probed = lambda src, node, number: site.tell({"probed": {"node": node, "src": src, "id": number}})
     devices = site.equip({name: Path(site.directory, name, DISK) for name in site.launches}, network)
     for name, launch in site.launches.items():
-        if config["digest"]:
+        if config["is_shipped"]:
             launch["start"][0] = _executable(site, Path(launch["start"][0]))
         programs[name] = network.nodes[name] = ProgramProcess(site, launch, devices[name], network, clients)
     if site.addresses is not None:
@@ -85,14 +84,15 @@ def deploy(site: Site) -> tuple[Network, Mapping[str, NodeProcess]]:
 
 
 def _executable(site: Site, original: Path) -> str:
-    """Return the host's own file if it equals ours, since it may use others beside it, or else our copy."""
-    with suppress(OSError):
-        if hashlib.sha256(original.read_bytes()).hexdigest() == site.config["digest"]:
-            return str(original)
+    """Return our copy of the program, unless the host has the same: that may use other files beside it."""
     with zipfile.ZipFile(site.archive) as archive:
-        archive.extractall(
-            site.folder, [name for name in archive.namelist() if name.startswith("extensions/")]
-        )
+        names = [name for name in archive.namelist() if name.startswith("extensions/")]
+        files = [name for name in names if not name.endswith("/") and name != "extensions/__init__.py"]
+        with suppress(OSError):
+            theirs = [(original.parent / name.removeprefix("extensions/")).read_bytes() for name in files]
+            if theirs == [archive.read(name) for name in files]:
+                return str(original)
+        archive.extractall(site.folder, names)
     copy = site.folder / "extensions" / original.name
     copy.chmod(0o700)
     return str(copy)

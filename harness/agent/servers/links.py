@@ -13,7 +13,8 @@ import os
 from typing import TYPE_CHECKING, Any
 
 from ..commands import UndoJournal
-from ..firewall import Firewall, Rule, find_firewall, name_for
+from ..firewall import Firewall, Rule, check_source_address, find_firewall, name_for
+from ..lapses import Lapses
 from ..link_policy import CLIENTS, LINK_CAPABILITIES, NO_POLICY, LinkPolicy, combine
 from ..links import Links
 from ..real_links import EVERYWHERE
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
 
     from ..event_loop import Loop
 
-NEEDS = "that needs root, iptables and a kernel with NFQUEUE"
+NEEDS = "that needs root or sudo for any command, iptables and a kernel with NFQUEUE"
 TCP_HEADER_WORDS = range(5, 16)
 
 
@@ -46,6 +47,7 @@ class ServerLinks(Links):
         self._loop = loop
         self._name = name_for(folder)
         self._journal = UndoJournal(folder)
+        self._lapses = Lapses([node])
         self._faults: dict[str, dict[tuple[str, str], LinkPolicy]] = {}
         self._counters: dict[str, str] = {}
         """The name of each fault's counter. A fault's own id is the user's text."""
@@ -66,10 +68,13 @@ class ServerLinks(Links):
         """Try the firewall and the packet queue, as far as the run's faults need them."""
         if LINK_CAPABILITIES.isdisjoint(needs):
             return
+        check_source_address(self._addresses[self._node][0], self._peers)
         self._firewall = find_firewall(self._name, self._journal)
+        self._firewall.on_loss = self._lapses.lost
         try:
             if {"delay", "hold", "strike"}.intersection(needs):
                 self._queue = PacketQueue(self._name, self._journal, self._loop.selector, self._queued)
+                self._queue.firewall.on_loss = self._lapses.lost
             if "strike" in needs:
                 self._strikes = TcpStrikes(self._node)
         except OSError as error:
@@ -115,6 +120,7 @@ class ServerLinks(Links):
         self._faults[fault] = policies
         self._counters.setdefault(fault, f"fault{len(self._counters)}")
         self._apply()
+        self._lapses.laid(fault)
         if self._strikes is not None:
             self._strikes.catch_up()
             for link, policy in policies.items():
@@ -129,7 +135,7 @@ class ServerLinks(Links):
         counted = self._firewall.counts()
         hit = {kind: counted[f"{self._counters[fault]}_{kind}"] for kind in map(_packets_of, links)}
         lifted = [] if self._strikes is None else self._strikes.strikers.lift(fault)
-        return hit | evidence_of(lifted, self._loop.clock())
+        return hit | evidence_of(lifted, self._loop.clock()) | self._lapses.lifted(fault)
 
     def answer_tap(self, answer: Mapping[str, Any]) -> None:
         assert self._tap is not None

@@ -7,12 +7,14 @@ import tempfile
 import time
 from contextlib import closing
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ...agent.examine import reach
+from ...agent.time_limits import VARIABLE, stretched
 from .clocks import Answer, read_answer
-from .failures import HostFailure
+from .failures import HostFailure, check_setup_factor
 from .logins import Logins
 from .remote import Host, HostIdentities
 from .ssh import find
@@ -48,6 +50,7 @@ class _AdminTask:
     """Runs agents in a mode other than `serve` on several hosts until it is closed."""
 
     def __init__(self, hosts: Sequence[Host], mode: str, patience: float) -> None:
+        check_setup_factor()
         self.hosts = {host.name: host for host in hosts}
         self.said: dict[str, dict[str, Any]] = {name: {} for name in self.hosts}
         self.clocks: dict[str, list[Answer]] = {name: [] for name in self.hosts}
@@ -66,6 +69,7 @@ class _AdminTask:
             first=lambda host: {mode: {"ports": host.ports}},
             heard=self._heard,
             ended=lambda _host: None,
+            wants_sudo=mode == "examine",
         )
 
     def log_in(self) -> Mapping[str, HostFailure]:
@@ -86,6 +90,9 @@ class _AdminTask:
         else:
             self.said[host].update(message)
 
+    def has_said(self, answer: str, host: str) -> bool:
+        return answer in self.said[host]
+
     def turn(self) -> None:
         for key, mask in self._selector.select(0.1):
             key.data(mask)
@@ -94,7 +101,7 @@ class _AdminTask:
         """Send requests to hosts, and wait until each has answered or timed out."""
         for name, question in questions.items():
             self.logins.remotes[name].pipe.write(question)
-        deadline = time.monotonic() + self._patience
+        deadline = time.monotonic() + stretched(self._patience)
         while time.monotonic() < deadline and not all(map(answered, questions)):
             self.turn()
 
@@ -121,7 +128,7 @@ def check(hosts: Sequence[Host], patience: float) -> Mapping[str, Report]:
         met = HostIdentities()
         reports = {name: Report(failure=failure) for name, failure in failures.items()}
         for name in usable:
-            examined = task.said[name]["examined"]
+            examined = task.said[name]["examined"] | task.said[name].get("finished", {})
             clock = min(task.clocks[name], key=lambda answer: answer.margin, default=None)
             failure = _failure(task.hosts[name], examined, met, unreached.get(name, {}))
             reports[name] = Report(examined, clock, failure)
@@ -129,13 +136,12 @@ def check(hosts: Sequence[Host], patience: float) -> Mapping[str, Report]:
 
 
 def _connect(task: _AdminTask, usable: Sequence[str]) -> Mapping[str, Mapping[str, str]]:
-    """Try connections to every host; return, by host, the sources that failed and their errors."""
+    """Have the hosts try their links and faults; return, by host, who can't connect to it and why."""
     places = {name: (task.hosts[name].address, task.said[name]["examined"]["port"]) for name in usable}
     places = {name: place for name, place in places.items() if place[1] is not None}
-    questions = {
-        name: {"reach": {other: place for other, place in places.items() if other != name}} for name in usable
-    }
-    task.ask(questions, lambda name: "reached" in task.said[name])
+    for request, answer in (("reach", "reached"), ("finish", "finished")):
+        questions = {name: {request: {"name": name, "places": places}} for name in places}
+        task.ask(questions, partial(task.has_said, answer))
     found = {"this machine": reach(places), **{name: task.said[name].get("reached", {}) for name in usable}}
     return {
         host: {name: why for name, reached in found.items() if (why := reached.get(host)) is not None}
@@ -160,4 +166,7 @@ def _failure(
             f"{host.address} port {examined['port']}: {why}",
             f"Open ports {first} to {last} on the host, or choose others (address=IP ports=FIRST-LAST).",
         )
+    if "faults" not in examined:
+        advice = f"If the host is only slow, set {VARIABLE}."
+        return HostFailure("faults", "their trial did not end in time", advice, passing=True)
     return None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
+from ...agent.time_limits import setup_factor
 from ...errors import UndecidedError, UsageError
 
 if TYPE_CHECKING:
@@ -37,6 +38,14 @@ def refuse(failures: Mapping[str, HostFailure]) -> UsageError | UndecidedError:
     told = "\n".join(f"  {host}: {failure}" for host, failure in failures.items())
     subject = "A host" if len(failures) == 1 else f"{len(failures)} hosts"
     return (UndecidedError if passing else UsageError)(f"{subject} can't be used; nothing was run.\n{told}")
+
+
+def check_setup_factor() -> None:
+    """Raise UsageError if the variable that stretches the time limits is invalid."""
+    try:
+        setup_factor()
+    except ValueError as error:
+        raise UsageError(str(error)) from None
 
 
 def unknown_key(name: str, fingerprint: str, command: str) -> HostFailure:

@@ -44,6 +44,9 @@ class Logins:
     ended: Callable[[str], None]
     siblings: Sequence[Path] = ()
     first: Callable[[Host], dict[str, Any]] | None = None
+    uploads: Mapping[str, Path] | None = None
+    wants_sudo: bool = False
+    """Whether the agents of remote hosts try to get privileges (`agent/privileges.py`)."""
 
     def __post_init__(self) -> None:
         """Build the archive. Raises HarnessError if the folder can't be written."""
@@ -51,7 +54,7 @@ class Logins:
         self._waiting, folder = deque(self.hosts), self.folder
         try:
             folder.mkdir(parents=True, exist_ok=True)
-            path = build_archive(folder / "agent.pyz", self.source, self.siblings)
+            path = build_archive(folder / "agent.pyz", self.source, self.siblings, self.uploads)
             self.archive = path.read_bytes()
             path.unlink()
         except OSError as error:

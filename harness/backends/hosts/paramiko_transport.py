@@ -16,6 +16,7 @@ from typing import IO, TYPE_CHECKING
 
 import paramiko
 
+from ...agent.time_limits import stretched
 from .failures import HostError, HostFailure, no_answer
 from .paramiko_login import log_in
 from .transport import Ends
@@ -78,13 +79,13 @@ class ParamikoTransport:
     def _start(self, command: str) -> paramiko.Channel:
         config = self._config
         host, port = config.one("hostname"), int(config.one("port", "22"))
-        self._socket = socket.create_connection((host, port), CALL_TIMEOUT_SECONDS)
+        self._socket = socket.create_connection((host, port), stretched(CALL_TIMEOUT_SECONDS))
         if self._closed:
             raise ConnectionAbortedError("it was closed")
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         transport = self._transport = paramiko.Transport(self._socket)
-        log_in(transport, config, CALL_TIMEOUT_SECONDS)
-        channel = transport.open_session(timeout=CALL_TIMEOUT_SECONDS)
+        log_in(transport, config, stretched(CALL_TIMEOUT_SECONDS))
+        channel = transport.open_session(timeout=stretched(CALL_TIMEOUT_SECONDS))
         channel.exec_command(command)
         return channel
 

@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
+from ...agent.load import Load
+from ...agent.time_limits import stretched
 from ..events import HostClock, HostLost
 from ..parts import Placement
 from .clocks import Answer, read_answer, whole_run
@@ -22,7 +24,7 @@ from .logins import Logins
 from .remote import Host, HostIdentities, Remote
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ...plugins.registry import Shipment
 
@@ -41,6 +43,8 @@ LATENCY_SAMPLES = 10
 """A host's latency is the minimum over this many recent round trips."""
 RECORDED_CLOCK_READINGS = 20
 """How many readings of each host's clock are recorded."""
+NEED_PRIVILEGES = frozenset({"disks", "full-disk", "delay", "hold", "strike", "messages"})
+"""For these, an agent may need rights of its own. For all others it runs single commands with sudo."""
 
 
 class Hosts(Placement):
@@ -58,6 +62,7 @@ class Hosts(Placement):
         self._ports: dict[str, tuple[int, int]] = {}
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
         self._renewed = 0
+        self._measured: Callable[[str, Load, int], None] = lambda _host, _load, _waited: None
 
     def place_for(self, node: str) -> tuple[str, str]:
         """Return a node's address, and a new folder on its host: short, for the sake of Unix sockets."""
@@ -81,6 +86,8 @@ class Hosts(Placement):
             patience=self._patience,
             heard=self._heard,
             ended=self._ended,
+            uploads=self.user_code.uploads if self.user_code else None,
+            wants_sudo=not NEED_PRIVILEGES.isdisjoint(cluster.needs),
         )
         while self._logins.advance():
             cluster.turn(0.1)
@@ -90,7 +97,7 @@ class Hosts(Placement):
             client, peer = self._ports[node]
             # A server has a port of its own for clients, and needs the second one for probes.
             self.addresses[node] = (self.address(self.homes[node]), launch.get("port", client), peer)
-        return {"addresses": self.addresses}
+        return {"addresses": self.addresses, "user_code": self.user_code and self.user_code.order}
 
     @property
     def _remotes(self) -> Mapping[str, Remote]:
@@ -104,7 +111,7 @@ class Hosts(Placement):
         self._renew(clock())  # one more reading of each clock
         for pipe in self.agents.values():
             pipe.write({"close": {}})
-        deadline = clock() + round(CLOSE_SECONDS * SECOND)
+        deadline = clock() + round(stretched(CLOSE_SECONDS) * SECOND)
         while self.agents and clock() < deadline:
             self.cluster.turn(0.1)
         if self._logins is not None:
@@ -128,6 +135,12 @@ class Hosts(Placement):
         for pipe in self.agents.values():
             pipe.write({"lease": {"sent": now}})
 
+    def measure_hosts(self, measured: Callable[[str, Load, int], None]) -> None:
+        self._measured = measured
+        for name, pipe in self.agents.items():
+            if self._hosts[name].is_remote:
+                pipe.write({"measure": {"sent": self.cluster.clock()}})
+
     def _heard(self, host: str, message: dict[str, Any]) -> None:
         (kind, what), *_ = message.items()
         match kind:
@@ -138,6 +151,8 @@ class Hosts(Placement):
             case "alive":
                 answer = read_answer(**what, received=self.cluster.clock(), wall_now=time.time_ns())
                 self._answers[host].append(answer)
+            case "measured":
+                self._measured(host, Load(*what["load"]), self.cluster.clock() - what["sent"])
             case "file":
                 self._keep(**what)
             case _:
@@ -176,12 +191,12 @@ class Hosts(Placement):
 
     def check(self, *, is_starting: bool) -> None:
         """Check for agents that timed out, or exited before the nodes were up."""
-        now = self.cluster.clock()
+        now, timeout = self.cluster.clock(), stretched(HOST_TIMEOUT_NS)
         for name in tuple(self.agents):
             answers = self._answers[name]
-            if answers and now - answers[-1].received > HOST_TIMEOUT_NS:
+            if answers and now - answers[-1].received > timeout:
                 self._remotes[name].close()
-                self._ended(name, f"it did not respond for {HOST_TIMEOUT_NS // SECOND} s")
+                self._ended(name, f"it did not respond for {timeout / SECOND:.0f} s")
         lost = {name: remote for name, remote in self._remotes.items() if name not in self.agents}
         if is_starting and lost:
             raise refuse(

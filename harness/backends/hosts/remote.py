@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
-from ...agent import bootstrap
+from ...agent import bootstrap, time_limits
 from ...agent.json_pipe import JsonPipe
+from ...agent.time_limits import stretched
 from .failures import HostFailure, same_host
 from .inventory import PORTS
 
@@ -21,16 +22,16 @@ if TYPE_CHECKING:
 FIND_PYTHON = (
     "for python in python3 python3.14 python3.13 python3.12 python3.11; do "
     'found=$("$python" -I -S -c "import sys; sys.version_info < (3, 11) or print(sys.executable)" '
-    '2>/dev/null); test -n "$found" && exec "$found" -I -S -c "$0"; done; '
+    '2>/dev/null); test -n "$found" && exec "$found" -I -S -c "$0" "$1"; done; '
     """echo "{\\"unfit\\": {\\"step\\": \\"python\\", \\"why\\": \\"$(python3 -V 2>&1)\\"}}" """
 )
-"""A shell script that runs the code in `$0` with the first Python that is new enough.
+"""A shell script that runs the code in `$0`, given `$1`, with the first Python that is new enough.
 
 A candidate may be a slow wrapper script that searches for the real Python, so each is started only once.
 """
 
 LOADER = (
-    "import signal; signal.alarm(10); "  # exit if the connection breaks unnoticed
+    "import signal, sys; signal.alarm(int(sys.argv[1])); "  # exit if the connection breaks unnoticed
     "exec(eval(open(0, 'rb', 0, closefd=False).readline()))"
 )
 """Runs the text in the first line of standard input, read byte by byte, so that the rest stays there."""
@@ -51,6 +52,8 @@ class Host:
     folder: str | None = None
     jump: str = ""
     """The jump host, if any. It accepts a limited number of concurrent logins."""
+    is_remote: bool = False
+    """Whether the user named it. The other hosts are made of this machine."""
 
 
 class HostIdentities:
@@ -95,16 +98,30 @@ class Remote:
         """The pending step: the login, the `upload`, the `ports`, or none."""
         name, self._logins, self._since = host.name.rpartition("/")[2], logins, logins.clock()
         self._log = logins.folder / f"{name}.log"
+        timeout = round(stretched(bootstrap.INPUT_TIMEOUT_SECONDS))
         with self._log.open("ab") as errors:
-            read, write = host.transport.run(["/bin/sh", "-c", FIND_PYTHON, LOADER], errors)
+            read, write = host.transport.run(["/bin/sh", "-c", FIND_PYTHON, LOADER, str(timeout)], errors)
         self.pipe = JsonPipe(logins.selector, read, write, self._receive, self._end)
+        self._order = {
+            "run": f"{logins.run}-{name}",
+            "mode": logins.mode,
+            "digest": logins.digest,
+            "size": len(logins.archive),
+            "folder": host.folder,
+            "timeout": timeout,
+            "environment": {time_limits.VARIABLE: str(time_limits.setup_factor())},
+        }
+        self._bootstrap(sudo=logins.wants_sudo and host.is_remote)
+
+    def _bootstrap(self, **more: object) -> None:
         text = Path(bootstrap.__file__).read_text(encoding="utf-8") + "\nmain()\n"
         self.pipe.send(repr(text).encode() + b"\n")
-        order = {"run": f"{logins.run}-{name}", "mode": logins.mode, "digest": logins.digest}
-        self.pipe.write({**order, "size": len(logins.archive), "folder": host.folder})
+        self.pipe.write({**self._order, **more})
 
     def _receive(self, message: dict[str, Any]) -> None:
-        if "booted" in message:
+        if "again" in message:
+            self._bootstrap(login=message["again"])
+        elif "booted" in message:
             self._reached("upload")
             if not message["booted"]["have"]:
                 self.pipe.send(self._logins.archive)
@@ -128,12 +145,11 @@ class Remote:
 
     def look(self) -> None:
         """Fail the host if its current step has timed out."""
-        waited, patience = self._logins.clock() - self._since, self._logins.patience
+        waited, patience = self._logins.clock() - self._since, stretched(self._logins.patience)
         if self.step and self.failure is None and waited > patience * SECOND:
             why = f"no response for {patience:.0f} s"
-            self.failure = HostFailure(
-                self.step, why, "Check whether the host is overloaded, and try again.", passing=True
-            )
+            advice = f"Check whether the host is overloaded. If it is only slow, set {time_limits.VARIABLE}."
+            self.failure = HostFailure(self.step, why, advice, passing=True)
 
     def _end(self) -> None:
         self.ended = True

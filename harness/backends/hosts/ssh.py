@@ -59,7 +59,15 @@ def _host(config: SshConfig) -> Host:
     named = config.named
     first, last = named.ports.split("-")
     address = named.address or _address(config)
-    return Host(named.name, _transport(config), address, (int(first), int(last)), named.folder, config.jump)
+    return Host(
+        named.name,
+        _transport(config),
+        address,
+        (int(first), int(last)),
+        named.folder,
+        config.jump,
+        is_remote=True,
+    )
 
 
 def _transport(config: SshConfig) -> Transport:

@@ -1,0 +1,86 @@
+"""Makes sure that the nodes of a remote host run the controller's version of the user's code.
+
+The folder of a `Service` comes in the archive. Other programs and packages are the host's own copies, so they
+are compared with the controller's. `backends/hosts/user_code.py` chooses what.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import subprocess
+import sys
+import zipfile
+from importlib.util import find_spec
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from .launch import LaunchError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+PROGRAMS = "programs"
+"""The folder of the archive with the uploaded programs."""
+
+
+def digest_of_file(path: Path) -> str:
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+def digest_of_package(name: str) -> str | None:
+    """Return a digest of a package's Python source, or None if it is not installed as files.
+
+    Compiled modules are left out, since they differ between platforms.
+    """
+    spec = find_spec(name)
+    if spec is None:
+        return None
+    files = [Path(spec.origin or "")]
+    for folder in spec.submodule_search_locations or ():
+        files += sorted(Path(folder).rglob("*.py"))
+    digests = [digest_of_file(file) for file in files if file.suffix == ".py" and file.is_file()]
+    if not digests:
+        return None
+    return hashlib.sha256("".join(digests).encode()).hexdigest()
+
+
+def unpack_programs(archive_file: Path) -> None:
+    """Put the uploaded programs beside the archive."""
+    with zipfile.ZipFile(archive_file) as archive:
+        for entry in archive.infolist():
+            if entry.filename.startswith(f"{PROGRAMS}/"):
+                # The archive has no modes, and a program may run some of its files.
+                Path(archive.extract(entry, archive_file.parent)).chmod(0o700)
+
+
+def check_files(digests: Mapping[str, str]) -> None:
+    """Raise LaunchError if a file differs. One that is missing fails the node that needs it, if any does."""
+    for name, digest in digests.items():
+        try:
+            found = digest_of_file(Path(name))
+        except OSError:
+            continue
+        if found != digest:
+            raise LaunchError(f"Its copy of {name} differs from yours. Copy that file to each host again.")
+
+
+def check_packages(digests: Mapping[str, str], command: Sequence[str]) -> None:
+    """Raise LaunchError if a node would import another version of a package. `command` runs the archive."""
+    if not digests:
+        return
+    done = subprocess.run([*command, "packages", *digests], capture_output=True, text=True, check=False)  # noqa: S603  our own archive
+    if done.returncode:
+        error = done.stderr.strip().rpartition("\n")[2]
+        raise LaunchError(f"Its Python can't look for {', '.join(digests)}: {error}.")
+    for name, found in json.loads(done.stdout.splitlines()[-1]).items():
+        if found not in (None, digests[name]):
+            raise LaunchError(
+                f"Its package {name} differs from yours. Install the same version for {command[0]} there."
+            )
+
+
+def main() -> None:
+    """Print the digests of the packages that the arguments name, as a node finds them."""
+    json.dump({name: digest_of_package(name) for name in sys.argv[2:]}, sys.stdout)

@@ -1,0 +1,236 @@
+"""Whole commands on hosts that have their own files, users and sudo (`machines.py`)."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from machines import USERS
+
+from splitbrain.backends.base import ClearLinks, LinkPolicy, Probe, SetLinks
+from splitbrain.backends.hosts.inventory import NamedHost
+from splitbrain.backends.hosts.ssh import reach
+from splitbrain.main import main
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+TESTS = Path(__file__).parents[1]
+TOY = TESTS / "servers/toy.py"
+BRIEFLY = ("--faults=none", "--time-limit=2")
+
+
+class Runs:
+    """Starts `splitbrain run` in a folder, and reads what the last one stored."""
+
+    def __init__(self, folder):
+        self.folder = folder
+
+    def start(self, *words):
+        command = [sys.executable, "-m", "splitbrain", "run", "--json", *words]
+        environment = {**os.environ, "XDG_STATE_HOME": str(self.folder / "state")}
+        return subprocess.Popen(command, cwd=self.folder, env=environment, stdout=subprocess.PIPE)
+
+    def verdict(self, *words):
+        return json.loads(self.start(*words).communicate()[0])
+
+    def refusal(self, *words):
+        process = self.start(*words)
+        reason = json.loads(process.communicate()[0])["reason"]
+        assert process.returncode == 64, reason
+        return reason
+
+    def plan(self, *faults, lasts=2):
+        """Return the option for a plan with these faults, one after the other."""
+        entries = [
+            {"id": each["fault"], "at": 0.5 + number * (lasts + 0.5), "for": lasts, **each}
+            for number, each in enumerate(faults)
+        ]
+        plan = {"seed": 1, "duration": len(faults) * (lasts + 0.5) + 0.5, "recovery": 1, "faults": entries}
+        (self.folder / "plan.json").write_text(json.dumps(plan))
+        return "--plan=plan.json"
+
+    def stored(self, name):
+        return "".join(file.read_text() for file in self.folder.glob(f"store/*/latest/{name}"))
+
+    def fault_is_on(self):
+        return '"phase":"on"' in self.stored("faults.jsonl")
+
+    def effects(self):
+        faults = json.loads(self.stored("run.json"))["outcome"]["faults"]
+        return {each["id"]: each["error"] or each["took_effect"] for each in faults}
+
+
+@pytest.fixture
+def runs(tmp_path):
+    return Runs(tmp_path)
+
+
+def checked(capsys, *options):
+    """Return, for each host in turn, the faults that `hosts check` finds it to lack, with the reasons."""
+    assert main(["hosts", "check", "--json", *options]) == 0
+    reports = json.loads(capsys.readouterr().out)["hosts"].values()
+    return [{name: why for name, why in report["faults"].items() if why} for report in reports]
+
+
+def logins(machines, user):
+    return reach([NamedHost(f"{user}@{name}", config=str(machines.config)) for name in machines.names])
+
+
+# What nodes run
+
+
+def test_a_service_is_uploaded_and_a_stale_copy_does_not_pass_for_it(machines, runs, tmp_path, conclusive):
+    shutil.copytree(TESTS / "hosts/service", tmp_path, dirs_exist_ok=True)
+    words = ("single.py:Single", *BRIEFLY, *machines.options("guest"))
+    assert conclusive(lambda: runs.verdict(*words), dict)["valid"] is True
+
+    server = tmp_path / "server.py"
+    machines.copy(server)
+    machines.copy(tmp_path / "port.txt")
+    server.write_text(server.read_text().replace('== "write"', '== "write" and asked["key"] not in values'))
+    assert runs.verdict(*words)["valid"] is False
+
+
+def test_an_executable_is_uploaded_if_a_module_of_it_is_stale(machines, runs, tmp_path):
+    node, module = tmp_path / "node.py", tmp_path / "edition.py"
+    node.write_text(
+        f"#!/usr/bin/python3\nimport edition\n{(TESTS / 'maelstrom/all_workloads.py').read_text()}"
+    )
+    node.chmod(0o755)
+    module.write_text("")
+    machines.copy(node)
+    machines.copy(module)
+    module.write_text("import sys; print('the new edition', file=sys.stderr)")
+    runs.verdict("./node.py", "--nodes=3", "--time-limit=1", *machines.options("guest"), "--", "set")
+    assert "the new edition" in runs.stored("nodes/n2/node.log")
+
+
+def test_a_stale_program_of_an_adapter_is_refused(machines, runs, tmp_path):
+    program = tmp_path / "serve"
+    program.write_text("#!/bin/sh\n")
+    machines.copy(program)
+    program.write_text("#!/bin/sh\nexit 1\n")
+    adapter = f"{TOY.read_text()}\nclass Own(Toy):\n    def start(self, node): return ['{program}']\n"
+    shutil.copytree(TOY.parent, tmp_path, dirs_exist_ok=True)
+    (tmp_path / "own.py").write_text(adapter)
+    assert f"{program} differs" in runs.refusal("own.py:Own", *BRIEFLY, *machines.options("guest"))
+
+
+def test_another_version_of_a_package_under_test_is_refused(machines, runs, tmp_path, monkeypatch):
+    shutil.copytree(TESTS / "hosts/service", tmp_path / "service")
+    with (tmp_path / "service/single.py").open("a") as file:
+        file.write("\n    packages = ('engine',)\n")
+    package = tmp_path / "site-packages/engine/__init__.py"
+    package.parent.mkdir(parents=True)
+    package.write_text("VERSION = 1")
+    machines.copy(package)
+    package.write_text("VERSION = 2")
+    monkeypatch.setenv("PYTHONPATH", str(package.parents[1]))
+    refusal = runs.refusal("service/single.py:Single", *BRIEFLY, *machines.options("guest"))
+    assert "package engine differs" in refusal
+
+
+# Logins
+
+
+@pytest.mark.parametrize(
+    ("system", "via"),
+    [
+        ("raft", "paramiko"),
+        pytest.param("etcd", "openssh", marks=[pytest.mark.needs("etcd"), pytest.mark.nightly]),
+        pytest.param("paxos", "openssh", marks=pytest.mark.nightly),
+        pytest.param("two-phase-commit", "openssh", marks=pytest.mark.nightly),
+        pytest.param("kv", "paramiko", marks=pytest.mark.nightly),
+    ],
+)
+def test_a_correct_system_is_valid_under_faults_and_nothing_is_left(machines, runs, conclusive, system, via):
+    faults = "kill,power-cut" if system == "kv" else "partition,kill,power-cut"  # kv has one node
+    words = (system, f"--faults={faults}", "--time-limit=12", "--rate=50", "--seed=1")
+    verdict = conclusive(lambda: runs.verdict(*words, *machines.options("cloud", f"via={via}")), dict)
+    assert verdict["valid"] is True, verdict["reason"]
+    assert machines.shell("h1", "nft list tables; find /var/tmp -name '*-run-*' -o -name '*-server-*'") == ""
+
+
+@pytest.mark.needs("etcd")
+def test_with_sudo_a_server_gets_every_fault_and_no_privilege(machines, runs, wait_until):
+    faults = [{"fault": name, "target": "all"} for name in ("slow", "connection-reset", "slow-disk")]
+    plan = runs.plan(*faults, {"fault": "partition"}, {"fault": "power-cut", "target": "n1"})
+    with runs.start("etcd", plan, "--rate=50", *machines.options("cloud", "via=openssh")) as run:
+        wait_until(runs.fault_is_on)
+        status = machines.shell("h2", "cat /proc/$(pidof etcd)/status")
+        run.communicate()
+    assert f"Uid:\t{USERS['cloud']}\t{USERS['cloud']}" in status
+    assert "CapPrm:\t0000000000000000" in status
+    assert set(runs.effects().values()) == {True}, runs.effects()
+
+
+def test_what_a_login_can_not_do_is_said_before_the_run(machines, runs, capsys):
+    options = [machines.options(user)[number] for number, user in enumerate(("cloud", "admin", "guest"))]
+    cloud, admin, guest = checked(capsys, *options)
+    assert cloud == {}
+    assert admin.keys() == {"packets", "cut-and-disks"}
+    assert guest.keys() == {"cut", "packets", "cut-and-disks"}
+    refusal = runs.refusal("raft", "--nodes=3", "--faults=partition,slow-disk", *machines.options("admin"))
+    assert "any command with sudo" in refusal
+
+
+# Hosts that are set up otherwise
+
+
+def test_a_partition_that_a_firewall_reload_ends_early_is_no_pass(machines, runs, wait_until):
+    partition = {"fault": "partition", "parameters": {"groups": [["n1", "n2"], ["n3"]]}}
+    plan = runs.plan(partition, {**partition, "id": "undisturbed", "for": 2}, lasts=4)
+    with runs.start("raft", "--nodes=3", "--rate=50", plan, *machines.options("admin")) as run:
+        wait_until(runs.fault_is_on)
+        with machines.network.inside("h3"):
+            subprocess.run(["nft", "flush", "ruleset"], check=True)
+        verdict = json.loads(run.communicate()[0])
+    assert verdict["valid"] == "unknown"
+    assert "removed splitbrain's firewall rules on the host of n3" in json.dumps(verdict)
+    assert runs.effects()["undisturbed"] is True
+
+
+def test_a_check_names_blocked_udp_noexec_and_a_second_address(machines, runs, capsys):
+    machines.shell("h1", "iptables -A INPUT -p udp -j DROP")
+    machines.shell("h2", "mount -t tmpfs -o noexec tmpfs /var/tmp")
+    machines.shell("h3", "ip address add 10.0.0.33/24 dev eth0")
+    options = machines.options("cloud")
+    options[2] += "address=10.0.0.33"
+    first, second, third = checked(capsys, *options)
+    assert "UDP" in first.pop("udp")
+    assert "noexec" in second.pop("clocks")
+    assert "the source address 10.0.0.3," in third.pop("cut")
+    assert first == second == third == {}
+    assert "the source address 10.0.0.3," in runs.refusal("raft", "--nodes=3", "--faults=partition", *options)
+
+
+def test_each_host_measures_its_own_load(machines, deploy, wait_until):
+    cluster, loads = deploy(logins(machines, "guest")).cluster, {}
+    cluster.measure_hosts(lambda host, load, _waited: loads.update({host: load}))
+    wait_until(lambda: cluster.turn(0.1) or len(loads) == 3)
+    assert all(load.share_of_core > 0 for load in loads.values())
+
+
+@pytest.mark.nightly
+def test_netem_delays_links_and_two_runs_keep_their_own_delays(emulated_machines, deploy, runs, monkeypatch):
+    machines = emulated_machines
+    monkeypatch.setenv("SPLITBRAIN_SETUP_FACTOR", "10")
+    first = deploy(logins(machines, "cloud"), needs=("delay", "disks"))
+    delayed = {("n1", "n2"): LinkPolicy(delay=0.3)}
+    first.do(SetLinks("kept", delayed))
+    assert "netem" in machines.shell("h1", "tc qdisc show")
+
+    slow = {"fault": "slow", "target": "all", "parameters": {"delay": 0.5}}
+    plan = runs.plan(slow, {"fault": "partition"}, lasts=30)  # each command there takes seconds
+    with runs.start("eventual-kv", "--nodes=2", "--rate=5", plan, *machines.options("admin")) as second:
+        while second.poll() is None:
+            first.cluster.turn(0.5)  # renews its lease
+    assert runs.effects() == {"slow": True, "partition": True}
+
+    probe = first.do(Probe("n1", "n2", 10))
+    assert probe["seconds"] + probe["margin"] >= 0.3
+    assert "lapsed" not in first.do(ClearLinks("kept"))
+    assert "netem" not in machines.shell("h1", "tc qdisc show")
