@@ -22,6 +22,14 @@ class View(NamedTuple):
     primary: str
     backup: str
 
+    @property
+    def pair(self) -> tuple[str, str]:
+        """Its two servers."""
+        return self.primary, self.backup
+
+    def is_newer_than(self, other: "View") -> bool:
+        return (self.number, self.active) > (other.number, other.active)
+
 
 def first_view(servers: Sequence[str]) -> View:
     """Return the initial view. It is active, since there is no data to copy yet."""
@@ -33,13 +41,17 @@ class Views:
     """The newest view, and the servers that have all data (`complete`)."""
 
     def __init__(self, first: View) -> None:
-        self.newest, self.complete = first, first[2:]
+        self.newest = first
+        self.complete = first.pair
 
     def take(self, view: View) -> None:
         """Adopt a view if it is newer."""
-        if view[:2] > self.newest[:2]:
-            self.newest = view
-            self.complete = view[2:] if view.active else self.complete
+        if not view.is_newer_than(self.newest):
+            return
+        self.newest = view
+        # Until a view is active its backup may lack data, so the former pair remains the complete one.
+        if view.active:
+            self.complete = view.pair
 
 
 class ViewService(Node):
@@ -74,12 +86,16 @@ class ViewService(Node):
     def replace_pair(self, view: View) -> None:
         """Pair a server that has all data with any live server, trying each such pair in turn."""
         alive = self.heartbeats.alive(self.now)
-        pairs = [(one, other) for one in self.able(alive) for other in alive if other != one]
-        present = view[2:]
-        untried = pairs[pairs.index(present) + 1 :] if present in pairs else []
-        for primary, backup in (untried or pairs)[:1]:
-            self.proved = self.now
-            self.decide(View(number=view.number + 1, active=False, primary=primary, backup=backup))
+        pairs = [(primary, backup) for primary in self.able(alive) for backup in alive if backup != primary]
+        if not pairs:
+            return
+        # Both servers of a pair may be alive and yet not reach each other, so the next pair gets its turn.
+        turn = 0
+        if view.pair in pairs:
+            turn = (pairs.index(view.pair) + 1) % len(pairs)
+        primary, backup = pairs[turn]
+        self.proved = self.now
+        self.decide(View(number=view.number + 1, active=False, primary=primary, backup=backup))
 
     def able(self, alive: list[str]) -> list[str]:
         """Return the servers that can be primary: those that have every answered operation."""

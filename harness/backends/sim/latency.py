@@ -23,7 +23,11 @@ SLOTS: Final = 8
 POLICY_LOSS, POLICY_DUPLICATE, POLICY_JITTER, POLICY_REORDER = range(4, SLOTS)
 
 SHARE: Final = 1 << 16
-"""A message's fate is one random word, of which each 16 bits decide one thing."""
+"""One random word holds a message's four rolls below this: a draw for each would slow every simulation."""
+TAIL_STREAM, COPY_STREAM = 2, 3
+"""Mixed into a lane's key, each gives an independent stream. They are part of what a seed means."""
+LATEST_COPY: Final = 20
+"""A duplicate comes up to this many latencies after its original, so that other messages get in between."""
 
 
 class Order:
@@ -38,20 +42,20 @@ class Order:
 class Lane:
     """The messages of one type on one link: their random keys, and their count.
 
-    A `wild` link may duplicate and reorder. `overrides` has the lane's overrides by ordinal, if any.
+    Only a lane that `joins_peers` may duplicate and reorder. `overrides` has its overrides by ordinal.
     """
 
-    __slots__ = ("count", "fates", "key", "order", "overrides", "wild")
+    __slots__ = ("count", "fates", "joins_peers", "key", "order", "overrides")
 
     def __init__(
-        self, key: int, order: Order, overrides: Mapping[int, Override] | None, *, wild: bool
+        self, key: int, order: Order, overrides: Mapping[int, Override] | None, *, joins_peers: bool
     ) -> None:
         self.key = key
         self.fates = key ^ WORD
         self.count = 0
         self.order = order
         self.overrides = overrides
-        self.wild = wild
+        self.joins_peers = joins_peers
 
     def chance(self, slot: int) -> float:
         """Return the newest message's random number in a slot, from 0 to 1."""
@@ -86,7 +90,7 @@ class Schedule:
         self._seed = seed
         self._network = network
         self._latency, self._spread = network.latency, network.spread
-        self._rough = bool(network.loss or network.duplicate or network.reorder or network.tail)
+        self._has_defects = bool(network.loss or network.duplicate or network.reorder or network.tail)
         shares = (network.loss, network.tail, network.reorder, network.duplicate)
         self._shares = tuple(round(share * SHARE) for share in shares)
         self._disk = environment.disk
@@ -101,7 +105,8 @@ class Schedule:
 
     def set_overrides(self, overrides: Sequence[Override]) -> None:
         """Replace the overrides, for all later messages and syncs."""
-        self._draw_from(*self._drawn_from[:2], overrides)
+        seed, environment, _ = self._drawn_from
+        self._draw_from(seed, environment, overrides)
         for address, lane in self._lanes.items():
             lane.overrides = self._overrides.get(address)
 
@@ -126,7 +131,7 @@ class Schedule:
                 self._orders.setdefault((source, destination), Order()),
                 self._overrides.get((source, destination, kind)),
                 # Client connections keep order and never duplicate, since a client may count answers.
-                wild=source in self._peers and destination in self._peers,
+                joins_peers=source in self._peers and destination in self._peers,
             )
             self._lanes[source, destination, kind] = lane
         return lane
@@ -138,27 +143,42 @@ class Schedule:
         lane.count = ordinal + 1
         if lane.overrides is not None and ordinal in lane.overrides:
             return self._apply_override(lane.overrides[ordinal], now)
-        at = now + self._latency
+        is_lost = is_in_tail = may_overtake = is_duplicated = False
+        if self._has_defects:
+            is_lost, is_in_tail, may_overtake, is_duplicated = self._roll(lane, ordinal)
+        if is_lost:
+            return self._apply_override(Override(Address(source, destination, kind, ordinal), None), now)
+
+        arrival = now + self._latency
         if self._spread:
-            at += below(lane.key, ordinal * SLOTS, self._spread)
-        fate = number(lane.fates, ordinal) if self._rough else WORD
-        loss, tail, reorder, duplicate = self._shares
-        if fate & 0xFFFF < loss:
-            if self.recorded is not None:
-                self._keep(Address(source, destination, kind, ordinal), None)
-            return ()
-        if fate >> 16 & 0xFFFF < tail:
-            at += below(lane.key ^ 2, ordinal, self._network.tail_latency + 1)
-        order = lane.order
-        if not (lane.wild and fate >> 32 & 0xFFFF < reorder):
-            at = max(at, order.latest)
-            order.latest = at
-        copy = None
-        if lane.wild and fate >> 48 < duplicate:
-            copy = at - now + below(lane.key ^ 3, ordinal, 20 * self._latency + 1)
+            arrival += below(lane.key, ordinal * SLOTS, self._spread)
+        if is_in_tail:
+            arrival += below(lane.key ^ TAIL_STREAM, ordinal, self._network.tail_latency + 1)
+        if not may_overtake:
+            arrival = lane.order.latest = max(arrival, lane.order.latest)
+
+        delay, copy_delay = arrival - now, None
+        if is_duplicated:
+            copy_delay = delay + below(lane.key ^ COPY_STREAM, ordinal, LATEST_COPY * self._latency + 1)
         if self.recorded is not None:
-            self._keep(Address(source, destination, kind, ordinal), at - now, copy)
-        return (at,) if copy is None else (at, now + copy)
+            self._keep(Address(source, destination, kind, ordinal), delay, copy_delay)
+        if copy_delay is None:
+            return (arrival,)
+        return (arrival, now + copy_delay)
+
+    def _roll(self, lane: Lane, ordinal: int) -> tuple[bool, bool, bool, bool]:
+        """Return whether a message is lost, is in the slow tail, may overtake others, and is duplicated."""
+        rolls = number(lane.fates, ordinal)
+        rolls, loss_roll = divmod(rolls, SHARE)
+        rolls, tail_roll = divmod(rolls, SHARE)
+        duplicate_roll, reorder_roll = divmod(rolls, SHARE)
+        loss, tail, reorder, duplicate = self._shares
+        return (
+            loss_roll < loss,
+            tail_roll < tail,
+            lane.joins_peers and reorder_roll < reorder,
+            lane.joins_peers and duplicate_roll < duplicate,
+        )
 
     def sync(self, node: str, ordinal: int) -> int:
         """Return how long the sync of that ordinal takes on a node's disk."""

@@ -10,7 +10,7 @@ overlap, follow each other within milliseconds, wait for notes, and may take dow
 safety must hold regardless. (`splitbrain.faults.random_plan` draws plans that leave a system time to serve.)
 
 A seed always gives the same case while the system's code, and thus its vocabulary, is unchanged. A replay
-file stores the whole case.
+file stores the whole case. The order of the draws within a stream is part of what a seed means.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from splitbrain.systems.contract import SECOND
 from ...backends.sim.environment import Disk, Environment, Network
 from ...backends.sim.overrides import Address, CrashPoint, Override
 from ...faults.targets import Cluster
+from ...judging.thresholds import PATIENCE_FACTOR
 from ...runner.spec import RunSpec, is_quick, places
 from ...simulation.simulate import simulate
 from .aimed import aim
@@ -46,31 +47,31 @@ MILLISECOND = 1_000_000
 PILOTS = 12
 """Runs from which the vocabulary is learnt: up to a few seconds of work."""
 
-LASTING = 0.12
+LASTING_PILOT_PROBABILITY = 0.12
 """How often the faults of a pilot run stay on for as long as a system may need to make progress."""
 
-SHORT, USUAL = (1.2, 6.0), (3.0, 7.0)
+PILOT_SECONDS, USUAL_SECONDS = (1.2, 6.0), (3.0, 7.0)
 """Duration ranges in seconds of pilot and dense runs. A system needs about three to recover twice."""
 
-SOME = 3
+MIN_SURVIVABLE_SIZE = 3
 """Minimum nodes (or the system's usual size, if smaller) for part of a cluster to survive lasting faults."""
 
-SIZES = {1: 1.0, 2: 0.5, 3: 5.0, 4: 0.5, 5: 4.0}
+SIZE_WEIGHTS = {1: 1.0, 2: 0.5, 3: 5.0, 4: 0.5, 5: 4.0}
 """Weights of cluster sizes, 0.5 for others. Odd sizes waste no vote, and small ones are cheap."""
 
-LARGER: dict[CaseKind, float] = {"phases": 0.35, "stale": 0.25, "starved": 0.3}
+LARGEST_PROBABILITIES: dict[CaseKind, float] = {"phases": 0.35, "stale": 0.25, "starved": 0.3}
 """Probability of the largest cluster, 0.15 for other kinds. With three nodes a minority is a single node."""
 
-SOUND = 0.5
+LATENCY_ONLY_PROBABILITY = 0.5
 """Probability of a network with latency only, which leaves all other defects to the faults."""
 
-VARIED = (0.3, 0.7, 1.0)
+VARIED_SHARES = (0.3, 0.7, 1.0)
 """The shares of the settings that vary; a case has one of these."""
 
-CRASHES = ((0, 3.0), (1, 2.0), (3, 3.0), (8, 2.0))
+CRASH_POINT_COUNTS = ((0, 3.0), (1, 2.0), (3, 3.0), (8, 2.0))
 """Weighted numbers of crash points in a case."""
 
-ASTRAY = ((0, 4.0), (1, 1.0), (3, 1.0), (8, 1.0))
+DELAYED_MESSAGE_COUNTS = ((0, 4.0), (1, 1.0), (3, 1.0), (8, 1.0))
 """Weighted numbers of individually delayed messages in a case."""
 
 
@@ -89,8 +90,12 @@ def survey(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
     """Return the space of a system's cases, with a vocabulary learnt from pilot runs without bugs."""
     space = open_space(system, bugs, limits)
     # A program may work only with the workload, arguments and faults that the user gave.
-    pilots = open_space(system, (), limits if space.has_python_programs else Limits())
-    scales = measure_time_scales(pilots, draw(pilots, 0)) if space.has_python_programs else (1,)
+    if space.has_python_programs:
+        pilots = open_space(system, (), limits)
+        scales = measure_time_scales(pilots, draw(pilots, 0))
+    else:
+        pilots = open_space(system, (), Limits())
+        scales = (1,)
     outcomes = _pilot_runs(pilots.with_vocabulary(Vocabulary(time_scales=scales)))
     return space.with_vocabulary(learn(outcomes)._replace(time_scales=scales))
 
@@ -108,31 +113,24 @@ def _pilot_runs(space: Space) -> Iterator[Outcome]:
 
 def draw(space: Space, seed: Seed) -> RunSpec:
     """Return the case of a seed in a space."""
-    shape, pilot = draws(seed, "shape"), not space.vocabulary.labels
-    kind = "dense" if pilot else kind_of(seed)
-    members = space.described.members(_sizes(space, seed, shape, None if pilot else kind))
-    usual = sum(max(each) for each in space.sizes().values())
-    workload = shape.choice(sorted(space.workloads))
-    lasting = (shape.sometimes(LASTING) if pilot else kind == "lasting") and len(members) >= min(SOME, usual)
-    patience = 3 * space.described.recovery
-    duration = round(
-        shape.uniform(1.4, 2.0) * patience if lasting else shape.spread(*SHORT if pilot else USUAL), 3
-    )
-    names = tuple(each.name for each in members)
+    # Pilot runs come before anything is known of the system's messages and effects, so they aim at none.
+    is_pilot = not space.vocabulary.labels
+    kind = None if is_pilot else kind_of(seed)
+    shape = draws(seed, "shape")
+    members = space.described.members(_sizes(space, seed, shape, kind))
+    names = tuple(member.name for member in members)
     cluster = Cluster(members, tuple(space.described.leaders))
+    workload = shape.choice(sorted(space.workloads))
+
+    patience = PATIENCE_FACTOR * space.described.recovery
+    is_lasting = _has_lasting_faults(space, shape, kind, len(members))
+    duration = _duration(shape, patience, is_lasting=is_lasting, is_pilot=is_pilot)
     scenario = draw_scenario(space, seed, cluster)
-    plan = (
-        scenario.plan
-        if scenario
-        else draw_plan(space, seed, cluster, duration, patience=patience if lasting else None)
-    )
-    calm = lasting or scenario is not None
-    load = draws(seed, "load")
-    most = space.workloads[workload].most_operations
-    concurrency = load.randint(2, 6) if load.sometimes(0.8) else load.randint(7, 12)
-    rate, timeout = load.spread(10.0, 1.05 * most), load.spread(*TIMEOUTS)
-    if scenario and scenario.crowded:
-        concurrency, rate, timeout = CROWD, most, min(TIMEOUTS)
+    if scenario:
+        plan = scenario.plan
+    else:
+        plan = draw_plan(space, seed, cluster, duration, patience=patience if is_lasting else None)
+
     case = RunSpec(
         system=space.system,
         bugs=space.bugs,
@@ -142,33 +140,75 @@ def draw(space: Space, seed: Seed) -> RunSpec:
         seed=seed if isinstance(seed, int) else seed[RUN],
         plan=plan,
         settings={**draw_settings(space.described.variations, draws(seed, "settings")), **space.settings},
-        concurrency=concurrency,
-        rate=round(min(rate, most / plan.duration), 2),
-        operation_timeout=round(timeout, 3),
         patience=patience,
-        workload_options=draw_workload_options(space.workloads[workload].options, load),
-        environment=_calm(space, names, hurried=scenario is not None)
-        if calm
-        else _environment(space, seed, names),
-        overrides=() if calm else draw_overrides(space, seed, names),
-        crash_points=() if calm else draw_crash_points(space, seed, names),
     )
-    case = case if lasting or pilot else _settling(aim(space, seed, case, cluster))
-    case = replace(case, plan=with_aims(space, seed, case.plan, cluster)) if space.aimed else case
-    return fit(space, case, lasting=lasting) if space.has_python_programs else case
+    case = _with_load(space, seed, case, is_crowded=bool(scenario and scenario.crowded))
+    if is_lasting or scenario:
+        case = replace(case, environment=_calm(space, names, hurried=scenario is not None))
+    else:
+        case = replace(
+            case,
+            environment=_environment(space, seed, names),
+            overrides=draw_overrides(space, seed, names),
+            crash_points=draw_crash_points(space, seed, names),
+        )
+    if not is_lasting and not is_pilot:
+        case = _settling(aim(space, seed, case, cluster))
+    if space.aimed:
+        case = replace(case, plan=with_aims(space, seed, case.plan, cluster))
+    if space.has_python_programs:
+        case = fit(space, case, lasting=is_lasting)
+    return case
+
+
+def _has_lasting_faults(space: Space, shape: Draws, kind: CaseKind | None, nodes: int) -> bool:
+    """Draw whether faults stay on for long enough to test that the system makes progress under them."""
+    is_wanted = kind == "lasting" or (kind is None and shape.sometimes(LASTING_PILOT_PROBABILITY))
+    largest = sum(max(sizes) for sizes in space.sizes().values())
+    return is_wanted and nodes >= min(MIN_SURVIVABLE_SIZE, largest)
+
+
+def _duration(shape: Draws, patience: float, *, is_lasting: bool, is_pilot: bool) -> float:
+    if is_lasting:
+        seconds = shape.uniform(1.4, 2.0) * patience  # time for faults to begin, and then all the patience
+    elif is_pilot:
+        seconds = shape.spread(*PILOT_SECONDS)
+    else:
+        seconds = shape.spread(*USUAL_SECONDS)
+    return round(seconds, 3)
+
+
+def _with_load(space: Space, seed: Seed, case: RunSpec, *, is_crowded: bool) -> RunSpec:
+    """Draw the clients, their rate and their timeout."""
+    load, workload = draws(seed, "load"), space.workloads[case.workload]
+    # Many clients make a history expensive to check, so only a fifth of the cases have them.
+    fewest, most = (2, 6) if load.sometimes(0.8) else (7, CROWD)
+    concurrency = load.randint(fewest, most)
+    rate = load.spread(10.0, 1.05 * workload.most_operations)
+    timeout = load.spread(*TIMEOUTS)
+    if is_crowded:
+        concurrency, rate, timeout = CROWD, workload.most_operations, min(TIMEOUTS)
+    return replace(
+        case,
+        concurrency=concurrency,
+        rate=round(min(rate, workload.most_operations / case.plan.duration), 2),
+        operation_timeout=round(timeout, 3),
+        workload_options=draw_workload_options(workload.options, load),
+    )
 
 
 def _sizes(space: Space, seed: Seed, shape: Draws, kind: CaseKind | None) -> dict[str, int]:
     """Draw how many members each role has, for a kind of case or (None) for a pilot run."""
     sizes, larger, growing = space.sizes(), draws(seed, "larger"), space.growing()
     counts = {
-        role: shape.weighted([(size, SIZES.get(size, 0.5)) for size in each]) for role, each in sizes.items()
+        role: shape.weighted([(size, SIZE_WEIGHTS.get(size, 0.5)) for size in each])
+        for role, each in sizes.items()
     }
     if kind is None:
         return counts
-    large = larger.sometimes(LARGER.get(kind, 0.15))
+    large = larger.sometimes(LARGEST_PROBABILITIES.get(kind, 0.15))
     if kind not in ("dense", "lasting"):
-        counts = {role: max(counts[role], min(SOME, each[-1])) for role, each in sizes.items()}
+        counts = {role: max(counts[role], min(MIN_SURVIVABLE_SIZE, each[-1])) for role, each in sizes.items()}
     if large or kind == "reconfigured":
         counts = {role: each[-1] for role, each in sizes.items()}
     if large and growing:
@@ -183,10 +223,10 @@ def _settling(case: RunSpec) -> RunSpec:
     return replace(case, environment=replace(case.environment, settles=round(case.plan.duration * SECOND)))
 
 
-def draw_settings(variations: Mapping[str, tuple[Any, ...]], these: Draws) -> dict[str, Any]:
+def draw_settings(variations: Mapping[str, tuple[Any, ...]], random: Draws) -> dict[str, Any]:
     """Draw the settings that vary in this run, and their values; the others keep their defaults."""
-    share = these.choice(VARIED)
-    return {name: these.choice(variations[name]) for name in sorted(variations) if these.sometimes(share)}
+    share = random.choice(VARIED_SHARES)
+    return {name: random.choice(variations[name]) for name in sorted(variations) if random.sometimes(share)}
 
 
 def draw_workload_options(options: Mapping[str, Any], load: Draws) -> dict[str, Any]:
@@ -239,26 +279,26 @@ def draw_rates(clocks: Draws, names: tuple[str, ...], bound: float) -> dict[str,
     return {name: round(1 + (drift if name == odd else -drift), 6) for name in names}
 
 
-def _network(bears: Mapping[str, Any], these: Draws) -> Network:
+def _network(tolerated: Mapping[str, Any], random: Draws) -> Network:
     """Draw the network: how slow, how uneven, and which of its defects it has."""
-    if these.sometimes(SOUND):
-        latency = these.spread(0.1, 10.0)
-        return Network(_nanoseconds(latency), _nanoseconds(latency * these.choice([0.5, 1.0, 3.0])))
-    latency = these.spread(0.1, 30.0)
-    tail = these.sometimes(0.5)
+    if random.sometimes(LATENCY_ONLY_PROBABILITY):
+        latency = random.spread(0.1, 10.0)
+        return Network(_nanoseconds(latency), _nanoseconds(latency * random.choice([0.5, 1.0, 3.0])))
+    latency = random.spread(0.1, 30.0)
+    tail = random.sometimes(0.5)
     return Network(
         latency=_nanoseconds(latency),
-        spread=_nanoseconds(latency * these.choice([0.0, 0.5, 2.0, 5.0])),
-        tail=round(these.spread(0.005, 0.2), 4) if tail else 0.0,
-        tail_latency=_nanoseconds(these.spread(20.0, 800.0)) if tail else 0,
-        loss=_share(these, 0.002, 0.15) if "lossy" in bears else 0.0,
-        duplicate=_share(these, 0.01, 0.3) if "duplicate" in bears else 0.0,
-        reorder=_share(these, 0.01, 0.6) if "reorder" in bears else 0.0,
+        spread=_nanoseconds(latency * random.choice([0.0, 0.5, 2.0, 5.0])),
+        tail=round(random.spread(0.005, 0.2), 4) if tail else 0.0,
+        tail_latency=_nanoseconds(random.spread(20.0, 800.0)) if tail else 0,
+        loss=_share(random, 0.002, 0.15) if "lossy" in tolerated else 0.0,
+        duplicate=_share(random, 0.01, 0.3) if "duplicate" in tolerated else 0.0,
+        reorder=_share(random, 0.01, 0.6) if "reorder" in tolerated else 0.0,
     )
 
 
-def _share(these: Draws, low: float, high: float) -> float:
-    present, share = these.sometimes(0.5), these.spread(low, high)
+def _share(random: Draws, low: float, high: float) -> float:
+    present, share = random.sometimes(0.5), random.spread(low, high)
     return round(share, 4) if present else 0.0
 
 
@@ -268,25 +308,23 @@ def _nanoseconds(milliseconds: float) -> int:
 
 def draw_crash_points(space: Space, seed: Seed, nodes: tuple[str, ...]) -> tuple[CrashPoint, ...]:
     """Return where nodes crash right after an effect: any label, early ordinals most often."""
-    ways = [name == "power-cut" for name in ("kill", "power-cut") if name in space.faults]
-    if not ways or not space.vocabulary.labels:
+    crashes = [name for name in ("kill", "power-cut") if name in space.faults]
+    if not crashes or not space.vocabulary.labels:
         return ()
-    these = draws(seed, "crashes")
-    count = these.weighted(CRASHES)
+    # A rare effect weighs more, because those are the decisions: votes, truncations, snapshots.
+    effects = [((label, seen), seen**-0.5) for label, seen in space.vocabulary.labels]
     points = {}
-    for number in range(count):
-        own = draws(seed, "crash", number)
-        # The rare effects are the decisions: votes, truncations, snapshots.
-        label, most = own.weighted([(each, each[1] ** -0.5) for each in space.vocabulary.labels])
-        point = CrashPoint(
-            own.choice(nodes),
-            label,
-            own.ordinal(most),
-            own.choice(ways) or own.choice(ways),
-            round(own.spread(0.001, 0.6) * SECOND),
-            own.getrandbits(32),
+    for number in range(draws(seed, "crashes").weighted(CRASH_POINT_COUNTS)):
+        random = draws(seed, "crash", number)
+        label, seen = random.weighted(effects)
+        node = random.choice(nodes)
+        ordinal = random.ordinal(seen)
+        # With two draws, three crashes in four are power cuts, which also test what was synced.
+        loses_power = random.choice(crashes) == "power-cut" or random.choice(crashes) == "power-cut"
+        down_for = round(random.spread(0.001, 0.6) * SECOND)
+        points[node, label, ordinal] = CrashPoint(
+            node, label, ordinal, loses_power, down_for, random.getrandbits(32)
         )
-        points[point.node, point.label, point.ordinal] = point
     return tuple(points.values())
 
 
@@ -295,16 +333,16 @@ def draw_overrides(space: Space, seed: Seed, nodes: tuple[str, ...]) -> tuple[Ov
     types = space.vocabulary.messages
     if "reorder" not in space.faults or not types or len(nodes) < 2:
         return ()
-    these = draws(seed, "astray")
     overrides = {}
-    for number in range(these.weighted(ASTRAY)):
-        own = draws(seed, "astray", number)
-        source, destination = own.sample(nodes, 2)
-        kind, most = own.choice(types)
-        late = round(own.spread(0.05, 3.0) * SECOND)
-        address = Address(source, destination, kind, own.ordinal(most))
-        if own.sometimes(0.5):
-            overrides[address] = Override(address, late)
-        else:
-            overrides[address] = Override(address, round(own.spread(0.0005, 0.05) * SECOND), late)
+    for number in range(draws(seed, "astray").weighted(DELAYED_MESSAGE_COUNTS)):
+        random = draws(seed, "astray", number)
+        source, destination = random.sample(nodes, 2)
+        kind, seen = random.choice(types)
+        long_delay = round(random.spread(0.05, 3.0) * SECOND)
+        address = Address(source, destination, kind, random.ordinal(seen))
+        if random.sometimes(0.5):
+            overrides[address] = Override(address, long_delay)
+        else:  # the message is on time, and a copy of it comes late
+            usual_delay = round(random.spread(0.0005, 0.05) * SECOND)
+            overrides[address] = Override(address, usual_delay, long_delay)
     return tuple(overrides.values())

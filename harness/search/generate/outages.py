@@ -2,10 +2,14 @@
 
 Recipes produce these only by chance: the leader fails repeatedly, all nodes lose power at once, or the nodes
 that were down return just as the others fail.
+
+Times are seconds, chosen for systems that elect a leader in about half a second. The numbers and the order of
+the draws are part of what a seed means: after a change, each seed gives another case.
 """
 
 from __future__ import annotations
 
+from itertools import count
 from typing import TYPE_CHECKING
 
 from ...faults.kinds.partition import SHAPES
@@ -13,20 +17,32 @@ from ...faults.plan import PlannedFault
 from .distributions import draws
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from typing import Any
 
     from ...faults.plan import Target
     from .distributions import Draws, Seed
     from .space import Space
 
-BLACKOUT = 0.2
+BLACKOUT_PROBABILITY = 0.2
 """How often the power fails for all nodes at once."""
 
-CHURN = 0.6
+CHURN_PROBABILITY = 0.6
 """Probability that the leader is taken out repeatedly."""
 
-HANDOVER = 0.2
+HANDOVER_PROBABILITY = 0.2
 """How often nodes come back as all others go down."""
+
+LAST_START = 0.95
+"""A fault that began later than this share of a run would hardly be on before all faults end."""
+FIRST_LEADER_SECONDS = (0.4, 1.2)
+"""When churn begins: by then there is a leader to take out."""
+LEADER_ABSENT_SECONDS = (0.3, 2.0)
+"""From about one election to several."""
+BLACKOUT_SECONDS = (0.005, 0.5)
+"""A blackout does its harm as it begins, and nothing is tested while it lasts."""
+HANDOVER_OVERLAP_SECONDS = (0.002, 0.6)
+"""Both groups are down for this long, so that the returning one hears nothing from the other."""
 
 
 def outages(space: Space, seed: Seed, nodes: tuple[str, ...], duration: float) -> list[PlannedFault]:
@@ -44,35 +60,38 @@ def _churn(space: Space, seed: Seed, nodes: tuple[str, ...], duration: float) ->
     Most replication bugs need this: a deposed leader that is unaware of it, a new leader that lacks some
     entries, and the old leader's return.
     """
-    these = draws(seed, "churn")
-    ways = [name for name in ("partition", "pause", "kill", "power-cut") if name in space.faults]
-    if not space.described.leaders or not ways or len(nodes) < 2 or not these.sometimes(CHURN):
+    random = draws(seed, "churn")
+    kinds = [name for name in ("partition", "pause", "kill", "power-cut") if name in space.faults]
+    if not space.described.leaders or not kinds or len(nodes) < 2 or not random.sometimes(CHURN_PROBABILITY):
         return []
-    leader = these.choice(sorted(space.described.leaders))
-    usual, mixed, period = these.choice([*ways, *ways[:1] * 2]), these.sometimes(0.3), these.uniform(0.1, 1.0)
-    at = these.uniform(0.4, 1.2)
+    leader = random.choice(sorted(space.described.leaders))
+    # The first kind counts three times: a leader that is cut off goes on acting as one.
+    usual_kind = random.choice([*kinds, kinds[0], kinds[0]])
+    mixes_kinds = random.sometimes(0.3)
+    mean_gap = random.uniform(0.1, 1.0)
+    at = random.uniform(*FIRST_LEADER_SECONDS)
     faults: list[PlannedFault] = []
-    while at < 0.95 * duration:
-        own = draws(seed, "churn", len(faults))
-        way = own.choice(ways) if mixed else usual
-        lasts = own.spread(0.3, 2.0)
+    while at < LAST_START * duration:
+        turn = draws(seed, "churn", len(faults))
+        kind = usual_kind
+        if mixes_kinds:
+            kind = turn.choice(kinds)
+        lasts = turn.spread(*LEADER_ABSENT_SECONDS)
+        parameters = {}
+        if kind == "partition":
+            parameters = cut_off(turn)
+        name = f"churn-{kind}-{len(faults) + 1}"
         faults.append(
-            PlannedFault(
-                id=f"churn-{way}-{len(faults) + 1}",
-                fault=way,
-                lasts=round(lasts, 4),
-                at=round(at, 4),
-                target=leader,
-                parameters=cut_off(own) if way == "partition" else {},
-            )
+            PlannedFault(name, kind, round(lasts, 4), round(at, 4), target=leader, parameters=parameters)
         )
-        at += lasts * own.uniform(0.3, 1.0) + own.uniform(0.0, 2.0) * period
+        # The next leader may be taken out before this one is back.
+        at += lasts * turn.uniform(0.3, 1.0) + turn.uniform(0.0, 2.0) * mean_gap
     return faults
 
 
 def has_blackouts(seed: Seed) -> bool:
     """Return whether the case of a seed cuts the power of all nodes at once."""
-    return draws(seed, "blackout").sometimes(BLACKOUT)
+    return draws(seed, "blackout").sometimes(BLACKOUT_PROBABILITY)
 
 
 def _blackouts(space: Space, seed: Seed, duration: float) -> list[PlannedFault]:
@@ -80,19 +99,19 @@ def _blackouts(space: Space, seed: Seed, duration: float) -> list[PlannedFault]:
 
     This loses any write that the nodes acknowledged to each other before syncing it.
     """
-    these = draws(seed, "blackouts")
-    ways = [name for name in ("power-cut", "kill") if name in space.faults]
-    if not ways or not has_blackouts(seed):
+    random = draws(seed, "blackouts")
+    kinds = [name for name in ("power-cut", "kill") if name in space.faults]
+    if not kinds or not has_blackouts(seed):
         return []
     return [
         PlannedFault(
             id=f"blackout-{number}",
-            fault=ways[0] if these.sometimes(0.8) else ways[-1],
-            lasts=round(these.spread(0.005, 0.5), 4),
-            at=round(these.uniform(0.3, 0.9 * duration), 4),
-            target=these.choice(["all", "all", "majority"]),
+            fault=kinds[0] if random.sometimes(0.8) else kinds[-1],
+            lasts=round(random.spread(*BLACKOUT_SECONDS), 4),
+            at=round(random.uniform(0.3, 0.9 * duration), 4),
+            target=random.choice(["all", "all", "majority"]),
         )
-        for number in range(1, these.randint(1, 4) + 1)
+        for number in range(1, random.randint(1, 4) + 1)
     ]
 
 
@@ -104,47 +123,53 @@ def partly_connected(
     A node that can only send, or only receive, must not prevent the others from electing a leader. No node is
     taken out after `until`, which leaves time to check for progress.
     """
-    these = draws(seed, "partial")
-    if "partition" not in space.faults or len(nodes) < 2 or these.sometimes(0.1):
+    random = draws(seed, "partial")
+    if "partition" not in space.faults or len(nodes) < 2 or random.sometimes(0.1):
         return []
-    shapes = [shape for shape in ("one-way", "bridge", "majorities-ring") if SHAPES[shape] <= len(nodes)]
-    shape = these.weighted([(each, 4.0 if each == "one-way" else 1.0) for each in shapes])
-    parameters = {
-        "shape": shape,
-        **({"direction": these.choice(["in", "out"])} if shape == "one-way" else {}),
-    }
-    at = round(these.uniform(0.0, 0.1) if these.sometimes(0.5) else these.uniform(0.0, 0.2 * duration), 4)
-    odd = these.choice(nodes)
-    target = (odd,) if shape == "one-way" else None
-    faults = [
-        PlannedFault("partial-1", "partition", round(0.99 * duration - at, 4), at, None, target, parameters)
-    ]
-    # Hit the leader, or all nodes but the odd one, so that no other is about to campaign on their return.
-    rest = tuple(node for node in nodes if node != odd)
-    victims: list[tuple[Target, float]] = [
-        (rest, 4.0),
-        *((leader, 5.0) for leader in space.described.leaders),
-    ]
-    ways = [name for name in ("kill", "pause") if name in space.faults]
-    begins = at
-    while ways:
-        begins += these.uniform(0.2, 2.5)
-        lasts = round(these.spread(0.2, 1.5), 4)
-        if begins + lasts > until:
-            break
-        name, way, whom = f"partial-{len(faults) + 1}", these.choice(ways), these.weighted(victims)
-        faults.append(PlannedFault(name, way, lasts, round(begins, 4), target=whom))
-    return faults
+    weights = {"one-way": 4.0, "bridge": 1.0, "majorities-ring": 1.0}
+    shape = random.weighted(
+        [(shape, weight) for shape, weight in weights.items() if SHAPES[shape] <= len(nodes)]
+    )
+    parameters = {"shape": shape}
+    if shape == "one-way":
+        parameters["direction"] = random.choice(["in", "out"])
+    # Half of these partitions are there before the first election.
+    latest_start = 0.1 if random.sometimes(0.5) else 0.2 * duration
+    at = round(random.uniform(0.0, latest_start), 4)
+    odd_node = random.choice(nodes)
+    target = (odd_node,) if shape == "one-way" else None
+    lasts = round(0.99 * duration - at, 4)
+    partition = PlannedFault("partial-1", "partition", lasts, at, target=target, parameters=parameters)
+    others = tuple(node for node in nodes if node != odd_node)
+    return [partition, *_forced_elections(space, random, others, at, until)]
 
 
-def cut_off(own: Draws) -> dict[str, Any]:
+def _forced_elections(
+    space: Space, random: Draws, others: tuple[str, ...], at: float, until: float
+) -> Iterator[PlannedFault]:
+    """Take out the leader, or all `others` than the odd node, so that none campaigns on their return."""
+    kinds = [name for name in ("kill", "pause") if name in space.faults]
+    if not kinds:
+        return
+    victims: list[tuple[Target, float]] = [(others, 4.0)]
+    victims += [(leader, 5.0) for leader in space.described.leaders]
+    for number in count(2):
+        at += random.uniform(0.2, 2.5)
+        lasts = round(random.spread(0.2, 1.5), 4)
+        if at + lasts > until:
+            return
+        kind = random.choice(kinds)
+        yield PlannedFault(f"partial-{number}", kind, lasts, round(at, 4), target=random.weighted(victims))
+
+
+def cut_off(random: Draws) -> dict[str, Any]:
     """Draw how a node is cut off from the others, its clients mostly staying with it."""
     parameters: dict[str, Any] = {"shape": "one-node"}
-    if own.sometimes(0.2):
-        parameters = {"shape": "one-way", "direction": own.choice(["in", "out"])}
-    elif own.sometimes(0.1):
+    if random.sometimes(0.2):
+        parameters = {"shape": "one-way", "direction": random.choice(["in", "out"])}
+    elif random.sometimes(0.1):
         parameters["clients"] = True
-    if own.sometimes(0.3):
+    if random.sometimes(0.3):
         parameters["hold"] = True
     return parameters
 
@@ -155,16 +180,18 @@ def _handovers(space: Space, seed: Seed, nodes: tuple[str, ...], duration: float
     Only the other nodes know what was decided meanwhile. A returning node must not act on its old state,
     because it was not among the last to fail (Skeen 1985).
     """
-    these = draws(seed, "handover")
-    ways = [name for name in ("kill", "power-cut") if name in space.faults]
-    if not ways or len(nodes) < 2 or not these.sometimes(HANDOVER):
+    random = draws(seed, "handover")
+    kinds = [name for name in ("kill", "power-cut") if name in space.faults]
+    if not kinds or len(nodes) < 2 or not random.sometimes(HANDOVER_PROBABILITY):
         return []
-    gone = tuple(these.sample(nodes, these.randint(1, len(nodes) - 1)))
-    at, faults = these.uniform(0.0, 1.0), list[PlannedFault]()
-    while at < 0.95 * duration:
-        lasts = these.spread(0.3, 3.0)
-        name, way = f"handover-{len(faults) + 1}", these.choice(ways)
-        faults.append(PlannedFault(name, way, round(lasts, 4), round(at, 4), target=gone))
+    gone = tuple(random.sample(nodes, random.randint(1, len(nodes) - 1)))
+    at = random.uniform(0.0, 1.0)
+    faults: list[PlannedFault] = []
+    while at < LAST_START * duration:
+        lasts = random.spread(0.3, 3.0)
+        name, kind = f"handover-{len(faults) + 1}", random.choice(kinds)
+        faults.append(PlannedFault(name, kind, round(lasts, 4), round(at, 4), target=gone))
         gone = tuple(node for node in nodes if node not in gone)
-        at += lasts - min(these.spread(0.002, 0.6), lasts / 2)
+        overlap = min(random.spread(*HANDOVER_OVERLAP_SECONDS), lasts / 2)
+        at += lasts - overlap
     return faults
