@@ -163,7 +163,9 @@ class RealRun:
     def _wait(self, phase: str, question: Callable[[Facts], Next], *, may_skip: bool = True) -> Next:
         """Go on until the judge says anything but to wait, and return that."""
         began = ask_at = self._now()
-        answer, horizon = Next.WAIT, self._facts().horizon if may_skip else 0
+        facts, answer = self._facts(), Next.WAIT
+        late = began + stay_up_time(facts)
+        horizon = facts.horizon if may_skip else 0
 
         def is_over(now: int) -> bool:
             nonlocal answer, ask_at
@@ -173,7 +175,7 @@ class RealRun:
                 asked = self._now()
                 answer = question(self._facts())
                 ask_at = asked + max(ASK_INTERVAL, REST_FACTOR * (self._now() - asked))
-            if now > began + SETTLE:
+            if now > late:  # to measure delays the clients, so an ordinary wait goes without
                 self._measure_machine(now)
             if answer is Next.WAIT:
                 self._idle.turn(began, horizon)

@@ -1,0 +1,47 @@
+"""With `--skip-idle`, every patience begins only when that time has passed since the last fault."""
+
+from splitbrain.judging import waiting
+from splitbrain.judging.availability import Availability
+from splitbrain.judging.keys import judge_keys
+from splitbrain.judging.service import judge_service
+from splitbrain.judging.waiting import Next
+from splitbrain.judging.workers import judge_workers
+
+from .stories import asked, ending, facts, ns, outcome, worker
+
+SKIP = {"skip_idle": ns(100)}
+BEFORE = asked("n1", 0, 5)
+
+
+def test_an_outage_is_proved_only_in_true_time():
+    early, late = (facts(BEFORE, asked("n1", 6, end, "fail"), **SKIP) for end in (119.5, 120))
+    assert (outcome(judge_service(early)), outcome(judge_service(late))) == ("did-not-serve?", "LIVE")
+    assert [waiting.after_faults(story, ns(6), stay_up=0) for story in (early, late)] == [
+        Next.WAIT,
+        Next.STOP,
+    ]
+    assert [waiting.is_service_owed(story, "read", ns(6)) for story in (early, late)] == [True, False]
+
+
+def test_so_is_an_unreadable_key():
+    def until(end):
+        attempts = asked("n1", 0, 121), asked("n1", 0, 1, key=1), asked("n1", 10, end, "fail", "read", key=1)
+        return outcome(judge_keys(facts(*attempts, ending=ending(read_back=10), **SKIP)))
+
+    assert (until(119.5), until(120)) == ("did-not-serve", "UNREADABLE")
+    assert [waiting.patience_with_keys(facts(now=now, **SKIP)) for now in (10, 200)] == [ns(110), ns(14)]
+
+
+def test_so_is_an_idle_worker():
+    jobs = {"jobs": {"w1": [1]}, "job_patience": ns(40), "changed": [worker()], "ending": ending(final=10)}
+    stories = [facts(asked("n1", 0, 11), now=now, **jobs, **SKIP) for now in (145.9, 146, 250)]
+    assert [outcome(judge_workers(story)) for story in stories] == ["did-not-serve", "IDLE", "IDLE"]
+    assert [waiting.between_faults(story, ns(6)) for story in stories] == [Next.WAIT, Next.DRAIN, Next.DRAIN]
+
+
+def test_a_recovery_within_that_time_passes_the_sanity_checks():
+    def back_at(time):
+        checks = Availability(facts(BEFORE, asked("n1", 6, time, "fail"), asked("n1", time, 112), **SKIP))
+        return checks.after_faults().held, checks.while_healthy().observed["of"]
+
+    assert (back_at(109.5), back_at(110)) == ((True, 12), (False, 12))
