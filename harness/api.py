@@ -4,19 +4,18 @@ from __future__ import annotations
 
 import inspect
 import math
-from dataclasses import fields
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack
 
 from .backends.capabilities import BACKENDS, VIRTUAL_TIME, has
-from .backends.hosts.inventory import read_host
+from .backends.hosts.inventory import read_host, read_hosts
 from .backends.netns.network import as_root
 from .errors import UsageError, meant
 from .plugins.source_files import LOADING
 from .runner.judge import judge
-from .runner.members import as_typed
+from .runner.members import arguments_as_settings, as_typed
 from .runner.prepare import Prepared, RunOptions, prepare, prepare_again
 from .runner.run import execute
 from .simulation.stored_run import execute_simulated
@@ -25,6 +24,7 @@ from .support.child_process import call_in_child
 
 if TYPE_CHECKING:
     import os
+    from collections.abc import Sequence
 
     from .runner.loop import Watcher
     from .runner.spec import RunSpec
@@ -36,8 +36,44 @@ SERVER_OPTIONS = ("image", "program", "upgrade_to", "disk", "spare", "skip_idle"
 NOT_NEGATIVE = ("rate", "seed")
 
 
+class RunKeywords(TypedDict, total=False):
+    """The options of `splitbrain.run`, named after the command's flags. None means the default."""
+
+    on: Literal["local", "netns", "ssh", "sim"] | None
+    hosts: Sequence[str] | Path | None
+    """Their names, or the file that lists them."""
+    nodes: int | str | dict[str, int] | None
+    settings: dict[str, Any] | Sequence[str] | None
+    arguments: Sequence[str] | None
+    """Those of a Maelstrom program, which follow `--` on the command line."""
+    workload: str | None
+    faults: Sequence[str] | None
+    fault_interval: float | None
+    plan: str | os.PathLike[str] | None
+    time_limit: float | None
+    rate: float | None
+    concurrency: int | None
+    operation_timeout: float | None
+    seed: int | None
+    bugs: Sequence[str] | None
+    promises: Sequence[str] | None
+    require: str | None
+    image: str | None
+    program: str | os.PathLike[str] | None
+    upgrade_to: str | os.PathLike[str] | None
+    disk: Literal["posix", "ext4"] | None
+    spare: Sequence[str] | None
+    skip_idle: float | str | None
+    allow: Sequence[str] | None
+    """It changes nothing: whatever a program's own call names is allowed."""
+
+
 def run(
-    system: str | type, *, store: str | os.PathLike[str] = "store", fail_fast: bool = False, **options: Any
+    system: str | type,
+    *,
+    store: str | os.PathLike[str] = "store",
+    fail_fast: bool = False,
+    **options: Unpack[RunKeywords],
 ) -> Verdict:
     """Deploy a system, inject faults while clients use it, and return the verdict of `splitbrain run`.
 
@@ -45,9 +81,8 @@ def run(
         system: a name from `splitbrain systems`, "./file.py:Class", or a class at the top level of a file.
         store: the folder for the files of each run. `Verdict.run` is the directory of this one.
         fail_fast: check the run while it goes on, and stop it at the first violation.
-        **options: the command's flags: `on`, `nodes`, `workload`, `time_limit`, `rate`, `concurrency`,
-            `operation_timeout`, `seed`, `plan` and `require`. `faults`, `bugs`, `promises` and `hosts` are
-            lists of names, and `settings` is a dictionary.
+        **options: every other flag of the command, with `_` for `-` (`RunKeywords`). `faults`, `bugs`,
+            `promises` and `hosts` are lists of names, and `settings` is a dictionary.
 
     Raises:
         UsageError: an option is wrong, or the options do not fit together.
@@ -57,18 +92,16 @@ def run(
     for name in SERVER_OPTIONS:
         if name in given:
             given["settings"] = (*given.get("settings", ()), f"server.{name}={given.pop(name)}")
+    given["settings"] = (*given.get("settings", ()), *arguments_as_settings(given.pop("arguments", ())))
+    given.pop("allow", None)
     prepared = prepare(RunOptions(system if isinstance(system, str) else _reference(system), **given))
     verdict, _ = execute_run(prepared, Path(store), fail_fast=fail_fast)
     return verdict
 
 
 def _converted(name: str, value: Any) -> Any:
-    """Return the value of an option as the command line would give it."""
-    known = [each.name for each in fields(RunOptions) if each.name != "system"] + [
-        "store",
-        "fail_fast",
-        *SERVER_OPTIONS,
-    ]
+    """Check an option, and return its value as the command line would give it."""
+    known = [*RunKeywords.__annotations__, "store", "fail_fast"]
     if name not in known:
         raise UsageError(
             f"There is no option {name!r}{meant(name, known)}; the options are {', '.join(known)}."
@@ -81,6 +114,14 @@ def _converted(name: str, value: Any) -> Any:
             whole = "whole " if kinds is int else ""
             least = "above 0" if name in POSITIVE else "of at least 0"
             raise UsageError(f"`{name}` must be a {whole}number {least}, not {value!r}.")
+    return _as_typed(name, value)
+
+
+def _as_typed(name: str, value: Any) -> Any:
+    if name == "hosts" and isinstance(value, Path):
+        return tuple(read_hosts(value))
+    if name == "spare" and not isinstance(value, str):
+        return ",".join(value)
     if name in ("faults", "bugs", "promises", "hosts"):
         names = [each.strip() for each in value.split(",")] if isinstance(value, str) else list(value)
         return (

@@ -7,6 +7,7 @@ run valid but changes the exit code. The JSON form is what `--json` prints and w
 
 from __future__ import annotations
 
+import warnings
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any
@@ -177,6 +178,16 @@ class Verdict:
     """Why the command reached no verdict: "usage", "harness" or "undecided"."""
     history: History | None = field(default=None, repr=False, compare=False)
     """The history as it was read, after `check` of a single one. It is not part of the JSON."""
+
+    def __bool__(self) -> bool:
+        """Be true, as in every release, but warn if that may let `assert verdict` hide a failure."""
+        if self.valid is not True:
+            warnings.warn(
+                "A Verdict is always true, although this one is not valid. Write `verdict.valid is True`, or "
+                "use splitbrain.testing.assert_consistent.",
+                stacklevel=2,
+            )
+        return True
 
     @property
     def certificate(self) -> Certificate | None:

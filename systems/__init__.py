@@ -65,8 +65,10 @@ def __dir__() -> list[str]:
     return sorted({*globals(), *__all__})
 
 
-def __getattr__(name: str) -> Any:
-    """Import these classes on first use: every node loads this module, and few need them."""
-    if name in ("Library", "Lockstep", "Service"):
-        return getattr(import_module(f"{__name__}.{name.lower()}"), name)
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+if not TYPE_CHECKING:  # or a type checker would accept any misspelt name
+
+    def __getattr__(name: str) -> Any:
+        """Import these classes on first use: every node loads this module, and few need them."""
+        if name in ("Library", "Lockstep", "Service"):
+            return getattr(import_module(f"{__name__}.{name.lower()}"), name)
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -11,7 +11,7 @@ from dataclasses import replace
 from glob import glob, has_magic
 from pathlib import Path
 from time import monotonic
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, Unpack
 
 from splitbrain.histories.directories import PACKED, holds_history
 from splitbrain.histories.errors import HistoryError, NoHistoryError
@@ -19,7 +19,7 @@ from splitbrain.histories.errors import HistoryError, NoHistoryError
 from ..errors import HARNESS, UNKNOWN, USAGE, UsageError
 from ..store.recognise import is_run
 from ..verdict import Verdict, failed
-from .options import CheckOptions
+from .options import CheckKeywords, CheckOptions
 from .pipeline import Watch, check_source
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ class Batch(NamedTuple):
 def check_all(
     paths: str | os.PathLike[str] | Iterable[str | os.PathLike[str]],
     model: str | type[Model] | Model | None = None,
-    **options: Any,
+    **options: Unpack[CheckKeywords],
 ) -> Iterator[Verdict]:
     """Check files, runs, folders and patterns on all cores, and yield their verdicts in order.
 

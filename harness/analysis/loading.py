@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 
 from splitbrain.histories import History, HistoryError, Names, read_history
 from splitbrain.histories.reading import read_entries
 
 from ..store.recognise import is_run
-from .options import CheckOptions, recall
+from .options import CheckKeywords, CheckOptions, recall
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -22,7 +22,7 @@ REGISTER_FUNCTIONS = frozenset({"read", "write", "cas", "get", "put", "append", 
 """Functions of one data type: if one of them has a key, all have."""
 
 
-def load_history(source: HistorySource, **options: Any) -> History:
+def load_history(source: HistorySource, **options: Unpack[CheckKeywords]) -> History:
     """Read a history exactly as `check` does, with the options that are remembered for its folder.
 
     Args:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypedDict
 
 from splitbrain.checkers.isolation.level_names import LevelError, level_named
 from splitbrain.checkers.isolation.levels import ASSUMPTIONS
@@ -37,11 +37,32 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
     "method": METHODS,
 }
 """The options that take one of a few words, by the names of their flags."""
-KEYWORDS = (
-    *CHOICES,
-    *("map", "rename", "initial", "initials", "null", "consistency", "timeout", "max_memory", "sensitivity"),
-    "ignore",
-)
+
+
+class CheckKeywords(TypedDict, total=False):
+    """The options of `splitbrain.check`, named after the command's flags. None means the default."""
+
+    format: Format | None
+    order: Literal["lines", "time", "clocks"] | None
+    numbers: Literal["exact", "text"] | None
+    keyed: Keyed | None
+    nil_reads: Literal["exact", "any"] | None
+    failed_cas: Literal["ignored", "observed"] | None
+    assume: str | None
+    method: str | None
+    map: dict[str, str] | None
+    rename: dict[Any, str] | None
+    ignore: Collection[str] | None
+    initial: Any
+    initials: dict[Any, Any] | None
+    null: Any
+    consistency: str | None
+    timeout: float | None
+    max_memory: int | None
+    sensitivity: bool | None
+
+
+KEYWORDS = tuple(CheckKeywords.__annotations__)
 
 READING = ("file_format", "fields", "words", "order", "numbers", "null")
 """What a certificate records under `reading`. It has fields of its own for the rest of `REMEMBERED`."""

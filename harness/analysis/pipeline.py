@@ -6,7 +6,7 @@ from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from functools import partial
 from time import monotonic
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.linearizability.check import undecided
@@ -22,7 +22,7 @@ from .deciding import Case, answering_for, choose_model, decide
 from .interpretations.order import needs_time_order
 from .loading import HistorySource, load, path_of, with_remembered
 from .observations import require_observations, unjudged_results
-from .options import READING, CheckOptions
+from .options import READING, CheckKeywords, CheckOptions
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -45,7 +45,9 @@ ADVICE = {
 EMPTY_STRINGS = 'Keys without a value were read as "", so every key was taken to begin as the empty string.'
 
 
-def check(source: HistorySource, model: str | type[Model] | Model | None = None, **options: Any) -> Verdict:
+def check(
+    source: HistorySource, model: str | type[Model] | Model | None = None, **options: Unpack[CheckKeywords]
+) -> Verdict:
     """Check a history or a run, and return the verdict that `splitbrain check` prints.
 
     Args:

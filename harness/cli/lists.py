@@ -10,6 +10,7 @@ import click
 from ..backends.capabilities import BACKENDS, SIM, STEPS, backends_with, can
 from ..errors import UsageError
 from ..faults.base import Fault, check_usable, parameters
+from ..faults.lookup import faults_of_servers
 from ..plugins import registry
 from ..report.text import render_paragraph, render_table
 from .options import emit, json_option
@@ -120,12 +121,12 @@ def faults(system: str | None, *, json_output: bool) -> None:
     """List the faults, with their backends and parameters, or only those that SYSTEM can get."""
     tested = None if system is None else registry.find("systems", system).value
     rows = []
-    for name in registry.names("faults"):
-        plugin = registry.find("faults", name)
-        fault: type[Fault] = plugin.value
-        able = backends_with(fault.asks)
+    registered = {name: registry.find("faults", name).value for name in registry.names("faults")}
+    of_servers = faults_of_servers(tested)
+    for name, fault in (registered | of_servers).items():
+        able = tuple(on for on in backends_with(fault.asks) if on != SIM or name not in of_servers)
         if tested is not None:
-            able = tuple(on for on in able if _is_usable(plugin.make(), on, tested))
+            able = tuple(on for on in able if _is_usable(registry.made(fault), on, tested))
         where = "anywhere" if able == BACKENDS else ", ".join(able)
         takes = ", ".join(_parameter(*parameter) for parameter in parameters(fault).items())
         if able or tested is None:

@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ..runner.members import arguments_as_settings
 from ..runner.prepare import RunOptions, prepare
 from .options import COUNT, POSITIVE, SECONDS, json_option, store_option
-from .run import as_settings, fault_names, show_run
+from .run import fault_names, show_run
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -80,7 +81,7 @@ def test(store: Path, *, json_output: bool, **flags: Any) -> int:
         system=flags["program"] if "/" in flags["program"] else f"./{flags['program']}",
         workload=flags["workload"],
         nodes=str(nodes),
-        settings=(*settings, *flags["settings"], *as_settings(flags["arguments"])),
+        settings=(*settings, *flags["settings"], *arguments_as_settings(flags["arguments"])),
         faults=flags["nemesis"] or (),
         fault_interval=flags["nemesis_interval"],
         time_limit=flags["time_limit"],

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -26,6 +25,8 @@ from .options import (
 )
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from ..backends.hosts.inventory import NamedHost
     from ..faults.nemesis import Nemesis
     from ..runner.interpreter import Interpreter
@@ -178,19 +179,14 @@ def run(
 
     With --bug, the faults are those that expose the bug, unless --plan or --faults says otherwise.
     """  # noqa: D301  click takes \b for "keep these lines"
+    from ..runner.members import arguments_as_settings  # noqa: PLC0415  keeps --help fast
     from ..runner.prepare import RunOptions, prepare  # noqa: PLC0415  keeps --help fast
 
     if arguments and (":" in options["system"] or "/" not in options["system"]):
         raise click.UsageError(f"Got unexpected extra argument ({arguments[0]})")
-    options["settings"] += as_settings(arguments)
+    options["settings"] += arguments_as_settings(arguments)
     prepared = prepare(RunOptions(**options, hosts=find_hosts(named, listed)))
     return show_run(prepared, store, json_output=json_output, fail_fast=fail_fast)[0].exit_code
-
-
-def as_settings(arguments: tuple[str, ...]) -> tuple[str, ...]:
-    """Return a program's arguments as a setting. It runs in its own folder, so ./paths are made absolute."""
-    words = [str(Path(each).absolute()) if each.startswith(("./", "../")) else each for each in arguments]
-    return (f"args={json.dumps(words)}",) if words else ()
 
 
 def find_hosts(named: tuple[str, ...], listed: Path | None) -> tuple[NamedHost, ...]:

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import KW_ONLY, InitVar, dataclass, replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
@@ -145,19 +145,24 @@ Candidates: TypeAlias = Callable[[str], Sequence[str]]
 """Given a role, the nodes that can be asked, the one that plays it first."""
 
 
-@dataclass(eq=False)
 class Inquiry:
     """One `Ask` in progress. `until` is its deadline, or None for no deadline. Times are nanoseconds."""
 
-    _ask: Ask
-    _performer: Performer
-    _candidates: Candidates
-    _done: Done
-    _: KW_ONLY
-    now: InitVar[int]
-    until: int | None
-
-    def __post_init__(self, now: int) -> None:
+    def __init__(
+        self,
+        ask: Ask,
+        performer: Performer,
+        candidates: Candidates,
+        done: Done,
+        *,
+        now: int,
+        until: int | None,
+    ) -> None:
+        self.until = until
+        self._ask = ask
+        self._performer = performer
+        self._candidates = candidates
+        self._done = done
         self.wake: int | None = now
         """When `advance` has something to do; None while an answer is awaited, and when it is over."""
         self.over = False

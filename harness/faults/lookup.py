@@ -50,6 +50,14 @@ def own_faults(system: type[System]) -> dict[str, type[Fault]]:
     return faults | ({ServerMembership.name: ServerMembership} if system.membership else {})
 
 
+def faults_of_servers(system: type[System] | None) -> dict[str, type[Fault]]:
+    """Return the faults that only servers have: those of a system, or with None those that all have."""
+    common: dict[str, type[Fault]] = {Stop.name: Stop, Upgrade.name: Upgrade}
+    if system is None:
+        return common
+    return common | own_faults(system) if can(system, BUILDS) else {}
+
+
 def find_fault(system: type[System], name: str, *, beside: type | Path | None = None) -> registry.Plugin:
     """Find a fault for a run of a system. Its name may end in an aim. `beside` is as for `registry.find`.
 
@@ -57,7 +65,7 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
         UsageError: there is no such fault, or it can't be aimed like that.
     """
     plain, aim = split_aim(name)
-    own = {**({Upgrade.name: Upgrade, Stop.name: Stop} if can(system, BUILDS) else {}), **own_faults(system)}
+    own = faults_of_servers(system)
     if plain in own:
         found = registry.Plugin(plain, plain, None, own[plain])
     else:

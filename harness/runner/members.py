@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.json_text import parse
@@ -108,6 +109,12 @@ def read_settings(system: type[System], words: Iterable[str], sizes: str) -> dic
     if settings:
         _validate_settings(system, settings, read_members(system, sizes))
     return settings
+
+
+def arguments_as_settings(arguments: tuple[str, ...]) -> tuple[str, ...]:
+    """Return a program's arguments as a setting. It runs in its own folder, so ./paths are made absolute."""
+    words = [str(Path(each).absolute()) if each.startswith(("./", "../")) else each for each in arguments]
+    return (f"args={json.dumps(words)}",) if words else ()
 
 
 def as_typed(settings: Mapping[str, Any]) -> str:

@@ -229,6 +229,12 @@ class Servers(System):
     def add_node(self, db: Any, node: ServerNode) -> Any:
         """Add a node again, before it is started with an empty folder. It may be repeated as well."""
 
+    if TYPE_CHECKING:  # an adapter has only those that it defines. A bank's `read` also gets its accounts
+
+        def read(self, db: Any, key: Any, /, *more: Any, **named: Any) -> Any: ...
+        def write(self, db: Any, key: Any, value: Any, /) -> Any: ...
+        def cas(self, db: Any, key: Any, old: Any, new: Any, /) -> Any: ...
+
     # For the harness.
 
     @classmethod

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from pathlib import PurePath, PurePosixPath
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
 
 
 class NodePath(str):
@@ -33,7 +36,28 @@ class NodePath(str):
         """The folder that it is in."""
         return NodePath(PurePosixPath(str(self)).parent)
 
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith("_"):
-            raise AttributeError(name)
-        return getattr(PurePosixPath(str(self)), name)
+    if TYPE_CHECKING:  # with `__getattr__` in sight, a type checker would accept any misspelt name
+
+        @property
+        def name(self) -> str: ...
+        @property
+        def stem(self) -> str: ...
+        @property
+        def suffix(self) -> str: ...
+        @property
+        def parts(self) -> tuple[str, ...]: ...
+        @property
+        def parents(self) -> Sequence[PurePosixPath]: ...
+        def as_posix(self) -> str: ...
+        def as_uri(self) -> str: ...
+        def joinpath(self, *others: str | PurePath) -> PurePosixPath: ...
+        def relative_to(self, other: str | PurePath) -> PurePosixPath: ...
+        def with_name(self, name: str) -> PurePosixPath: ...
+        def with_suffix(self, suffix: str) -> PurePosixPath: ...
+
+    else:
+
+        def __getattr__(self, name: str) -> Any:
+            if name.startswith("_"):
+                raise AttributeError(name)
+            return getattr(PurePosixPath(str(self)), name)

@@ -9,14 +9,16 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, TypeVar, get_args, overload
 
 from ..plugins.source_files import is_ours, source_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from .adapter import ServerNode, Servers
+
+    CommandMethod = Callable[[Any, ServerNode], Sequence[object]]
 
 Method = TypeVar("Method", bound="Callable[..., Any]")
 Event = Literal["connect", "form", "ready", "leads", "restarted"]
@@ -155,6 +157,22 @@ class CommandFault(NamedTuple):
     damages: bool
 
 
+class FaultMethod(Protocol):
+    """A method that `@fault` has marked, as a type checker sees it."""
+
+    def __call__(self, node: ServerNode, /) -> Sequence[object]:
+        """Return the command that begins the fault."""
+
+    def undo(self, method: Method, /) -> Method:
+        """Mark the method that returns the command which ends it."""
+
+
+@overload
+def fault(method: CommandMethod, /) -> FaultMethod: ...
+@overload
+def fault(
+    *, role: str = ..., stopped: bool = ..., damages: bool = ...
+) -> Callable[[CommandMethod], FaultMethod]: ...
 def fault(method: Any = None, /, *, role: str = "", stopped: bool = False, damages: bool = False) -> Any:
     """Make a method `name(self, node)` a fault of that name, with `-` for `_`. It returns a command.
 

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from .histories import assert_consistent, assert_linearizable
     from .replaying import replay
     from .simulating import Simulation, simulate
+    from .simulator import Simulator
 
 _HOMES = {
     "Deployment": "splitbrain.testing.deploying",
@@ -38,6 +39,7 @@ _HOMES = {
     "NotLinearizable": "splitbrain.testing.failures",
     "Simulation": "splitbrain.testing.simulating",
     "SimulationFailure": "splitbrain.testing.failures",
+    "Simulator": "splitbrain.testing.simulator",
     "ViolationFound": "splitbrain.testing.failures",
     "assert_consistent": "splitbrain.testing.histories",
     "assert_linearizable": "splitbrain.testing.histories",
@@ -54,6 +56,7 @@ __all__ = [
     "NotLinearizable",
     "Simulation",
     "SimulationFailure",
+    "Simulator",
     "ViolationFound",
     "assert_consistent",
     "assert_linearizable",
@@ -68,9 +71,11 @@ def __dir__() -> list[str]:
     return sorted({*globals(), *__all__})
 
 
-def __getattr__(name: str) -> Any:
-    """Import a public name from its home."""
-    home = _HOMES.get(name)
-    if home is None:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(home), name)
+if not TYPE_CHECKING:  # or a type checker would accept any misspelt name
+
+    def __getattr__(name: str) -> Any:
+        """Import a public name from its home."""
+        home = _HOMES.get(name)
+        if home is None:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(import_module(home), name)

@@ -157,6 +157,7 @@ class Duplicate(_Tolerable):
     name = "duplicate"
     summary = "deliver messages twice, each with a probability"
     asks = ("duplicate",)
+    counter = COUNTERS["duplicate"]
 
     def policy(self) -> LinkPolicy:
         return LinkPolicy(duplicate=self.probability)
@@ -171,6 +172,7 @@ class Reorder(_Tolerable):
     name = "reorder"
     summary = "reorder messages, each with a probability"
     asks = ("reorder",)
+    counter = COUNTERS["reorder"]
 
     def policy(self) -> LinkPolicy:
         return LinkPolicy(reorder=self.probability)
