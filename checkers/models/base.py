@@ -128,6 +128,8 @@ class Model:
     """Names of operations that never change the state, whatever they return."""
     ignores_results: ClassVar[tuple[str, ...]] = ()
     """Names of operations whose results are not judged. If they have any, the verdict says so."""
+    takes_conventions: ClassVar[bool] = False
+    """Whether it wants a foreign file's values converted as for built-in models, rather than untouched."""
     by_key: ClassVar[bool] = True
     """Whether each key is a separate object, so that keys can be checked one by one."""
     keys_within: ClassVar[bool] = False

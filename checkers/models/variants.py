@@ -50,11 +50,12 @@ def original(model: Model) -> Model:
 
 
 def history_for(model: Model, history: History) -> History:
-    """Return the history as its file has it, unless the model takes the operations of a built-in one."""
-    complaint = type(original(model)).complaint
-    if complaint is not Model.complaint and complaint.__module__.startswith(BUILT_IN_PREFIX):
+    """Return the history in the form that the model expects: converted, or as its file has it."""
+    if not history.written:
         return history
-    return history.as_written()
+    from .readings import reading_for  # noqa: PLC0415  only for foreign files
+
+    return reading_for(original(model), history)
 
 
 class Variant(Model):

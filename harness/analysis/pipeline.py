@@ -96,7 +96,7 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         why = f"{exceeded} was reached while guessing the model (--model skips that)"
         result = undecided(history, why, options.method, monotonic() - began)
         return conclude([result], operations=len(history), remarks=history.notes, history=history)
-    history = history_for(model, history)
+    converted, history = history, history_for(model, history)
     options, defaults = (options, []) if of_run else _with_defaults(history, model, options)
     case = Case(history, model, options, budget)
     remarks: list[str] = []
@@ -117,6 +117,11 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         results[0], unread = account_for_unread(results[0], case)
         remarks += unread
     result = results[0]
+    if result.valid is False and converted.written and not history.written:
+        remarks.append(
+            "the model got arguments and results as the file has them; if it expects them as built-in "
+            "models get them, set `takes_conventions = True` in it"
+        )
     measured = options.sensitivity and result.valid is True
     return conclude(
         results,

@@ -5,6 +5,7 @@ import io
 import json
 from base64 import b64encode
 from copy import deepcopy
+from operator import itemgetter
 
 import pytest
 
@@ -232,6 +233,51 @@ def test_a_users_model_gets_an_answer_with_several_fields_whole():
     answers = [{"Value": "", "Version": 1, "Err": "OK"}, {"Value": "", "Version": 1, "Err": "ErrVersion"}]
     verdict = splitbrain.check(go(*((put("a"), answer) for answer in answers)), Expects(answers))
     assert (verdict.valid, verdict.reason[:11], list(verdict.remarks)) == (True, "2 completed", [])
+
+
+class OwnCas(Model):
+    name = "own-cas"
+    initial = 1
+
+    def __init__(self, unpack):
+        self.unpack = unpack
+
+    def step(self, state, call):
+        old, new = self.unpack(call.value)
+        return new if state == old else ILLEGAL
+
+
+@pytest.mark.parametrize("unpack", [tuple, itemgetter(0, 1), itemgetter("old", "new")])
+def test_a_users_model_gets_a_cas_in_the_form_that_it_was_written_for(unpack):
+    swap = {"old": 1, "new": 2}
+    assert splitbrain.check(native(("cas", swap, swap)), OwnCas(unpack)).valid is True
+    assert splitbrain.check(native(("cas", swap, swap), ("cas", swap, swap)), OwnCas(unpack)).valid is False
+
+
+def test_a_users_model_that_can_only_take_converted_results_gets_them():
+    class OwnSet(Model):
+        name = "own-set"
+        initial = frozenset()
+
+        def step(self, state, call):
+            element, is_present = call.result
+            return state if (element in state) == is_present else ILLEGAL
+
+    assert splitbrain.check(native(("contains", 5, False)), OwnSet).valid is True
+
+
+def test_a_users_model_can_ask_for_conventions_and_is_told_so():
+    class OwnLock(Model):
+        name = "own-lock"
+        initial = "free"
+
+        def step(self, state, call):
+            return "held" if state == "free" else ILLEGAL
+
+    lines = native(("acquire", None, True), ("acquire", None, False))
+    assert "takes_conventions = True" in " ".join(splitbrain.check(lines, OwnLock).remarks)
+    OwnLock.takes_conventions = True
+    assert splitbrain.check(lines, OwnLock).valid is True
 
 
 def test_transactions_without_invocations_have_no_real_time():

@@ -1,0 +1,65 @@
+"""Chooses whether a model gets a history as its file has it, or with the reader's conventions applied.
+
+Built-in models take the conventions (`histories/conventions.py`), and a user's model gets values untouched.
+Up to 0.4.0 it got the conventions too, so a model that was written for them still does.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.histories.history import OK
+
+from .base import BUILT_IN_PREFIX, Call, Model
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from splitbrain.histories.history import History
+
+PROBED_CALLS = 100
+"""The calls of one function have one shape, and this many hold every common function."""
+
+
+def reading_for(model: Model, history: History) -> History:
+    """Return the history in the form that the model, as its author wrote it, expects."""
+    if not history.written or model.takes_conventions or _takes_built_in_calls(model):
+        return history
+    untouched = history.as_written()
+    probed = sorted(history.written)[:PROBED_CALLS]
+    needs_conventions = not _understands(model, untouched, probed)
+    if (needs_conventions or _only_names_were_dropped(history)) and _understands(model, history, probed):
+        return history
+    return untouched
+
+
+def _takes_built_in_calls(model: Model) -> bool:
+    complaint = type(model).complaint
+    return complaint is not Model.complaint and complaint.__module__.startswith(BUILT_IN_PREFIX)
+
+
+def _only_names_were_dropped(history: History) -> bool:
+    """Return whether all that changed is that arguments such as {"old": 1, "new": 2} became lists."""
+    for index, written in history.written.items():
+        value = history.values[index]
+        if not (isinstance(written.value, dict) and isinstance(value, list)):
+            return False
+        if len(value) != len(written.value) or written.status != history.status[index]:
+            return False
+        if written.result not in (written.value, history.results[index]):
+            return False
+    return True
+
+
+def _understands(model: Model, history: History, indices: Iterable[int]) -> bool:
+    """Return whether the model can judge these operations at all, as legal or not."""
+    for index in indices:
+        operation = history[index]
+        call = Call(operation.f, operation.value, operation.result, known=history.status[index] == OK)
+        try:
+            if model.complaint(call):
+                return False
+            list(model.next_states(model.starting(model.initial)[1], call))
+        except Exception:  # noqa: BLE001  the check itself reports an error that remains
+            return False
+    return True
