@@ -62,7 +62,8 @@ def check_all(
     """
     listed = [paths] if isinstance(paths, str | os.PathLike) else paths
     batch = find_histories([Path(each) for each in listed])
-    return filter(None, check_batch(batch, CheckOptions.of(model, **options)))
+    verdicts = check_batch(batch, CheckOptions.of(model, **options))
+    return (verdict for verdict in verdicts if verdict is not None)
 
 
 def find_histories(paths: Sequence[Path]) -> Batch:

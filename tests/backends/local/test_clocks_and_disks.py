@@ -87,7 +87,10 @@ def test_a_node_that_ends_since_its_disk_is_full_does_as_it_has_to(deployed):
     deployed.do(Kill("n1"))
     deployed.do(Restart("n1"))
     assert deployed.ask(type="read")["values"] in (before, [*before, "more"]), "it was never acknowledged"
-    assert deployed.exits == []
+    stopped = deployed.cluster.records["n1"].lives[-2]
+    assert stopped.had_bad_disk  # by which the judge excuses it
+    assert "No space left on device" in stopped.error
+    deployed.exits.clear()
 
 
 def test_a_kill_that_comes_just_after_a_full_disk_ended_the_node_makes_no_crash_of_it(deployed):

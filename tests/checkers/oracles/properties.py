@@ -210,6 +210,18 @@ def draw_commands(random):
     return play(random, request, lambda *_: "a", operations=5, lie=lambda _call, told: told), []
 
 
+def draw_load(random):
+    def request(_client):
+        return {"f": random.choice(["load", "check"]), "value": "a"}
+
+    return play(random, request, lambda *_: "a", operations=6, lie=lambda _call, told: told), []
+
+
+def allows_load(history, _notes):
+    """The load may fail during faults. Whether it passes again is for the judge to say."""
+    return all(run.status != "fail" for run in history if run.f == "check")
+
+
 def draw_health(random):
     recovers = {node: random.choice([0, 10, 999]) for node in "ab"}
 
@@ -237,5 +249,6 @@ ORACLES = {
     "jobs-end": (draw_queue, allows_ends),
     "jobs-run-once": (draw_queue, allows_one_start),
     "commands-succeed": (draw_commands, lambda history, _notes: all(run.status != "fail" for run in history)),
+    "load-passes": (draw_load, allows_load),
     "healthy-again": (draw_health, allows_health),
 }
