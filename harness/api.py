@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack
 
-from .backends.capabilities import BACKENDS, VIRTUAL_TIME, has
+from .backends.capabilities import BACKENDS, is_simulated
 from .backends.hosts.inventory import read_host, read_hosts
 from .backends.netns.network import as_root
 from .errors import UsageError, meant
@@ -163,7 +163,7 @@ def execute_run(
         again = partial(_execute_again, prepared.spec, prepared.require, store, fail_fast=fail_fast)
         directory = RunDirectory(call_in_child(again, prefix=prefix))
         return judge(directory), directory
-    carry_out = execute_simulated if has(prepared.spec.on, VIRTUAL_TIME) else execute
+    carry_out = execute_simulated if is_simulated(prepared.spec.on) else execute
     return carry_out(prepared, store, datetime.now(UTC), watch, fail_fast=fail_fast)
 
 

@@ -34,12 +34,8 @@ NOT_EVERYWHERE = frozenset({"clocks", "disks", "full-disk"})
 """Capabilities that need a compiler or namespaces. Default faults of real runs avoid them."""
 
 
-REPEATS = "repeats"
-"""A backend on which a run follows from its specification, so it can be replayed and shrunk step by step."""
-VIRTUAL_TIME = "virtual-time"
-"""Its runs measure no real time, so they may share a machine, and a node's silence is never the machine's."""
 NAMESPACES = "namespaces"
-"""It gives the nodes a private network, and needs root, of a user namespace at least, to make that."""
+"""A backend that gives the nodes a private network. It needs root, of a user namespace at least."""
 SEPARATE_HOSTS = "separate-hosts"
 """Each node has a network stack that a firewall can cut off from the others."""
 REMOTE = "remote"
@@ -49,7 +45,7 @@ TRAITS: Mapping[str, tuple[str, ...]] = {
     LOCAL: (),
     NETNS: (NAMESPACES, SEPARATE_HOSTS),
     SSH: (REMOTE, SEPARATE_HOSTS),
-    SIM: (REPEATS, VIRTUAL_TIME, SEPARATE_HOSTS),
+    SIM: (SEPARATE_HOSTS,),
 }
 
 STEPS = "steps"
@@ -75,6 +71,16 @@ UNDESCRIBED = "undescribed"
 def has(backend: str, trait: str) -> bool:
     """Return whether a backend has a trait. One that is unknown has none."""
     return trait in TRAITS.get(backend, ())
+
+
+def is_simulated(backend: str) -> bool:
+    """Return whether a run follows from its specification alone, and measures no real time."""
+    return backend == SIM
+
+
+def is_always_available(backend: str, capabilities: Iterable[str]) -> bool:
+    """Return whether a backend that has these capabilities has them on every machine."""
+    return is_simulated(backend) or NOT_EVERYWHERE.isdisjoint(capabilities)
 
 
 def can(system: type, capability: str) -> bool:

@@ -38,7 +38,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 from msgspec import Meta, Struct
 from msgspec.structs import fields, replace
 
-from ..backends.capabilities import BACKENDS, NETNS, REPEATS, SIM, STEPS, VIRTUAL_TIME, can, has
+from ..backends.capabilities import BACKENDS, NETNS, SIM, STEPS, can, is_simulated
 from ..backends.hosts.inventory import NamedHost, read_host
 from ..errors import UsageError, meant
 from ..limits import DURATION, TESTS
@@ -156,7 +156,7 @@ class Test(Struct, frozen=True, kw_only=True):
     @property
     def shares_machine(self) -> bool:
         """Whether its runs measure nothing, so that they are drawn from seeds and made side by side."""
-        return has(self.on, VIRTUAL_TIME)
+        return is_simulated(self.on)
 
     def options(self, seed: int | None) -> RunOptions:
         """Return the options of a real run."""
@@ -268,7 +268,7 @@ class _Reader:
             for test in self._combinations(entry, number):
                 backends[test.on] = test
                 tested.add(registry.find("systems", test.system).value.name)
-                yield replace(test, guided=plan.guided and has(test.on, REPEATS))
+                yield replace(test, guided=plan.guided and is_simulated(test.on))
         names = sorted({*tested, *registry.names("systems")})
         for number, known in enumerate(plan.known):
             if known.system is not None and known.system not in names:
@@ -284,7 +284,7 @@ class _Reader:
     def _canary(self, canary: Canary, hosts: tuple[NamedHost, ...] = ()) -> Test:
         found = registry.find("systems", self._beside(canary.system))
         bugs = tuple(bug.name for bug in named_bugs(found.value, (canary.bug,)))
-        runs = SIMULATED_TRIES if has(canary.on, VIRTUAL_TIME) else REAL_TRIES
+        runs = SIMULATED_TRIES if is_simulated(canary.on) else REAL_TRIES
         test = Test(system=_reference(found), on=canary.on, bugs=bugs, hosts=hosts, canary=True, runs=runs)
         test.check()
         return test

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..backends.capabilities import REPEATS, SIM, has
+from ..backends.capabilities import SIM, is_simulated
 from ..campaign.matrix.matrix import Column, Results, searches
 from ..campaign.matrix.searches import carry_out
 from ..campaign.matrix.summary import summarise
@@ -141,7 +141,7 @@ def _refuse_mistakes(systems: list[str], options: dict[str, Any]) -> None:
     for faults in options["faults"]:
         for name in faults:
             registry.find("faults", name)
-        for system in systems if any(has(on, REPEATS) for on in options["backends"] or (SIM,)) else ():
+        for system in systems if any(is_simulated(on) for on in options["backends"] or (SIM,)) else ():
             open_space(system, (), Limits(faults=faults))
 
 

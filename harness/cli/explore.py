@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import click
 from msgspec.structs import replace
 
-from ..backends.capabilities import REPEATS, has
+from ..backends.capabilities import is_simulated
 from ..errors import HarnessError, UsageError
 from ..plugins import registry
 from ..plugins.revisions import revision_of
@@ -136,7 +136,7 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
     for name in filter(options.get, SWEEP_ONLY):
         raise UsageError(f"--{name} needs --sweep.")
     system = registry.find("systems", options["system"]).value
-    if not has(options["on"] or usual_backend(system), REPEATS):
+    if not is_simulated(options["on"] or usual_backend(system)):
         return explore_real(store, options, json_output=json_output)
     if options["shrink"] is not None:
         raise UsageError("--shrink is for runs on processes; use `splitbrain shrink` on a simulated failure.")

@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ..backends.capabilities import OWN_CLIENT, OWN_FILES, VIRTUAL_TIME, can, has
+from ..backends.capabilities import OWN_CLIENT, OWN_FILES, can, is_simulated
 from ..backends.netns.network import become_root
 from ..errors import UsageError
 from ..plugins import registry
@@ -66,7 +66,7 @@ def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool)
 def _open(options: Mapping[str, Any]) -> tuple[Space, Steps]:
     """Choose the steps. An application has several roles that ask each other, and a store has one."""
     system = registry.find("systems", options["system"]).value
-    if not can(system, OWN_FILES) or has(options["on"] or "", VIRTUAL_TIME):
+    if not can(system, OWN_FILES) or is_simulated(options["on"] or ""):
         raise UsageError("--sweep is for servers and compose projects. In simulation, use --every-crash.")
     if options["shrink"]:
         raise UsageError("A sweep's findings are single trials already; leave out --shrink.")

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 from msgspec import structs
 
-from ..backends.capabilities import REPEATS, has
+from ..backends.capabilities import is_simulated
 from ..diagnosis.bisect.tree import commit_of, other_revisions
 from ..errors import UNKNOWN, UsageError
 from ..plugins import registry
@@ -193,7 +193,7 @@ def _run_again(directory: RunDirectory, on: str | None, store: Path, *, json_out
             f"`splitbrain replay {directory.path} --on sim --search` looks for one like it."
         )
     verdict, again = show_run(prepare_again(record.spec, record.require), store, json_output=json_output)
-    if has(record.spec.on, REPEATS):
+    if is_simulated(record.spec.on):
         one, other = record.outcome, read_record(again).outcome
         same = one is not None and other is not None and one.trace == other.trace
         click.echo(
@@ -206,7 +206,7 @@ def _run_again(directory: RunDirectory, on: str | None, store: Path, *, json_out
 
 
 def _search(directory: RunDirectory, options: dict[str, Any], *, json_output: bool) -> int:
-    if not has(options["on"], REPEATS):
+    if not is_simulated(options["on"]):
         raise UsageError("--search needs --on sim.")
     base, kind = real_case(directory), violated(directory, options["kind"])
     with Progress() as shown:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import click
 
-from ..backends.capabilities import FOREIGN, REPEATS, can, has
+from ..backends.capabilities import FOREIGN, can, is_simulated
 from ..errors import INVALID, UsageError
 from ..replay.file import read_replay
 from ..report.simulated_failure import write_failure
@@ -49,7 +49,7 @@ def shrink(run: Path, *, json_output: bool, **options: Any) -> int:
     """
     run = without_latest(run)
     spec = read_record(RunDirectory(run)).spec if is_run(run) else None
-    if spec and not has(spec.on, REPEATS) and can(resolve(spec).system, FOREIGN):
+    if spec and not is_simulated(spec.on) and can(resolve(spec).system, FOREIGN):
         return shrink_real(RunDirectory(run), options, json_output=json_output)
     case = case_to_shrink(run)
     seconds = options["seconds"] or (None if options["runs"] else DEFAULT_TIME)
@@ -80,7 +80,7 @@ def case_to_shrink(run: Path) -> RunSpec:
             raise UsageError(f"{run} is not a run directory: it has no {RUN}.")
         return read_replay(run).case
     spec = read_record(directory).spec
-    if has(spec.on, REPEATS):
+    if is_simulated(spec.on):
         return spec
     raise UsageError(
         f"{directory.path} ran on real processes, whose schedule can't be repeated; "

@@ -102,6 +102,8 @@ class Fault(ABC):
     """The capabilities that it requires of a backend (`backends/capabilities.py`)."""
     needs: ClassVar[str | None] = None
     """An attribute of `System` that has to be true, such as "membership"."""
+    implied_by: ClassVar[str | None] = None
+    """The fault of which this registered one is a special case: whoever tolerates that, tolerates this."""
 
     @abstractmethod
     def draw(self, random: Random, room: Room) -> Draw:
@@ -178,22 +180,26 @@ def capabilities_for(plan: Plan, faults: Mapping[str, Fault]) -> frozenset[str]:
 ALWAYS_TOLERATED = ("hostile-clients", "upgrade")
 """Faults that every system implicitly promises to survive."""
 
-IMPLIED_BY_PARTITION = ("lost-reply", "connection-reset")
-"""A partition can begin between a request and its reply, so a system that tolerates it tolerates these."""
+CONNECTION_FAULTS = ("lost-reply", "connection-reset")
+"""The faults that strike single connections. Searches and shrinking vary how often they strike."""
 
 
 def not_promised(system: type[System], faults: Collection[str]) -> str:
     """Return a sentence on the faults that a system's `tolerates` doesn't list, "" if there are none."""
     unaimed = {split_aim(name)[0] for name in faults}
     beyond = sorted(unaimed.difference(registry.references(system, system.tolerated()), ALWAYS_TOLERATED))
-    if "power-cut" in system.tolerates:
-        beyond = [name for name in beyond if name not in ("blackout", "strict-power-cut")]
-    if "partition" in system.tolerated():
-        beyond = [name for name in beyond if name not in IMPLIED_BY_PARTITION]
+    beyond = [name for name in beyond if _implied_by(name) not in system.tolerated()]
     if not beyond:
         return ""
     named = " and ".join(name.rpartition(":")[2] for name in beyond)
     return f"The test went beyond the fault model of {system.name}: its `tolerates` doesn't list {named}."
+
+
+def _implied_by(name: str) -> str | None:
+    if name not in registry.names("faults"):
+        return None
+    fault: type[Fault] = registry.find("faults", name).value
+    return fault.implied_by
 
 
 def parameters(fault: type[Any]) -> dict[str, Any]:

@@ -12,7 +12,7 @@ from ..plugins import registry
 from ..servers.adapter import Servers
 from ..servers.roles import clients_role, command_faults, roles_of
 from .aimed import aimed, among
-from .base import IMPLIED_BY_PARTITION, Fault
+from .base import CONNECTION_FAULTS, Fault
 from .kinds.administration import ServerMembership, command_fault, maintenance_fault
 from .kinds.process import PowerCut, Stop
 from .kinds.upgrade import Upgrade
@@ -36,7 +36,7 @@ def own_faults(system: type[System]) -> dict[str, type[Fault]]:
     """
     if not issubclass(system, Servers):
         return {}
-    reserved = {*registry.names("faults")} - {*IMPLIED_BY_PARTITION}  # these came later
+    reserved = {*registry.names("faults")} - {*CONNECTION_FAULTS}  # these came later
     for name in system.maintenance_tasks.keys() & reserved:
         raise UsageError(f"The maintenance task {name} of {system.name} has the name of a fault; rename it.")
     for name in command_faults(system).keys() & registry.names("faults"):

@@ -15,7 +15,7 @@ from splitbrain.checkers.result import Violation
 from splitbrain.histories import History, HistoryError, read_history
 from splitbrain.systems.contract import SECOND
 
-from ..backends.capabilities import FOREIGN, REPEATS, can, has
+from ..backends.capabilities import FOREIGN, can, is_simulated
 from ..compat.versions import NewerVersionError
 from ..errors import HarnessError, UsageError
 from ..runner.context import context_of, injection_times
@@ -218,7 +218,7 @@ def _commands(
     directory: RunDirectory, spec: RunSpec, verdict: Mapping[str, Any], *, real_only: bool
 ) -> Iterator[tuple[str, str]]:
     path = shlex.quote(str(directory.path))
-    repeats = has(spec.on, REPEATS)
+    repeats = is_simulated(spec.on)
     exactly = "step by step" if repeats else "with the same faults; messages may interleave differently"
     yield f"Repeat the run, {exactly}", f"splitbrain replay {path}"
     if any(check["valid"] == "unknown" for check in verdict["checks"]):
@@ -268,7 +268,7 @@ def _diagrams(
     spec: RunSpec, resolved: Resolved, outcome: Outcome | None, verdict: Mapping[str, Any]
 ) -> dict[str, str]:
     """Return the message diagrams of an invalid simulated run, or else the reason why there are none."""
-    if not has(spec.on, REPEATS) or verdict["valid"] is not False or outcome is None:
+    if not is_simulated(spec.on) or verdict["valid"] is not False or outcome is None:
         return {}
     from ..simulation.check_case import assess  # noqa: PLC0415  only simulated runs need it
     from ..simulation.simulate import simulate  # noqa: PLC0415  as above

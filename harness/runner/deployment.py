@@ -23,10 +23,10 @@ from ..backends.capabilities import (
     OWN_FILES,
     REMOTE,
     SUPERVISED,
-    VIRTUAL_TIME,
     any_can,
     can,
     has,
+    is_simulated,
 )
 from ..errors import UsageError
 from ..faults.base import capabilities_for
@@ -328,7 +328,7 @@ def _placement(spec: RunSpec, run: str, addresses: Mapping[str, str] | None) -> 
 
 def _why_not_direct(resolved: Resolved, spec: RunSpec) -> str:
     """Return why the supervisor can't run these nodes directly, or "" if it can."""
-    if has(spec.on, VIRTUAL_TIME):
+    if is_simulated(spec.on):
         return ""  # the simulator has all that the supervisor has
     for node in resolved.classes.values():
         is_plain = (

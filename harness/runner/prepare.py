@@ -20,13 +20,12 @@ from splitbrain.systems.contract import Client
 from splitbrain.systems.system import Bug, System, find_bug
 
 from ..backends.capabilities import (
-    NOT_EVERYWHERE,
     OWN_CLIENT,
     OWN_FILES,
     REMOTE,
-    VIRTUAL_TIME,
     can,
     has,
+    is_always_available,
     usual_backend,
 )
 from ..backends.external_nodes import prepare_nodes
@@ -337,7 +336,7 @@ def _named(system: type[System], names: Sequence[str], beside: type | None = Non
 
 
 def _possible(fault: Fault, system: type[System], on: str, nodes: int) -> bool:
-    if fault.minimum_nodes > nodes or (not has(on, VIRTUAL_TIME) and NOT_EVERYWHERE.intersection(fault.asks)):
+    if fault.minimum_nodes > nodes or not is_always_available(on, fault.asks):
         return False
     try:
         check_usable(fault.name, fault, on, system)

@@ -9,16 +9,12 @@ from typing import TYPE_CHECKING, Protocol, runtime_checkable
 from splitbrain.systems.contract import SECOND
 
 from ..agent.load import Load, measure_load
+from ..judging.thresholds import MAX_PRESSURE_PERCENT, MAX_STALL, MIN_SHARE_OF_A_CORE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 INTERVAL = SECOND
-MIN_SHARE = 0.1
-"""With a tenth of a core, the wait for a recovery still has a second of work in it."""
-MAX_STALL = 3 * SECOND
-MAX_PRESSURE_PERCENT = 40.0
-"""The share of time in which all runnable processes waited for memory, or for a disk."""
 
 
 @runtime_checkable
@@ -75,7 +71,7 @@ def _shortage(loads: Sequence[Load]) -> str:
     if not loads:
         return ""
     share = median(load.share_of_core for load in loads)
-    if share < MIN_SHARE:
+    if share < MIN_SHARE_OF_A_CORE:
         return f"a process got only {share:.0%} of a core"
     pressures = {
         "memory": max(load.memory_pressure for load in loads),

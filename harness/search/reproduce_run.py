@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from ..backends.capabilities import REPEATS, has
+from ..backends.capabilities import is_simulated
 from ..backends.sim.environment import Disk, Environment, Network
 from ..errors import UsageError
 from ..replay.neighbours import near
@@ -78,7 +78,7 @@ def real_case(directory: RunDirectory) -> RunSpec:
         UsageError: the directory is of a simulated run, or its files lack something.
     """
     spec = read_record(directory).spec
-    if has(spec.on, REPEATS):
+    if is_simulated(spec.on):
         raise UsageError(
             f"{directory.path} is already a simulated run; `splitbrain shrink {directory.path}` minimises it."
         )

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from graphlib import CycleError, TopologicalSorter
 from typing import TYPE_CHECKING, Any
 
-from ..backends.capabilities import NAMESPACES, STEPS, VIRTUAL_TIME, can, has
+from ..backends.capabilities import NAMESPACES, STEPS, can, has, is_simulated
 from ..errors import UsageError, meant
 from ..plugins.source_files import source_of
 from .adapter import Servers
@@ -239,7 +239,7 @@ def check_simulable(system: type[System]) -> None:
 
 def check_backend(system: type[Servers], on: str, nodes: int, hosts: int) -> None:
     """Raise `UsageError`, with advice, if servers can't run on this backend and these hosts."""
-    if has(on, VIRTUAL_TIME):
+    if is_simulated(on):
         check_simulable(system)
     if compose_files(system) and not has(on, NAMESPACES):
         raise UsageError("A compose project runs only --on netns, where its services can reach nothing else.")

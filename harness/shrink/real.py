@@ -19,7 +19,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from ..agent.disk.crash_points import ANY_POINT
-from ..faults.base import IMPLIED_BY_PARTITION
+from ..faults.base import CONNECTION_FAULTS
 from ..faults.plan import Plan, PlannedFault
 
 if TYPE_CHECKING:
@@ -227,7 +227,7 @@ def _is_unaimed(fault: PlannedFault) -> bool:
     """Return whether a fault strikes many times, at any crash point or at any message."""
     if fault.when is not None:
         return fault.when.effect == ANY_POINT
-    return fault.fault in IMPLIED_BY_PARTITION and "strikes" not in fault.parameters
+    return fault.fault in CONNECTION_FAULTS and "strikes" not in fault.parameters
 
 
 def _overlapping(faults: Sequence[PlannedFault]) -> list[PlannedFault]:

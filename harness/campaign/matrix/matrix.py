@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from ...backends.capabilities import VIRTUAL_TIME, has
+from ...backends.capabilities import is_simulated
 from ...plugins import registry
 from ...plugins.source_files import is_ours, source_of
 from ...support.typed_json import from_json
@@ -59,7 +59,7 @@ def searches(
             search = Search(system="", on=on, faults=faults, number=number, seconds=limit, seeds=seeds)
             there = [target for target in targets if target.can_be_found_on(on)]
             with_bugs += [replace(search, system=target.system, bugs=target.names) for target in there]
-            if has(on, VIRTUAL_TIME):
+            if is_simulated(on):
                 without += [replace(search, system=system) for system in controlled]
                 continue
             without += [

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import Struct
 from msgspec.structs import replace
 
-from ...backends.capabilities import VIRTUAL_TIME, has
+from ...backends.capabilities import is_simulated
 from ...runner.prepare import RunOptions
 from ...search.passing import Undecided, doubts_about_runs
 from ...search.real.runs import run_words
@@ -71,7 +71,7 @@ class BugSearchResult(Run, frozen=True, kw_only=True):
 
 def carry_out(search: Search, store: Path, jobs: int) -> BugSearchResult:
     """Execute a search. Returns even if the system hangs or crashes."""
-    return _explore(search, store, jobs) if has(search.on, VIRTUAL_TIME) else _run(search, store)
+    return _explore(search, store, jobs) if is_simulated(search.on) else _run(search, store)
 
 
 def _explore(search: Search, store: Path, jobs: int) -> BugSearchResult:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
-from ...backends.capabilities import VIRTUAL_TIME, has
+from ...backends.capabilities import is_simulated
 from ...faults.base import not_promised
 from ...plugins import registry
 
@@ -103,7 +103,7 @@ def _cell(target: Target, column: Column, found: Sequence[BugSearchResult]) -> d
     middle = median_low(times) if times else NEVER
     runs = sum(each.runs for each in tries)
     kinds = Counter(kind for each in hits for kind in each.kinds)
-    plan = target.names[0] if not has(column.on, VIRTUAL_TIME) else ""
+    plan = target.names[0] if not is_simulated(column.on) else ""
     controls = [each for each in here if not each.search.bugs and each.search.plan_of == plan]
     anyway = {kind for each in controls for kind in each.kinds}
     # A faithful protocol is its own control, and is meant to fail.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...backends.capabilities import VIRTUAL_TIME, has
+from ...backends.capabilities import is_simulated
 from ...errors import UsageError
 from ...plugins import registry
 
@@ -42,7 +42,7 @@ class Target(NamedTuple):
         """Return whether the bug can show on a backend. Some need a simulation."""
         is_provable = not set(self.verdicts).issubset(ONLY_SIMULATED)
         is_allowed = all(bug.options.get("on", backend) == backend for bug in self.bugs)
-        return has(backend, VIRTUAL_TIME) or (is_provable and is_allowed)
+        return is_simulated(backend) or (is_provable and is_allowed)
 
 
 def targets(systems: Sequence[str], only: Collection[str] = ()) -> list[Target]:

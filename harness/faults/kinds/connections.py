@@ -17,7 +17,7 @@ from ...agent.strikes import MOST_SKIPPED, Strikes
 from ...backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
 from ...backends.capabilities import NAMESPACES, REMOTE, has
 from ...errors import UsageError
-from ..base import IMPLIED_BY_PARTITION, Draw, Fault, Injection, Room
+from ..base import CONNECTION_FAULTS, Draw, Fault, Injection, Room
 from ..evidence import Evidence, messages_struck
 from ..targets import Cluster, ClusterView, resolve
 from .partition import links_of
@@ -111,6 +111,7 @@ class LostReply(_Striking):
     """
 
     name = "lost-reply"
+    implied_by = "partition"  # which can begin between a request and its reply
     summary = "lose replies after their requests took effect; the connection is reset, or stays silent"
     silent: bool = False
     request_bytes: Positive | None = None
@@ -130,6 +131,7 @@ class ConnectionReset(_Striking):
     """Connections are reset at both ends while they are in use. The message under way is lost."""
 
     name = "connection-reset"
+    implied_by = "partition"
     summary = "reset connections in the middle of requests and replies"
 
     def rule(self) -> dict[str, Any]:
@@ -144,16 +146,14 @@ def strikes_for(system: type[System], backend: str) -> tuple[str, ...]:
     """
     if "partition" not in system.tolerated() or has(backend, REMOTE) or _lacks_iptables(backend):
         return ()
-    return IMPLIED_BY_PARTITION
+    return CONNECTION_FAULTS
 
 
 def strikes_left_out(system: type[System], backend: str) -> str:
     """Return a sentence if a search does without these faults only because a program is missing, or ""."""
     if "partition" not in system.tolerated() or not _lacks_iptables(backend):
         return ""
-    return (
-        f"The search leaves out {' and '.join(IMPLIED_BY_PARTITION)}: install the package iptables for them."
-    )
+    return f"The search leaves out {' and '.join(CONNECTION_FAULTS)}: install the package iptables for them."
 
 
 def _lacks_iptables(backend: str) -> bool:

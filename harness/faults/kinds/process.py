@@ -130,6 +130,7 @@ class StrictPowerCut(PowerCut):
     """A power cut that finds missing syncs of folders."""
 
     name = "strict-power-cut"
+    implied_by = "power-cut"
     summary = "a power cut that also loses creations, renames and deletions whose folder was not synced"
     asks = ("full-disk",)
     names: bool = True
@@ -140,6 +141,7 @@ class Blackout(PowerCut):
     """A power cut of all nodes at once, so that no replica can make up for what another had not synced."""
 
     name = "blackout"
+    implied_by = "power-cut"
     summary = "cut the power of all nodes at once"
     overlaps = False  # another fault would find every node down
 

@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any
 
-from ...backends.capabilities import REPEATS, has
+from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
 from ...findings.catalog import findings, runs_of
 from ...findings.fingerprint import nearest
@@ -116,7 +116,7 @@ def _attach(run: RunDirectory, record: RunRecord, target: Path) -> Iterator[tupl
         (target / "adapter").mkdir()
         shutil.copy(built_in, target / "adapter")
         yield f"adapter/{built_in.name}", "how the test starts the server and talks to it"
-    if has(record.spec.on, REPEATS):
+    if is_simulated(record.spec.on):
         shutil.copy(run.path / "replay.json", target)
         yield "replay.json", "the simulated run, which repeats exactly"
     else:
@@ -154,7 +154,7 @@ def _in_the_folder(words: str, record: RunRecord) -> str:
 
 def _command(record: RunRecord, run: RunDirectory) -> str:
     spec = record.spec
-    if has(spec.on, REPEATS):
+    if is_simulated(spec.on):
         return "splitbrain replay replay.json" + (" --allow adapter" if (run.path / CODE).is_dir() else "")
     roles = [member.role for member in spec.members]
     sizes = {role: roles.count(role) for role in roles}

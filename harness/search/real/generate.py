@@ -24,7 +24,7 @@ from msgspec import structs
 from splitbrain.systems.contract import SECOND
 
 from ...backends.capabilities import OWN_FILES, can
-from ...faults.base import IMPLIED_BY_PARTITION
+from ...faults.base import CONNECTION_FAULTS
 from ...faults.crash_points import throughout
 from ...faults.kinds.administration import Maintenance
 from ...faults.kinds.disk import DiskError, FullDisk
@@ -91,7 +91,7 @@ class CaseGenerator:
         Races and careless retries need no more than that, and show within seconds.
         """
         space = self._space
-        strikes = [name for name, fault in space.faults.items() if fault.name in IMPLIED_BY_PARTITION]
+        strikes = [name for name, fault in space.faults.items() if fault.name in CONNECTION_FAULTS]
         if len(space.system.roles) == 1 or not strikes:
             return None
         case = Case(next(self._seeds), space.workloads[0], next(iter(space.rooms)), {}, space.varies_load)
@@ -254,7 +254,7 @@ class CaseGenerator:
         main = self._fault(case, name, 0.0, self._seconds(length))
         # A long fault is there to outlast timeouts. But nobody waits for a connection that was reset, and if
         # the only node is down, nobody is left to wait.
-        resets = self._space.faults[name].name in IMPLIED_BY_PARTITION and not main.parameters.get("silent")
+        resets = self._space.faults[name].name in CONNECTION_FAULTS and not main.parameters.get("silent")
         if length == "long" and (resets or self._takes_all_down(case, name)):
             length, main = "short", structs.replace(main, lasts=round(self._seconds("short"), 3))
         return self._episode(case, main, length, [each for each in tasks if each != name])
