@@ -55,14 +55,11 @@ def install_what_it_names(page, folder):
 def test_the_commands_of_the_readme_give_a_verdict(tmp_path):
     readme = DOCS.parent / "README.md"
     install_what_it_names(readme, tmp_path)
-    history = DOCS.parent / "histories/recorded/register-stale-read.jsonl"
-    assert type_in(f"splitbrain convert {history} history.edn", tmp_path).returncode == 0
+    (tmp_path / "histories").symlink_to(DOCS.parent / "histories")
     shorter = {"run": " --time-limit 10", "explore": " --time 25 --shrink 0", "check": ""}
     commands = re.findall(r"^    (splitbrain (\w+) [^#\n]*)", readme.read_text(), re.MULTILINE)
     assert commands
     for command, verb in commands:
-        if "compose.yaml" in command:  # needs a project, and the tests of compose build one
-            continue
         done = type_in(command + shorter[verb], tmp_path)
         assert done.stdout.startswith(("VALID", "INVALID", "UNKNOWN")), f"{command}\n{done.stderr}"
         assert "Traceback" not in done.stderr
