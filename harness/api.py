@@ -64,6 +64,9 @@ class RunKeywords(TypedDict, total=False):
     disk: Literal["posix", "ext4"] | None
     spare: Sequence[str] | None
     skip_idle: float | str | None
+    load: str | None
+    check: str | None
+    without: Sequence[str] | None
     allow: Sequence[str] | None
     """It changes nothing: whatever a program's own call names is allowed."""
 
@@ -120,7 +123,7 @@ def _converted(name: str, value: Any) -> Any:
 def _as_typed(name: str, value: Any) -> Any:
     if name == "hosts" and isinstance(value, Path):
         return tuple(read_hosts(value))
-    if name == "spare" and not isinstance(value, str):
+    if name in ("spare", "without") and not isinstance(value, str):
         return ",".join(value)
     if name in ("faults", "bugs", "promises", "hosts"):
         names = [each.strip() for each in value.split(",")] if isinstance(value, str) else list(value)
