@@ -91,7 +91,7 @@ class IdleTime:
             self.turn(lull[0], min(lull[1], plan_ends) - TRUE_END, under_fault=True)
 
     def stall(self, until: int) -> None:
-        """Do a little of skipping while a message is held. Its operation is open, and is meant to wait."""
+        """Do a little of skipping for a trial. If its operation is open, that is meant to wait."""
         if self._skipper is not None:
             now = self._cluster.now()
             self._leg = self._leg or Skip(now, until, self._skipper.skipped)

@@ -11,7 +11,7 @@ from splitbrain.servers import ServerRole, Servers
 class Dramatiq(Servers):
     nodes = {"redis": ServerRole(port=6379), "worker": ServerRole(2, after="redis")}
     workloads, promises = ("background-jobs",), ("jobs-end", "workers-recover")
-    defaults = {"rate": 10, "concurrency": 3, "workload_options": {"patience": 20}}
+    defaults = {"rate": 10, "concurrency": 3, "skip_idle": "2h", "workload_options": {"patience": 20}}
     worker = Path(__file__).with_name("dramatiq_worker.py")
 
     def start(self, node):

@@ -1,4 +1,4 @@
-"""A Dramatiq worker, which delivers at least once. Its timers for redelivery are shortened."""
+"""A Dramatiq worker, which delivers at least once."""
 
 import os
 import sys
@@ -7,7 +7,7 @@ import dramatiq.cli
 from dramatiq.brokers.redis import RedisBroker
 from job import work
 
-broker = RedisBroker(url=os.environ["BROKER_URL"], heartbeat_timeout=3000, maintenance_chance=500_000)
+broker = RedisBroker(url=os.environ["BROKER_URL"])
 dramatiq.set_broker(broker)
 dramatiq.actor(work)
 

@@ -1,4 +1,4 @@
-"""The job that both queues run: it records its start and its end."""
+"""The job that all three queues run: it records its start and its end."""
 
 import json
 import os

@@ -10,7 +10,7 @@ from splitbrain.servers import ServerRole, Servers
 class Saq(Servers):
     nodes = {"redis": ServerRole(port=6379), "worker": ServerRole(2, after="redis")}
     workloads, promises = ("background-jobs",), ("jobs-end", "workers-recover")
-    defaults = {"rate": 10, "concurrency": 3, "workload_options": {"patience": 20}}
+    defaults = {"rate": 10, "concurrency": 3, "skip_idle": "10m", "workload_options": {"patience": 20}}
     worker = Path(__file__).with_name("saq_worker.py")
 
     def start(self, node):
@@ -26,4 +26,4 @@ class Saq(Servers):
 
     def submit(self, db, job):
         loop, queue = db
-        loop.run_until_complete(queue.enqueue("work", job=job, timeout=3, retries=100))
+        loop.run_until_complete(queue.enqueue("work", job=job, retries=100))

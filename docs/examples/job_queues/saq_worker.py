@@ -1,4 +1,4 @@
-"""A SAQ worker. It looks for the jobs of dead workers every second instead of every minute."""
+"""A SAQ worker. It looks for the jobs of dead workers every minute."""
 
 import asyncio
 import os
@@ -13,4 +13,4 @@ async def run(_context, job):
 
 if __name__ == "__main__":
     queue = saq.Queue.from_url(os.environ["BROKER_URL"])
-    asyncio.run(saq.Worker(queue, [("work", run)], concurrency=2, timers={"sweep": 1}).start())
+    asyncio.run(saq.Worker(queue, [("work", run)], concurrency=2).start())

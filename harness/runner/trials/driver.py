@@ -16,6 +16,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...faults.trials import HOLDS, RIVAL_SECONDS, Call, Trial
 from ...generators import lift
+from ..idle_time import MAX_LEG
 from .checks import TrialChecks
 from .idle import Polling, unasked_roles
 from .owners import NOBODY
@@ -199,7 +200,8 @@ class TrialDriver:
 
     def _await_job(self, trial: Trial, record: TrialRecord) -> None:
         stage, traffic, began = self._stage, self._traffic, self._stage.now()
-        patience = self._options.get("patience", JOB_SECONDS)
+        skippable = self._prepared.spec.skip_idle / SECOND
+        patience = self._options.get("patience", JOB_SECONDS) + skippable
         is_last = trial is self._trials[-1]
 
         def has_ended() -> bool:
@@ -214,7 +216,9 @@ class TrialDriver:
         stage.wait(is_over, FILLER_AFTER_SECONDS)
         while not is_over():
             self._submit_filler(trial.operation.f)
-            stage.wait(is_over, FILLER_SECONDS)
+            if not stage.wait(is_over, FILLER_SECONDS) and skippable:
+                waited = (stage.now() - began) / SECOND
+                stage.stall(min(waited, MAX_LEG / SECOND), is_over)
         record.is_unfinished = not has_ended()
 
     def _submit_filler(self, f: str) -> None:

@@ -72,10 +72,15 @@ class Stage:
     def pause(self, seconds: float) -> None:
         self.wait(lambda: False, seconds)
 
-    def stall(self, seconds: float) -> None:
-        """Let this much of the nodes' time pass, while a message is held. Every stall is spent here."""
+    def stall(self, seconds: float, is_over: Callable[[], bool] = lambda: False) -> None:
+        """Let this much of the nodes' time pass. With `--skip-idle`, it is skipped while they sleep."""
         idle, until = IdleTime(self._phases, self._cluster), self.now() + round(seconds * SECOND)
-        self.wait(lambda: idle.stall(until), seconds)
+
+        def skip_a_little() -> bool:
+            idle.stall(until)
+            return is_over()
+
+        self.wait(skip_a_little, seconds)
         idle.stop()
 
     def release(self, held: Stopped) -> None:
