@@ -7,6 +7,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.protocols.background_jobs import END, READY
+from splitbrain.histories.errors import Convention
 from splitbrain.systems.contract import SECOND
 
 from ..backends.capabilities import OWN_CLIENT, can
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 
     from ..backends.lives import NodeRecord
     from ..faults.occurrence import FaultRecord
+    from ..workloads.base import Workload
     from .record import Outcome
     from .resolve import Resolved
     from .spec import RunSpec
@@ -150,6 +152,13 @@ class FactRecorder:
             ending=ending,
             jobs=self._jobs,
         )
+
+
+def history_of_workload(history: History, workload: type[Workload]) -> History:
+    """Undo the reader's conventions unless a model judges the workload: its `put` may mean anything."""
+    if not workload.model and any(isinstance(note, Convention) for note in history.notes):
+        return history.as_written()
+    return history
 
 
 def stored_facts(

@@ -43,7 +43,7 @@ from .checks import RecordedRun, as_run, check_run
 from .client_errors import many_errors, nothing_succeeded, seldom_succeeded, stopped_serving
 from .context import context_of
 from .events import remarks_on_events
-from .facts import stored_facts
+from .facts import history_of_workload, stored_facts
 from .idle_time import remarks_on_idle_time
 from .lost_replies import remarks_on_lost_replies
 from .measurements import measure, parse_requirements
@@ -88,7 +88,7 @@ def judge(
     except UsageError as error:
         return _stored_verdict(directory, record, error)
     members = resolved.members(spec)
-    history = _history(directory, max_memory_mb)
+    history = history_of_workload(_history(directory, max_memory_mb), resolved.workload)
     going_on = record.outcome is None and directory.is_going_on()
     outcome = record.outcome or Outcome(ended=max([0, *history.time, *history.end_time]), interrupted=True)
     try:

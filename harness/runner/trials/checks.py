@@ -13,6 +13,7 @@ from splitbrain.histories import build_history
 from splitbrain.systems.contract import SECOND
 
 from ..checks import RecordedRun, check_run
+from ..facts import history_of_workload
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -82,8 +83,9 @@ class TrialChecks:
             line for line in (*self._history.lines, *rehearsal) if line.get("key") not in self._broken_keys
         )
         members = self._resolved.members(self._spec)
+        history = build_history({**line, "index": index} for index, line in enumerate(kept))
         recorded = RecordedRun(
-            history=build_history({**line, "index": index} for index, line in enumerate(kept)),
+            history=history_of_workload(history, self._resolved.workload),
             members=members,
             notes={member.name: [] for member in members},
             records=(),

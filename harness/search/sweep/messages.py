@@ -21,6 +21,7 @@ from ...runner.trials.record import TrialLog, TrialRecord, read_trials
 from ...runner.trials.verdict import TRIALS_RAN
 from ...servers.adapter import Servers
 from ...servers.roles import roles_of
+from ...verdict import Cause
 from .calls import calls_of
 from .grid import Experiment, Script
 from .scenarios import Lessons, Scenario, lesson_scripts, read_declared
@@ -109,6 +110,8 @@ class MessageSteps(Steps):
         log, problem = read_trials(run), ""
         if verdict["violations"]:
             problem = f"one operation at a time broke a property: {verdict['reason']}"
+        elif Cause.HARNESS_ERROR in verdict.get("causes", ()):  # every trial would be undecided as well
+            problem = f"a run had an error: {verdict['reason']}"
         elif lesson is Lesson.STEPS:
             problem = self._problem_in(log, verdict)
         if problem:
