@@ -1,6 +1,7 @@
 """Hands the faults of a plan to the nemesis when a real run is ready for them.
 
-A system's `recovery` is a bound and no pause. The faults of a *paced* plan come in *slots*, of faults that
+A system's `recovery` is the longest wait after a fault; the run goes on as soon as the system serves.
+The faults of a *paced* plan come in *slots*, of faults that
 overlap. A slot begins when the one before has ended and the system has recovered, after the gap that the plan
 has between the two. Slots that are pushed past the plan's `limit` are left out, unless they have a kind of
 fault that the run has not seen yet, or hit a role that none has.

@@ -28,7 +28,7 @@ SEEDS_SHOWN = 50
 
 
 def verdict_of(search: SearchResult, files: Mapping[int, str]) -> dict[str, Any]:
-    """Return the verdict of a campaign; `files` are replay files by seed."""
+    """Return the verdict of a search; `files` are replay files by seed."""
     valid, reason = judge(search)
     space = search.task.space()
     beyond = not_promised(space.described, [split_aim(name)[0] for name in space.faults])

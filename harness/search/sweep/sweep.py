@@ -6,6 +6,9 @@ Starting a cluster takes far longer than an experiment, so experiments share a r
 - If it was checked after each experiment, and those checks found just what the verdict has, they stand.
   For each finding, one broken experiment is then run alone on a fresh cluster.
 - Otherwise nothing is concluded. The likeliest experiment is run alone, or the run is split in two.
+
+An `Experiment` is what the manual calls a trial; the search loop's `Trial` is a whole run. A *lesson* is a
+run without faults, from which the steps are learned.
 """
 
 from __future__ import annotations
@@ -31,7 +34,7 @@ if TYPE_CHECKING:
 
 SHORT_BATCH = 12
 ATTEMPTS = 3
-"""How often an experiment may miss its step or stay undecided. A violation is never tried away."""
+"""How often an experiment may miss its step or stay undecided. No later pass cancels a violation."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -55,9 +58,9 @@ class Sweep:
         self._space, self._file, self._seeds = space, file, count(seed)
         self._running: dict[int, list[Experiment]] = {}
         self._queued: deque[list[Experiment]] = deque()
-        """Experiments that have to run in just this company."""
+        """Batches that have to run exactly as they are, to narrow down a shared run that failed."""
         self._other_ways: dict[Experiment, list[Experiment]] = {}
-        """For a second fault, the same one after other first faults. Its own may have led there by chance."""
+        """Other first faults that lead to the step of a second fault, in case its own doesn't do so again."""
 
     # Choosing runs
 
@@ -152,7 +155,8 @@ class Sweep:
     def _note_lesson(self, trial: Trial) -> None:
         if trial.run is not None:
             self.failed_lesson = str(trial.run)
-        # Trials call operations in an order that the workload may never produce. Its own load is safe.
+        # Trials call operations in an order that the workload may never produce. So only a violation under
+        # the workload's own load counts here.
         if not trial.plan.trials:
             self.grid.in_shared_runs += _found_in(trial, is_certain=True)
 
@@ -180,7 +184,7 @@ class Sweep:
             self._narrow_down(begun, found, trial, verdict)
 
     def _is_decided(self, verdict: Mapping[str, Any]) -> bool:
-        """Return whether a run leaves nothing open, but for experiments that say what they lack."""
+        """Return whether a run is decided. A missed step doesn't count: it concerns one experiment only."""
         failed = {gate["gate"] for gate in verdict["gates"] if not gate["held"]}
         return failed <= {self.steps.own_gate} and all(
             check["valid"] != "unknown" for check in verdict["checks"]
