@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.histories.history import OK
 
-from .base import BUILT_IN_PREFIX, Call, Model
+from .base import Call, Model
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -22,20 +22,13 @@ PROBED_CALLS = 100
 
 
 def reading_for(model: Model, history: History) -> History:
-    """Return the history in the form that the model, as its author wrote it, expects."""
-    if not history.written or model.takes_conventions or _takes_built_in_calls(model):
-        return history
+    """Return the history in the form that a user's model expects."""
     untouched = history.as_written()
     probed = sorted(history.written)[:PROBED_CALLS]
     needs_conventions = not _understands(model, untouched, probed)
     if (needs_conventions or _only_names_were_dropped(history)) and _understands(model, history, probed):
         return history
     return untouched
-
-
-def _takes_built_in_calls(model: Model) -> bool:
-    complaint = type(model).complaint
-    return complaint is not Model.complaint and complaint.__module__.startswith(BUILT_IN_PREFIX)
 
 
 def _only_names_were_dropped(history: History) -> bool:

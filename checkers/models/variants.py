@@ -51,11 +51,14 @@ def original(model: Model) -> Model:
 
 def history_for(model: Model, history: History) -> History:
     """Return the history in the form that the model expects: converted, or as its file has it."""
-    if not history.written:
+    model = original(model)
+    complaint = type(model).complaint
+    is_like_built_in = complaint is not Model.complaint and complaint.__module__.startswith(BUILT_IN_PREFIX)
+    if not history.written or is_like_built_in or model.takes_conventions:
         return history
-    from .readings import reading_for  # noqa: PLC0415  only for foreign files
+    from .readings import reading_for  # noqa: PLC0415  only for users' models
 
-    return reading_for(original(model), history)
+    return reading_for(model, history)
 
 
 class Variant(Model):

@@ -76,9 +76,8 @@ def test_loading_the_plugin_imports_nothing_of_the_harness():
     )
     ended = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     forwarding = ["splitbrain.compat", "splitbrain.compat.forwarding", "splitbrain.compat.moved"]
-    assert ended.stdout.strip() == str(
-        ["splitbrain", *forwarding, "splitbrain.testing", "splitbrain.testing.plugin"]
-    )
+    plugin = ["splitbrain.testing", "splitbrain.testing.plugin", "splitbrain.testing.simulator"]
+    assert ended.stdout.strip() == str(["splitbrain", *forwarding, *plugin])
 
 
 @pytest.mark.slow
