@@ -8,13 +8,16 @@ import usage
 from records import RELEASES, recorded, unpacked
 
 SPLITBRAIN = [sys.executable, "-m", "splitbrain"]
-QUICK = ("check store", "findings --store", "runs --store")
+SEARCHES = ("mutate kv", "explore kv")
+"""These are long and read nothing that a release stored, so CI runs each for one release only."""
 
 
 def answers():
-    for release in RELEASES:
+    seen = set()
+    for release in reversed(RELEASES):
         for command, then in recorded(release, "answers").items():
-            marks = () if command.startswith(QUICK) else pytest.mark.slow
+            marks = pytest.mark.nightly if command.startswith(SEARCHES) and command in seen else ()
+            seen.add(command)
             yield pytest.param(release, command, then, id=f"{release} {command}", marks=marks)
 
 

@@ -106,7 +106,7 @@ def test_any_seeds_in_a_row_cover_all_kinds_of_case():
     assert {kind_of(seed) for seed in range(1000, 1017)} == set(get_args(CaseKind))
 
 
-@pytest.mark.slow
+@pytest.mark.nightly
 def test_phases_that_reach_minorities_expose_a_wrong_choice_of_value():
     space = open_space("paxos", ("highest-value",), Limits()).with_vocabulary(paxos().vocabulary)
     cases = (draw(space, seed) for seed in range(600) if kind_of(seed) == "phases")

@@ -80,7 +80,7 @@ def test_loading_the_plugin_imports_nothing_of_the_harness():
     assert ended.stdout.strip() == str(["splitbrain", *forwarding, *plugin])
 
 
-@pytest.mark.slow
+@pytest.mark.nightly
 @pytest.mark.timeout(600)
 def test_the_example_of_the_guide_holds(pytester):
     name = "test_primary_backup.py"
