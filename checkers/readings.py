@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.histories.history import OK
 
-from .base import Call, Model
+from .models.base import Call, Model
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
