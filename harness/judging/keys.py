@@ -148,8 +148,7 @@ def final_reads_answered(facts: Facts) -> list[Gate]:
     owing = set(facts.must_converge)
     finals = [attempt for f in FINAL_READS for attempt in facts.attempts.by_function[f]]
     if ending is not None and ending.healed is not None and owes_service(facts):
-        asked = {attempt.node for attempt in finals}
-        owing |= {node for node in asked if _served_to_the_end(facts, node, ending.healed)}
+        owing |= _owing_a_final_read(facts, finals, ending.healed)
         if ending.read_back is not None:
             reads = facts.attempts.all.invoked_during(ending.read_back, FOREVER)
             keys = _by_key(read for read in reads if read.status == "ok" and read.kind not in WRITES)
@@ -162,8 +161,19 @@ def final_reads_answered(facts: Facts) -> list[Gate]:
     return [Gate("final-reads-answered", held and not missing, observed)] if observed else []
 
 
+def _owing_a_final_read(facts: Facts, finals: Sequence[Attempt], healed: int) -> set[str]:
+    """Return the nodes that have to answer a final read. None was asked for one before the faults."""
+    asked = {attempt.node for attempt in finals}
+    serving = {node for node in asked if _served_to_the_end(facts, node, healed)}
+    if all(attempt.node in serving for attempt in finals if attempt.status == "ok"):
+        return serving
+    # A follower has answered, so having lost the lead is no reason to refuse.
+    down = {name for name, node in facts.nodes.items() if node.is_down}
+    return {node for node in asked - down if facts.attempts.by_node[node].last_served()}
+
+
 def _served_to_the_end(facts: Facts, node: str, since: int) -> bool:
-    """Return whether a node served the last of the workload's usual operations that it was given."""
+    """Return whether a node served one of the last of the workload's usual operations that it was given."""
     attempts = facts.attempts.by_node[node].invoked_during(since, FOREVER)
     usual = [attempt for attempt in attempts if attempt.f in facts.functions]
-    return bool(usual) and usual[-1].served
+    return any(attempt.served for attempt in usual[-MIN_REFUSALS:])

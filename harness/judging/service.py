@@ -62,11 +62,14 @@ def judge_service(facts: Facts) -> list[Objection]:
     return [objection_to(facts, facts.after_faults, found)] if found else []
 
 
-def outages(facts: Facts, quiet: Span, since: int) -> list[Outage]:
-    """Return what is not served at the end of a span without faults. Only service from `since` on counts."""
+def outages(facts: Facts, quiet: Span, since: int, *, allows_hiccups: bool = True) -> list[Outage]:
+    """Return what is not served at the end of a span without faults. Only service from `since` on counts.
+
+    With `allows_hiccups`, a node still serves until it has refused for as long as a recovery may take.
+    """
     if not owes_service(facts):
         return []
-    found = (_outage(facts, kind, quiet, since) for kind in facts.tracks)
+    found = (_outage(facts, kind, quiet, since, allows_hiccups=allows_hiccups) for kind in facts.tracks)
     return [outage for outage in found if outage is not None]
 
 
@@ -83,14 +86,15 @@ def running_tracks(facts: Facts, kind: str) -> dict[str, Track]:
     return {node: track for node, track in facts.tracks[kind].items() if node not in gone}
 
 
-def _outage(facts: Facts, kind: str, quiet: Span, since: int) -> Outage | None:
+def _outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups: bool) -> Outage | None:
     tracks = running_tracks(facts, kind)
     if not any(track.last_served(quiet.end) for track in facts.tracks[kind].values()):
         return None  # an operation that never worked points to the adapter, not to a failed recovery
     serving, refusing = set(), {}
     for node, track in sorted(tracks.items()):
         refusals, last = track.last_refusals(*quiet), track.last_served(quiet.end)
-        if last is not None and last.invoked >= since and not has_lasted(refusals, facts.recovery):
+        is_hiccup = allows_hiccups and not has_lasted(refusals, facts.recovery)
+        if last is not None and last.invoked >= since and (is_hiccup or not refusals):
             serving.add(node)
         elif refusals:
             refusing[node] = refusals

@@ -48,7 +48,7 @@ def before_faults(facts: Facts) -> Next:
     if not any(node.is_server for node in facts.nodes.values()):
         return Next.GO_ON  # our own nodes work when they are ready, and a plan may aim at their first steps
     if unsteady := judge_staying_up(facts, SETTLE):
-        return _after_objections(facts, unsteady, 0)
+        return _after_objections(facts, unsteady, facts.now)
     if facts.claims_to_serve and (_awaits_first_service(facts) or _awaits_first_jobs(facts)):
         return Next.WAIT
     return Next.GO_ON
@@ -98,7 +98,7 @@ def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = Tr
     if is_asking and (found := outages(facts, quiet, since)):
         objections.append(objection_to(facts, quiet, found))
     if objections:
-        return _after_objections(facts, objections, max(since, facts.horizon))
+        return _after_objections(facts, objections, _waited(facts, since))
     if is_asking and owes_service(facts) and _has_more_to_ask(facts, since):
         return Next.WAIT
     return Next.GO_ON
@@ -109,33 +109,35 @@ def between_faults(facts: Facts, since: int, *, is_asking: bool = True) -> Next:
     step = after_faults(facts, since, stay_up=0, is_asking=is_asking)
     if step is not Next.GO_ON or not is_asking or not idle_workers(facts, since):
         return step
-    return (
-        Next.WAIT
-        if facts.now - max(since, facts.horizon) < max(facts.longest_patience, facts.job_patience)
-        else Next.DRAIN
-    )
+    if _waited(facts, since) < max(facts.longest_patience, facts.job_patience):
+        return Next.WAIT
+    return Next.DRAIN
 
 
-def _after_objections(facts: Facts, objections: Sequence[Objection], since: int) -> Next:
+def _waited(facts: Facts, since: int) -> int:
+    """Return how much patience a wait has used up. The time that may be skipped uses none."""
+    return facts.now - max(since, facts.horizon)
+
+
+def _after_objections(facts: Facts, objections: Sequence[Objection], waited: int) -> Next:
     are_open = all(isinstance(objection, Doubt) and objection.is_open for objection in objections)
-    has_time = facts.now - since < WAIT_FACTOR * facts.longest_patience
+    has_time = waited < WAIT_FACTOR * facts.longest_patience
     return Next.WAIT if are_open and has_time else Next.STOP
 
 
 def _has_more_to_ask(facts: Facts, since: int) -> bool:
     """Return whether some node has yet to be asked for something, or some operation has yet to work."""
-    waited = facts.now - since
+    is_recovering = facts.now - since < facts.recovery
     for kind, tracks in facts.tracks.items():
         # A fault may have come before a slow server's first write. Without one the run would prove nothing.
-        if waited < facts.recovery and not any(track.last_served() for track in tracks.values()):
+        if is_recovering and not any(track.last_served() for track in tracks.values()):
             return True
         for node, track in running_tracks(facts, kind).items():
             if track.last_served() and not track.invoked_during(since, facts.now):
                 # Its clients may hang in other calls. If they don't, the workload seldom does this.
                 is_answering = facts.attempts.by_node[node].first_served(since) is not None
-                if facts.now - max(since, facts.horizon) < (
-                    facts.patience if is_answering else facts.patience_with(node)
-                ):
+                patience = facts.patience if is_answering else facts.patience_with(node)
+                if _waited(facts, since) < patience:
                     return True
     return False
 
@@ -161,12 +163,11 @@ def patience_with_keys(facts: Facts) -> int:
 
 def is_service_owed(facts: Facts, kind: str, since: int) -> bool:
     """Return whether to go on asking nodes that have refused a kind of operation since some time."""
-    if (
-        facts.after_faults is None
-        or facts.now - max(since, facts.horizon) >= WAIT_FACTOR * facts.longest_patience
-    ):
+    if facts.after_faults is None or _waited(facts, since) >= WAIT_FACTOR * facts.longest_patience:
         return False
-    return any(each.kind == kind and not each.is_proved for each in outages(facts, facts.after_faults, since))
+    # Nobody asks after this. So a node whose last word is a refusal has to show that it was only a hiccup.
+    found = outages(facts, facts.after_faults, since, allows_hiccups=False)
+    return any(outage.kind == kind and not outage.is_proved for outage in found)
 
 
 def wants_keys_written(facts: Facts) -> bool:

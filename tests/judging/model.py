@@ -161,9 +161,16 @@ class Run:
         if self.defect_from is None or self.now < self.defect_from or defect.node != node:
             return False
         if defect.symptom in symptoms and defect.f in (None, f) and defect.key in (None, key):
-            self.has_shown = True
+            self.has_shown |= f != "final-read" or self.owes_final_read(node)
             return True
         return False
+
+    def owes_final_read(self, node):
+        """A follower that fails its only read looks like a standby, unless it once led and another reads."""
+        if self.is_in_charge(node, "add", None):
+            return True
+        followers = [other for other in self.apis if other not in (node, self.apis[self.leader])]
+        return self.attempts.by_node[node].last_served() is not None and any(map(self.works, followers))
 
     def ask(self, node, f, key=None):
         status, lasts = "ok", TICK // 10

@@ -107,6 +107,20 @@ def test_each_node_that_serves_has_to_answer_a_final_read_and_no_standby(f):
     assert answered(usual) == []
 
 
+def test_a_hiccup_at_the_end_does_not_make_a_standby_of_a_node():
+    usual = [*asked("n1", 0, 8), *asked("n2", 0, 7.5), *asked("n2", 7.5, 8, "fail")]
+    finals = [*asked("n1", 9, 10, functions="final-read"), *asked("n2", 9, 10, "fail", "final-read")]
+    assert answered(usual, finals) == [(False, {"answered": 1, "of": 2, "missing": ["n2"]})]
+
+
+def test_where_a_follower_answers_the_final_read_a_former_leader_has_to():
+    usual = [*asked("n1", 6, 8), *asked("n2 n3", 6, 8, "fail")]
+    finals = [*asked("n1 n3", 9, 10, functions="final-read"), *asked("n2", 9, 10, "info", "final-read")]
+    led = asked("n2", 0, 5)
+    assert answered(led, usual, finals) == [(False, {"answered": 2, "of": 3, "missing": ["n2"]})]
+    assert answered(usual, finals) == [(True, {"answered": 2, "of": 2})]
+
+
 def test_a_replica_that_has_to_converge_owes_a_final_read_whatever_it_did():
     assert answered(must_converge=["n1"], ending=None) == [
         (False, {"answered": 0, "of": 1, "missing": ["n1"]})

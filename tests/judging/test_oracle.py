@@ -46,7 +46,7 @@ def broken_clusters(draw):
         cluster = replace(cluster, faults=tuple(kills))
     if defect.symptom in SILENT and node.startswith("api"):
         functions = list(WORKLOADS[cluster.workload])
-        if cluster.workload == "set" and cluster.layout != "leader-writes":  # else it never served anything
+        if cluster.workload == "set":
             functions.append("final-read")
         keys = KEYS if cluster.workload == "registers" else ()
         f, key = draw(st.sampled_from([None, *functions])), draw(st.sampled_from([None, None, *keys]))

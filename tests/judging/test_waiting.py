@@ -116,6 +116,12 @@ def test_the_read_back_waits_for_a_node_until_its_outage_is_proved():
     assert not waiting.is_service_owed(facts(asked("n1", 0, 96), asked("n2", 6, 96, "fail")), "read", ns(6))
 
 
+def test_the_read_back_does_not_end_on_a_refusal_by_a_node_that_has_just_served():
+    sound, refusal = asked("n1 n2 n3", 0, 8), asked("n2", 8, 8.5, "info")
+    assert waiting.is_service_owed(facts(sound, refusal), "write", ns(6))
+    assert not waiting.is_service_owed(facts(sound, refusal, asked("n2", 8.5, 9)), "write", ns(6))
+
+
 def test_keys_are_written_back_only_after_faults_from_which_the_system_recovered():
     sound = asked("n1 n2 n3", 0, 8)
     assert waiting.wants_keys_written(facts(sound))
