@@ -39,7 +39,7 @@ from ..plugins.allowed_code import admit_beside, admit_program
 from ..plugins.siblings import siblings_of
 from ..servers import Servers
 from ..servers.builds import UPGRADE_TO, fetch_builds
-from ..servers.checks import check_backend, check_methods
+from ..servers.checks import check_backend
 from ..servers.disk_model import disk_model
 from ..servers.launch import TIMEOUT_SHARE, Deployment, describe
 from ..servers.local_files import adapter_files, files_beside, texts_of
@@ -176,8 +176,7 @@ class Roles(SteppedNodes):
         if spec.skip_idle and spec.hosts:
             raise UsageError("Idle time can be skipped only on one machine; over ssh, use --skip-idle 0.")
         check_backend(system, spec.on, len(spec.members), len(spec.hosts))
-        if not hasattr(system, "splitbrain_clients"):
-            check_methods(system, workload.name, (*workload.functions, *workload.other_functions))
+        role_source(system).check_clients(workload)
         for entry in spec.plan.faults:
             if entry.when is not None and not entry.when.on_disk:
                 raise UsageError(
@@ -199,14 +198,10 @@ class Roles(SteppedNodes):
     def setup(self, placement: Placement) -> Setup:
         from ..backends.hosts.placement import Hosts  # noqa: PLC0415  simulations don't need these
         from ..backends.parts import Setup  # noqa: PLC0415  as above
-        from ..servers.clients import AdapterClients  # noqa: PLC0415  as above
 
         assert isinstance(placement, Hosts)
         deployment = self._deployment({node: placement.place_for(node) for node in self.spec.names})
-        own = getattr(self.system, "splitbrain_clients", None)  # a compose project without an adapter
-        clients = (
-            own(self.spec.workload_options, deployment) if own else AdapterClients(self.system, deployment)
-        )
+        clients = role_source(self.system).clients(self.spec.workload_options, deployment)
         config = {"watch": self.resolved.workload.awaited_notes, "disk_model": disk_model(self.spec.settings)}
         return Setup(describe(self.system, deployment), clients, registry.Shipment("", None), config)
 
@@ -243,11 +238,7 @@ def load_defaults(
     system: Any, workload: str, members: Sequence[Place], settings: Mapping[str, Any], seed: int
 ) -> dict[str, Any]:
     """Return the defaults of a run that depend on its nodes: the commands of a compose project."""
-    if not hasattr(system, "splitbrain_clients"):
-        return {}
-    from ..servers.compose.system import load_options  # noqa: PLC0415  few systems need it
-
-    return load_options(system, workload, members, {**system.settings, **settings}, seed)
+    return role_source(system).defaults(workload, members, settings, seed)
 
 
 def source_of_launches(resolved: Resolved, spec: RunSpec) -> SteppedNodes:

@@ -1,4 +1,4 @@
-"""Where the roles of a system come from: its own class, or the services of a compose project."""
+"""Where the roles and clients of a system come from: its own class, or a compose project."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..backends.capabilities import NETNS
 from .builds import COMPOSE
-from .checks import check_backend
+from .checks import check_backend, check_methods
 from .local_files import adapter_files
 from .roles import compose_files
 
@@ -16,6 +16,10 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from splitbrain.systems.system import System
+
+    from ..backends.parts import Clients
+    from ..workloads.base import Workload
+    from .launch import Deployment
 
 
 @dataclass(frozen=True)
@@ -39,6 +43,23 @@ class RoleSource:
         """Return the source files beside which its servers may use other files."""
         return adapter_files(self.system)
 
+    def check_clients(self, workload: type[Workload]) -> None:
+        """Raise `UsageError` unless its clients can perform each operation of a workload."""
+        check_methods(self.system, workload.name, (*workload.functions, *workload.other_functions))
+
+    def clients(self, options: Mapping[str, Any], deployment: Deployment) -> Clients:  # noqa: ARG002  as above
+        """Return the clients of a run with these options of its workload."""
+        from .clients import AdapterClients  # noqa: PLC0415  simulations don't need it
+
+        return AdapterClients(self.system, deployment)
+
+    def defaults(
+        self, workload: str, members: Sequence[Any], settings: Mapping[str, Any], seed: int
+    ) -> dict[str, Any]:
+        """Return the defaults of a run that depend on its nodes."""
+        del workload, members, settings, seed
+        return {}
+
 
 class ProjectRoles(RoleSource):
     """The services of a compose project, as the roles of its system."""
@@ -61,8 +82,30 @@ class ProjectRoles(RoleSource):
         return ()
 
 
+class ProjectWithoutAdapter(ProjectRoles):
+    """A project whose clients are its own commands and health checks, or `--load`."""
+
+    def check_clients(self, workload: type[Workload]) -> None:
+        """Do nothing: a project offers only the workloads that it has commands for."""
+
+    def clients(self, options: Mapping[str, Any], deployment: Deployment) -> Clients:
+        clients: Clients = self.system.splitbrain_clients(options, deployment)
+        return clients
+
+    def defaults(
+        self, workload: str, members: Sequence[Any], settings: Mapping[str, Any], seed: int
+    ) -> dict[str, Any]:
+        from .compose.system import load_options  # noqa: PLC0415  as above
+
+        return load_options(self.system, workload, members, {**self.system.settings, **settings}, seed)
+
+
 def role_source(system: type) -> RoleSource:
     """Return the source of a system's roles."""
     if not compose_files(system):
         return RoleSource(system)
+    from .compose.system import Project  # noqa: PLC0415  as above
+
+    if issubclass(system, Project):
+        return ProjectWithoutAdapter(system)
     return ProjectRoles(system)
