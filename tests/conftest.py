@@ -5,6 +5,7 @@ this repository.
 """
 
 import gc
+import math
 import os
 import shutil
 import signal
@@ -75,6 +76,13 @@ def require():
 def pytest_runtest_setup(item):
     for mark in item.iter_markers("needs"):
         _skip_without(*mark.args)
+
+
+@pytest.fixture
+def scaled(request):
+    """Return a function that applies `--share` to a nightly test's number of random cases."""
+    share = request.config.getoption("--share") if request.node.get_closest_marker("nightly") else 1
+    return lambda cases: math.ceil(share * cases)
 
 
 @pytest.fixture
@@ -153,6 +161,9 @@ def pytest_addoption(parser):
     parser.addoption("--record-passed", type=Path, metavar="FILE", help="list the tests that passed there")
     parser.addoption("--leave-out", type=Path, metavar="FILE", help="deselect the tests that it lists")
     parser.addoption("--shuffle", type=int, metavar="SEED", help="run files and their tests in random order")
+    parser.addoption(
+        "--share", type=float, default=1.0, help="draw only this share of the nightly tests' random cases"
+    )
 
 
 def pytest_terminal_summary(terminalreporter, config):

@@ -206,7 +206,8 @@ def damaged(rng):
 
 
 @pytest.mark.parametrize("count", [600, pytest.param(100_000, marks=pytest.mark.nightly)])
-def test_a_damaged_file_gets_the_history_or_the_error_of_the_general_readers(compare, count):
+def test_a_damaged_file_gets_the_history_or_the_error_of_the_general_readers(compare, count, scaled):
+    count = scaled(count)
     scanned = sum(compare(damaged(random.Random(seed))) is not None for seed in range(count))
     assert count // 20 < scanned < count // 2
 

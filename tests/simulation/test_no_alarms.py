@@ -31,7 +31,7 @@ def test_hundreds_of_seeds_raise_no_alarm_and_see_every_milestone(system, seeds)
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("system", names("systems"))
-def test_ten_thousand_seeds_of_each_system_raise_no_alarm(system):
-    campaign = run(system, 1_000_000, 10_000)
+def test_ten_thousand_seeds_of_each_system_raise_no_alarm(system, scaled):
+    campaign = run(system, 1_000_000, scaled(10_000))
     assert campaign.findings == []
     assert campaign.unrepeated == {}

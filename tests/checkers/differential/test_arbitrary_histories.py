@@ -30,7 +30,7 @@ NAMES = sorted({f for model in BUILT_IN for f in model.functions})
 FEW = settings(
     max_examples=25, deadline=None, derandomize=True, database=None, suppress_health_check=list(HealthCheck)
 )
-MANY = settings(FEW, max_examples=2000, derandomize=False)
+NIGHTLY = 2000
 
 SCALARS = st.one_of(
     st.sampled_from([None, True, False, 0, 1, 2, 1.0, 0.0, -0.0, "", "a", "1", "\x00\x1b\n\u202e</script>"]),
@@ -148,8 +148,8 @@ def test_a_strange_history_is_refused_or_decided_and_proved(name):
 @pytest.mark.nightly
 @pytest.mark.timeout(7200)
 @pytest.mark.parametrize("name", MODELS)
-def test_a_strange_history_is_refused_or_decided_and_proved_all_night(name):
-    strange_histories(MODELS[name], MANY)
+def test_a_strange_history_is_refused_or_decided_and_proved_all_night(name, scaled):
+    strange_histories(MODELS[name], settings(FEW, max_examples=scaled(NIGHTLY), derandomize=False))
 
 
 def strange_histories(model, amount):
@@ -239,5 +239,5 @@ def test_a_history_that_was_changed_here_and_there_gets_the_oracles_verdict(name
 @pytest.mark.nightly
 @pytest.mark.timeout(7200)
 @pytest.mark.parametrize("name", TYPES)
-def test_a_history_that_was_changed_here_and_there_gets_the_oracles_verdict_all_night(name):
-    near_histories(TYPES[name], MANY)
+def test_a_history_that_was_changed_here_and_there_gets_the_oracles_verdict_all_night(name, scaled):
+    near_histories(TYPES[name], settings(FEW, max_examples=scaled(NIGHTLY), derandomize=False))

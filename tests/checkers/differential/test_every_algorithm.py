@@ -1,7 +1,4 @@
-"""Every algorithm on very many histories: an order that it gives is one, and what it refutes has none.
-
-SPLITBRAIN_DIFFERENTIAL sets how many different histories of each data type the nightly test draws.
-"""
+"""Every algorithm on very many histories: an order that it gives is one, and what it refutes has none."""
 
 import os
 from concurrent.futures import ProcessPoolExecutor
@@ -23,7 +20,7 @@ from splitbrain.checkers.models import BUILT_IN
 from splitbrain.histories import build_history
 
 SAMPLE = 440
-NIGHTLY = int(os.environ.get("SPLITBRAIN_DIFFERENTIAL", "1000000"))
+NIGHTLY = 1_000_000
 OF_ITS_OWN = {
     "sets": "set, unique values",
     "queues": "fifo-queue, unique values",
@@ -64,9 +61,9 @@ def test_the_algorithm_of_a_data_type_leaves_hardly_a_history_undecided(algorith
 @pytest.mark.nightly
 @pytest.mark.timeout(14400)
 @pytest.mark.parametrize("model", [model.name for model in BUILT_IN])
-def test_what_each_algorithm_says_of_a_million_histories_is_true(model):
+def test_what_each_algorithm_says_of_a_million_histories_is_true(model, scaled):
     names, workers = names_of(model), os.cpu_count() or 1
-    each = -(-NIGHTLY // len(names) // workers)
+    each = scaled(NIGHTLY / len(names) / workers)
     with ProcessPoolExecutor(workers, get_context("spawn")) as pool:
         for name in names:
             tallies = pool.map(partial(compare, name, each), [(which, workers) for which in range(workers)])

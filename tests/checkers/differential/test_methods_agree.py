@@ -61,8 +61,8 @@ def test_an_algorithm_says_what_trying_all_orders_says(name, method):
 @pytest.mark.timeout(7200)
 @pytest.mark.parametrize("method", METHODS)
 @pytest.mark.parametrize("name", TYPES)
-def test_an_algorithm_says_what_trying_all_orders_says_all_night(name, method):
-    compare(name, method, islice(count(SAMPLE), NIGHTLY))
+def test_an_algorithm_says_what_trying_all_orders_says_all_night(name, method, scaled):
+    compare(name, method, islice(count(SAMPLE), scaled(NIGHTLY)))
 
 
 @pytest.mark.slow

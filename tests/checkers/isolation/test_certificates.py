@@ -100,5 +100,5 @@ def test_every_certificate_holds(model):
 @pytest.mark.nightly
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("model", HISTORIES)
-def test_so_do_those_of_many_more_histories(model):
-    compare(model, range(30, 20_000))
+def test_so_do_those_of_many_more_histories(model, scaled):
+    compare(model, range(30, 30 + scaled(20_000)))

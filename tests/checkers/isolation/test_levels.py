@@ -1,12 +1,10 @@
 """Every level, on lists and on registers, is decided as by trying every order, and proved."""
 
-import os
-
 import pytest
 from every_level import compare
 
 HISTORIES = 150
-NIGHTLY, PARTS = int(os.environ.get("SPLITBRAIN_DIFFERENTIAL", "1000000")), 32
+NIGHTLY, PARTS = 1_000_000, 32
 """Histories of the nightly test, half of them on lists, and the parts in which workers take either half."""
 
 
@@ -26,6 +24,6 @@ def test_so_it_is_by_the_methods_for_hard_histories(monkeypatch, assume):
 @pytest.mark.timeout(14400)
 @pytest.mark.parametrize("lists", [False, True])
 @pytest.mark.parametrize("part", range(PARTS))
-def test_every_level_of_a_million_histories_is_decided_as_by_trying_every_order(part, lists):
-    each = -(-NIGHTLY // 2 // PARTS)
+def test_every_level_of_a_million_histories_is_decided_as_by_trying_every_order(part, lists, scaled):
+    each = scaled(NIGHTLY / 2 / PARTS)
     compare(range(HISTORIES + part * each, HISTORIES + (part + 1) * each), lists=lists, least=0)

@@ -103,8 +103,8 @@ def test_every_verdict_is_that_of_trying_every_order_and_its_certificate_holds()
 
 @pytest.mark.nightly
 @pytest.mark.timeout(3600)
-def test_so_are_those_of_100_000_histories():
-    compare(range(400, 100_400))
+def test_so_are_those_of_100_000_histories(scaled):
+    compare(range(400, 400 + scaled(100_000)))
 
 
 def with_stale_reads(seed, count):

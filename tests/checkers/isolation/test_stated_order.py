@@ -76,8 +76,8 @@ def test_nothing_can_be_assumed_of_lists():
 @pytest.mark.parametrize(
     ("assume", "versions"), [("sequential-keys", False), ("linearizable-keys", False), (None, True)]
 )
-def test_every_level_agrees_with_the_oracle(assume, versions, count):
-    compare(range(count), lists=False, assume=assume, versions=versions, least=5)
+def test_every_level_agrees_with_the_oracle(assume, versions, count, scaled):
+    compare(range(scaled(count)), lists=False, assume=assume, versions=versions, least=5)
 
 
 def test_a_search_that_ignores_versions_passes_no_history_that_has_them():

@@ -9,7 +9,6 @@ here, with richer histories. Workloads without a model are judged by properties,
 """
 
 import json
-import os
 import time
 from collections import Counter
 from importlib import import_module
@@ -38,7 +37,7 @@ ORACLES = {
     model: oracle for oracle in (import_module(file.stem) for file in FILES) for model in oracle.MODELS
 }
 MODELS = {model.name: model for model in (*BUILT_IN, *WORKLOADS)}
-NIGHTLY = int(os.environ.get("SPLITBRAIN_DIFFERENTIAL", "20000"))
+NIGHTLY = 20_000
 NAMED_BY_SYSTEMS = {"jobs": ("jobs",), "requests": ("exactly-once",), "timestamps": ("timestamps",)}
 """The properties of the workloads that leave it to the system to ask for them."""
 COUNTS = [
@@ -122,8 +121,8 @@ def compare(model, seeds):
 
 @pytest.mark.parametrize("count", COUNTS)
 @pytest.mark.parametrize("model", ORACLES)
-def test_the_checker_and_the_verifier_agree_with_the_oracle(model, count):
-    print(compare(model, range(count)))  # noqa: T201 - the counts of a sweep, shown with -s
+def test_the_checker_and_the_verifier_agree_with_the_oracle(model, count, scaled):
+    print(compare(model, range(scaled(count))))  # noqa: T201 - the counts of a sweep, shown with -s
 
 
 def test_etcd_is_not_refuted_for_a_wrong_guess_that_only_a_later_read_exposes():
@@ -134,7 +133,8 @@ def test_etcd_is_not_refuted_for_a_wrong_guess_that_only_a_later_read_exposes():
 
 @pytest.mark.parametrize("count", COUNTS)
 @pytest.mark.parametrize("name", properties.ORACLES)
-def test_a_property_and_the_verifier_agree_with_the_oracle(name, count):
+def test_a_property_and_the_verifier_agree_with_the_oracle(name, count, scaled):
+    count = scaled(count)
     (draw, allows), promise, counts = (
         properties.ORACLES[name],
         registry.find("promises", name).value(),

@@ -56,8 +56,8 @@ def test_each_algorithm_agrees_with_brute_force_where_it_answers(drawn, model):
 @pytest.mark.nightly
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("model", MODELS)
-def test_each_algorithm_agrees_with_brute_force_on_a_million_histories(drawn, model):
-    for seed in range(1_000_000, 2_000_000):
+def test_each_algorithm_agrees_with_brute_force_on_a_million_histories(drawn, model, scaled):
+    for seed in range(1_000_000, 1_000_000 + scaled(1_000_000)):
         _judge(drawn, model, seed)
 
 

@@ -129,8 +129,9 @@ def test_both_agree_with_brute_force_and_refute_where_the_plain_walk_does(small,
 @pytest.mark.nightly
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("part", range(20))
-def test_both_agree_with_brute_force_on_very_many_histories(small, part):
-    for seed in range(100_000 + part * 50_000, 150_000 + part * 50_000):
+def test_both_agree_with_brute_force_on_very_many_histories(small, part, scaled):
+    first = 100_000 + part * 50_000
+    for seed in range(first, first + scaled(50_000)):
         model, lines = _draw(small, seed)
         _agrees(small, run.decide, model, lines)
         _agrees(small, depth_first.decide, model, lines)

@@ -58,8 +58,8 @@ def test_prices_agree_with_brute_force_where_crashed_calls_are_scarce(small):
 
 @pytest.mark.nightly
 @pytest.mark.timeout(1800)
-def test_prices_agree_with_brute_force_on_many_more_histories(small):
-    _agrees(small, range(10_000, 200_000))
+def test_prices_agree_with_brute_force_on_many_more_histories(small, scaled):
+    _agrees(small, range(10_000, 10_000 + scaled(190_000)))
 
 
 @pytest.mark.parametrize("profile", range(10))
