@@ -22,6 +22,9 @@ IN_CI = (
     "postgresql --setting isolation=repeatable-read --faults ",
 )
 
+OCCASIONAL_BUGS = {"postgresql": '"postmaster.pid" is empty', "nats": "missed-event"}
+"""Bugs of the servers, as the page describes them, that end some runs of a valid row."""
+
 
 def needs(name):
     if subprocess.run(["unshare", "--net", "true"], capture_output=True, check=False).returncode:
@@ -39,12 +42,15 @@ def needs(name):
 @pytest.fixture
 def comes_out(judged):
     def run(arguments, words):
-        """A valid row has one seed. An anomaly shows only in some runs, so its row has three."""
+        """A valid row has one seed, unless it meets a known bug. An anomaly's row has three."""
         needs(arguments[0])
-        for seed in (1, 2, 3) if words else (1,):
+        occasional = OCCASIONAL_BUGS.get(arguments[0])
+        for seed in (1, 2, 3):
             ended = judged("run", *arguments, "--seed", seed)
-            assert ended.code in ((0, 1, 2) if words else (0,)), ended.out + ended.err
             found = [f"{each['kind']} {each['summary']}" for each in ended.verdict.get("violations", ())]
+            if occasional and found and all(occasional in each for each in found):
+                continue
+            assert ended.code in ((0, 1, 2) if words else (0,)), ended.out + ended.err
             if not words or any(words in each for each in found):
                 return ended
         pytest.fail(f"three runs, and the last says: {ended.verdict.get('reason')}")
@@ -69,6 +75,8 @@ def test_the_page_has_every_adapter_and_the_rows_that_ci_runs():
 @pytest.mark.parametrize(("arguments", "words"), list(cases()))
 def test_a_row_has_its_verdict_and_the_verifier_accepts_the_proof(splitbrain, comes_out, arguments, words):
     ended = comes_out(arguments.split(), words)
+    if words == "did not recover":
+        return  # an outage has no certificate
     (certificate,) = ended.run.glob("certificates/*.json")
     verified = splitbrain("verify", certificate, ended.run)
     assert verified.code == 0, verified.out + verified.err
