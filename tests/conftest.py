@@ -25,6 +25,7 @@ DEBIAN_PACKAGES = {
     "etcd": "etcd-server",
     "ip": "iproute2",
     "modprobe": "kmod",
+    "musl-gcc": "musl-tools",
     "nft": "nftables",
     "ps": "procps",
     "qemu-system-x86_64": "qemu-system-x86",

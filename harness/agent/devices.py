@@ -92,6 +92,11 @@ class NodeDevices:
         self._folder = folder
         self.real_folder = folder if disk is None else disk.real_folder
 
+    @property
+    def skipped(self) -> int:
+        """The idle time that was skipped so far."""
+        return 0 if self.clock is None else self.clock.skipped
+
     def begin_incarnation(self) -> None:
         """Record that the node is about to start."""
         self.had_bad_disk = self._full or self._failing

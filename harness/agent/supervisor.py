@@ -12,7 +12,7 @@ It reads commands as JSON lines from its standard input and writes events to its
     {"close": true}                     nodes are asked to stop, then killed
     end of file                         the controller is gone: everything is killed at once
 
-and without being asked: {"started": {node}}, {"up": {node, pid, client}}, {"down": {node}},
+and without being asked: {"started": {node, pid}}, {"up": {node, pid, client}}, {"down": {node}},
 {"ended": {node, fields of `backends.lives.Life`}}, {"noted": {node, kind, fields}},
 {"triggered": {node, trigger, effect}}, {"points": {node, seen}},
 {"program": {node, path, image, version}}, {"aborted": {sentence, log}}.
@@ -135,22 +135,28 @@ class Supervisor:
         """Start a node. `up` follows, or else `ended`; either completes the tickets that wait for it."""
         node.is_due = False
         node.first_started = node.first_started or self.loop.clock()
-        self.pipe.write({"started": {"node": node.name}})
         try:
             incarnation = node.start(self.loop.selector, lambda message: self._said(node, message))
         except OSError as error:
+            self.pipe.write({"started": {"node": node.name}})
             why = f"it could not be started: {error.strerror}"
             self._exited(node, why, "", f"{node.name} ended: {why}.")
             self._actions.started(node.name, {}, f"{node.name} did not come up: {why}.")
             return
         self._guard.changed(incarnation.pid)
-        self.loop.after(node.launch["startup"], lambda: self._overdue(node, incarnation))
+        self.pipe.write({"started": {"node": node.name, "pid": incarnation.pid}})
+        self._allow_startup(node, incarnation)
 
-    def _overdue(self, node: NodeProcess, incarnation: Incarnation) -> None:
+    def _allow_startup(self, node: NodeProcess, incarnation: Incarnation) -> None:
+        skipped = node.devices.skipped
+        self.loop.after(node.launch["startup"], lambda: self._overdue(node, incarnation, skipped))
+
+    def _overdue(self, node: NodeProcess, incarnation: Incarnation, skipped: int) -> None:
         if node.incarnation is not incarnation or incarnation.ready or incarnation.ending:
             return
-        if incarnation.stopped:  # paused while it started: its time does not run
-            self.loop.after(node.launch["startup"], lambda: self._overdue(node, incarnation))
+        # Its time does not run while it is paused, nor while the controller skips idle time for it.
+        if incarnation.stopped or node.devices.skipped != skipped:
+            self._allow_startup(node, incarnation)
             return
         incarnation.is_overdue = True
         node.overdue(incarnation)

@@ -77,11 +77,6 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
         return bool(self.lives) and self.lives[-1].left_node_down
 
     @property
-    def is_starting(self) -> bool:
-        """Whether it is on its way up, or its restart policy is about to start it."""
-        return any(life.restarts or (life.up is None and life.ended is None) for life in self.lives[-1:])
-
-    @property
     def has_finished(self) -> bool:
         """Whether it has ended as a job does."""
         return bool(self.lives) and self.lives[-1].finished

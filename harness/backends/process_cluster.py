@@ -41,6 +41,7 @@ from .events import (
     Triggered,
 )
 from .hosts.failures import check_setup_factor
+from .idle.restarts import needs_true_time
 from .idle.skipper import Skipper
 from .lives import NodeRecord
 from .orders import Orders
@@ -76,8 +77,8 @@ class ProcessCluster:
     """A cluster of processes.
 
     `directory` is the run's `nodes/` folder, `needs` has the capabilities that faults require
-    (`capabilities.py`), and `clock` is a monotonic clock in nanoseconds. The placement and the clients use
-    the selector, `turn` and `events` too.
+    (`capabilities.py`), `skippable` is `--skip-idle`, and `clock` is a monotonic clock, both in nanoseconds.
+    The placement and the clients use the selector, `turn` and `events` too.
     """
 
     def __init__(
@@ -88,6 +89,7 @@ class ProcessCluster:
         directory: Path,
         seed: int,
         needs: Collection[str] = (),
+        skippable: int = 0,
         clock: Callable[[], int] = time.monotonic_ns,
     ) -> None:
         check_setup_factor()
@@ -116,10 +118,11 @@ class ProcessCluster:
             )
             for node, launch in self.launches.items()
         }
-        self.skipper = Skipper(self.launches) if IDLE_TIME in needs else None
+        self.skippable = skippable
+        self.skipper = Skipper(self.launches) if skippable else None
         self.skips: list[Skip] = []
         self.programs: list[ServerProgram] = []
-        self._setup, self.needs = setup, sorted(needs)
+        self._setup, self.needs = setup, sorted({*needs, IDLE_TIME} if skippable else needs)
         self._came_up: set[str] = set()
         self._failure: Exception | None = None
         """Why an agent has given up."""
@@ -262,8 +265,7 @@ class ProcessCluster:
         assert skipper is not None
         before = skipper.skipped
         while self.now() < until and self.clock() < give_up and not (self.events or skipper.obstacle):
-            # An agent starts a node by the true clock, so skipping would make an outage of a restart.
-            if any(record.is_starting for record in self.records.values()):
+            if any(needs_true_time(record, self.now()) for record in self.records.values()):
                 break
             skipper.skip(self.origin + until, give_up - self.clock(), lambda: self.selector.select(0))
             self.turn(0)
@@ -417,8 +419,6 @@ class ProcessCluster:
             case "up":
                 self._came_up.add(what["node"])
                 self.records[what["node"]].update({"up": self.now()})
-                if self.skipper is not None:
-                    self.skipper.launchers[what["node"]] = what["pid"]
                 self.listening[what["node"]] = (self.placement.address(host), what["client"])
                 self.events.append(NodeUp(what["node"], what["pid"]))
             case "down":
@@ -427,6 +427,8 @@ class ProcessCluster:
                     self.skipper.launchers.pop(what["node"], None)
             case "started":
                 self.records[what["node"]].start(self.now())
+                if self.skipper is not None and "pid" in what:
+                    self.skipper.launchers[what["node"]] = what["pid"]
             case "ended":
                 self._ended(what.pop("node"), what)
 

@@ -57,7 +57,11 @@ class _Ordered:
 
 def restart_allowance(backend: Backend) -> int:
     """Return the nanoseconds that a restart may take: `startup` for the node, and again for its hook."""
-    return round(2 * getattr(backend, "startup", 0.0) * SECOND)
+    allowance = round(2 * getattr(backend, "startup", 0.0) * SECOND)
+    skippable: int = getattr(backend, "skippable", 0)
+    if skippable:  # the agent's count begins anew after the last skip
+        return skippable + 2 * allowance
+    return allowance
 
 
 class Performer:

@@ -161,6 +161,13 @@ class Nemesis:
         changed = max(each.cleared or each.began or 0 for each in self._occurrences.values())
         return changed, min([*planned, *(each.due or 0 for each in on)])
 
+    def only_ending_until(self) -> int | None:
+        """Return when the next fault is planned, if all that have begun are over or just being ended."""
+        others = [each for each in self._occurrences.values() if each.phase not in (OVER, Phase.ENDING)]
+        if any(each.phase is not Phase.WAITING for each in others):
+            return None
+        return min((each.wake for each in others), default=NEVER)
+
     @property
     def records(self) -> list[FaultRecord]:
         """The record of each planned fault in plan order, followed by the strikes of series."""

@@ -38,6 +38,8 @@ class Condition(Enum):
 LEFT_ON_DISK = (Condition.DAMAGED, Condition.WIPED)
 """These outlast their fault. After any other, a new process finds a sound disk and has to start on it."""
 
+NOT_SKIPPED = Excuse(Cause.DID_NOT_SERVE, "less time has passed than --skip-idle allows")
+
 
 class Harm(NamedTuple):
     """The condition into which one fault put one node, from `start` until the fault was `cleared`."""

@@ -23,7 +23,7 @@ from ..backends.events import NodeExited
 from ..backends.lives import KILL, STOP, Life, NodeRecord
 from ..verdict import Cause
 from .attempts import FOREVER
-from .excuses import excuse_for_exit, excuse_for_silence, hidden_damage, starvation
+from .excuses import NOT_SKIPPED, excuse_for_exit, excuse_for_silence, hidden_damage, starvation
 from .objections import Doubt, Excuse, Objection, seconds, unless
 from .thresholds import MAX_STAY_UP, MIN_EXITS_OF_A_LOOP, OUTLIVE_FACTOR, SETTLE
 
@@ -137,6 +137,8 @@ def _overdue(facts: Facts, node: NodeRecord, life: Life) -> Objection:
     summary = f"{node.name} did not come up again: {life.status}."
     evidence = {"nodes": [node.name], "time": life.started, "errors": life.status}
     excuse = excuse_for_silence(facts, life.started, [node.name])
+    if life.end - life.started < facts.skip_idle:
+        excuse = excuse or NOT_SKIPPED
     for fault in facts.faults:
         # A server may open its port only when it has reached its peers.
         was_on = fault.began is not None and fault.began < life.end
@@ -199,7 +201,10 @@ def _staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> O
         return None
     if len(failures) >= MIN_EXITS_OF_A_LOOP:
         lasted = failures[0].end - max(failures[-1].started, quiet.start)
-        if lasted >= patience:
+        # It may be waiting for a lock to expire. But no time is skipped until the nodes have got to work.
+        is_warming_up = facts.ending is not None and facts.ending.warm is None
+        has_had_its_time = is_warming_up or failures[0].end - facts.horizon >= patience
+        if lasted >= patience and has_had_its_time:
             return _crash_loop(facts, node, failures[0], f"exited {len(failures)} times in {seconds(lasted)}")
     sentence = f"{node.name} was not seen to stay up for {seconds(needed)} at the end of the run."
     return Doubt(Cause.DID_NOT_SERVE, sentence, is_open=True)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.result import CheckResult, Violation
 
 from ..verdict import Cause, Gate
-from .excuses import excuse_for_silence
+from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits, judge_staying_up, stay_up_time
 from .hits import remarks_on_what_was_not_tested
 from .keys import final_reads_answered, judge_keys
@@ -104,7 +104,10 @@ def _unless_excused(facts: Facts, check: CheckResult) -> CheckResult:
     if check.checker not in RESTING_ON_SILENCE or not check.violations or not facts.nodes:
         return check
     last_job = max((ends[-1] for ends in facts.jobs.values()), default=0)
-    doubt = unless(excuse_for_silence(facts, last_job), check.violations[0])
+    excuse = excuse_for_silence(facts, last_job)
+    if excuse is None and facts.now < facts.horizon:
+        excuse = NOT_SKIPPED
+    doubt = unless(excuse, check.violations[0])
     if not isinstance(doubt, Doubt):
         return check
     return replace(

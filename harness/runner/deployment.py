@@ -261,7 +261,6 @@ def cluster_for(
     resolved: Resolved, spec: RunSpec, directory: Path, more: Collection[str] = ()
 ) -> ProcessCluster:
     """Return the cluster of a checked run. `directory` gets the nodes' files; `more` are further needs."""
-    from ..agent.devices import IDLE_TIME  # noqa: PLC0415  as above
     from ..backends.process_cluster import ProcessCluster  # noqa: PLC0415  as above
 
     needs = {*capabilities_for(spec.plan, resolved.faults), *more}
@@ -271,8 +270,6 @@ def cluster_for(
         needs.add("disks")  # only our file system knows what a process has not synced
     if any_can(resolved.classes.values(), OWN_SOCKETS):
         needs.add(OWN_SOCKETS)
-    if spec.skip_idle:
-        needs.add(IDLE_TIME)
     source = source_of_launches(resolved, spec)
     placement = _placement(spec, directory.parent.name, source.addresses())
     setup = source.setup(placement)
@@ -282,7 +279,9 @@ def cluster_for(
         placement.user_code = user_code(resolved.classes, source.files_of_hosts(setup))
     else:  # agents on this machine save large files where they belong, instead of sending them
         setup = setup._replace(config={**setup.config, "nodes_folder": str(directory.absolute())})
-    return ProcessCluster(placement, setup, directory=directory, seed=spec.seed, needs=needs)
+    return ProcessCluster(
+        placement, setup, directory=directory, seed=spec.seed, needs=needs, skippable=spec.skip_idle
+    )
 
 
 def may_mount(system: type[System], spec: RunSpec) -> bool:

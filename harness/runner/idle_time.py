@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING
 from splitbrain.systems.contract import SECOND
 
 from ..backends.events import Skip
+from ..backends.idle.restarts import late_from
+from .loop import NEVER, Phases
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -18,7 +20,6 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult
 
     from ..backends.process_cluster import ProcessCluster
-    from .loop import Phases
     from .record import Outcome
     from .spec import RunSpec
 
@@ -37,7 +38,7 @@ TURN = SECOND // 20
 """The true time after which the loop gets control back, to show progress and to notice an interrupt."""
 GIVE_UP_AFTER, MIN_SKIPPED = 60 * SECOND, 6 * SECOND
 """If a true minute gains less than this, an hour would take most of an hour. The run then ends as unknown."""
-OF_LATENESS = ("jobs-end", "workers-recover", "recovery", "readable")
+OF_LATENESS = ("jobs-end", "workers-recover", "healthy-again", "recovery", "readable")
 """The checks that more time may satisfy."""
 
 
@@ -82,13 +83,20 @@ class IdleTime:
         else:
             self._skip(min(self._leg.end, until))
 
-    def during_outage(self, plan_ends: int) -> None:
-        """Do a little of skipping, if a long partition, pause or kill is on."""
-        lull = None if self._skipper is None else self._phases.nemesis.lull(OUTAGES)
-        if lull is None or lull[1] - lull[0] < LONG_OUTAGE:
+    def during_fault(self, plan_ends: int = NEVER) -> None:
+        """Do a little of skipping, if a long partition, pause or kill is on, or a node is late from one."""
+        if self._skipper is None:
+            return
+        lull = self._phases.nemesis.lull(OUTAGES)
+        if lull is not None and lull[1] - lull[0] >= LONG_OUTAGE:
+            self.turn(lull[0], min(lull[1], plan_ends) - TRUE_END, under_fault=True)
+            return
+        late = max(filter(None, map(late_from, self._cluster.records.values())), default=None)
+        next_fault = self._phases.nemesis.only_ending_until()
+        if late is None or next_fault is None:
             self.stop()
         else:
-            self.turn(lull[0], min(lull[1], plan_ends) - TRUE_END, under_fault=True)
+            self.turn(late - TRUE_START, min(late + self._cluster.skippable, next_fault - TRUE_END))
 
     def stall(self, until: int) -> None:
         """Do a little of skipping for a trial. If its operation is open, that is meant to wait."""
@@ -140,9 +148,13 @@ def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[Chec
     if outcome.not_skipped and not outcome.lost:
         yield f"Idle time could not be skipped: {outcome.not_skipped}."
     could_skip = not spec.skip_idle and not spec.hosts and any(node.is_server for node in outcome.nodes)
-    was_late = any(result.violations for result in results if result.checker in OF_LATENESS)
+    was_late = any(
+        result.checker in OF_LATENESS or violation.kind == "LIVE"
+        for result in results
+        for violation in result.violations
+    )
     if could_skip and was_late:
-        waited = outcome.ended - max((fault.cleared or 0 for fault in outcome.faults), default=0)
+        waited = outcome.ended - max((fault.ended or 0 for fault in outcome.faults), default=0)
         yield (
             f"The run waited {waited / SECOND:,.0f} s without a fault. If the system recovers by a longer "
             "timer, add --skip-idle with more than that time, such as --skip-idle 2h."

@@ -24,6 +24,7 @@ from splitbrain.systems.contract import SECOND
 
 from ..backends.lives import KILL
 from ..faults.actions import restart_allowance
+from ..generators import Liftable, time_limit
 from ..judging import waiting
 from ..judging.attempts import READ_ONLY_TXN
 from ..judging.exits import stay_up_time
@@ -43,7 +44,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ..backends.process_cluster import ProcessCluster
-    from ..generators import Liftable
     from ..workloads.base import Workload
     from .facts import FactRecorder
     from .spec import RunSpec
@@ -95,12 +95,13 @@ class RealRun:
             self._record(warm=0)
         else:
             self._inject_faults()
-        phases.heal(HEAL_TIMEOUT_NS + restart_allowance(phases.backend), self._watch)
+        self._heal()
         if not self._ending.stuck:
             # Final operations that await the nodes' notes, as a drain of jobs does, take the time they need.
             self._await_recovery(has_final_read=final is not None and not self._workload.awaited_notes)
         phases.drain()
         self._record(final=self._now())
+        self._skip_until_ready()
         if final is not None:
             # Other final operations have time limits of their own, which skipping would use up.
             is_drain = bool(self._facts().job_patience)
@@ -198,7 +199,7 @@ class RealRun:
         pacer = Pacer(self._spec.plan, phases.nemesis, {name: role for name, role, _ in self._spec.members})
 
         def is_slot_over(now: int) -> bool:
-            self._idle.during_outage(NEVER if self._spec.plan.paced else pacer.end)
+            self._idle.during_fault(NEVER if self._spec.plan.paced else pacer.end)
             return self._watch(now) or pacer.is_slot_over(now)
 
         healed = 0
@@ -217,6 +218,14 @@ class RealRun:
         if step is Next.STOP:
             self._give_up(healed)
         self._record(left_out=pacer.kinds_left_out)
+
+    def _heal(self) -> None:
+        def meanwhile(now: int) -> None:
+            if not self._watch(now) and not self._phases.cut_short:
+                self._idle.during_fault()
+
+        self._phases.heal(HEAL_TIMEOUT_NS + restart_allowance(self._phases.backend), meanwhile)
+        self._idle.stop()
 
     def _await_recovery(self, *, has_final_read: bool) -> None:
         phases, plan, began = self._phases, self._spec.plan, self._now()
@@ -251,6 +260,12 @@ class RealRun:
             has_recovered(self._now())
 
     # The end.
+
+    def _skip_until_ready(self) -> None:
+        """Give the time of `--skip-idle` to a system whose usual operations don't show whether it is back."""
+        seconds_left = (self._facts().horizon - self._now()) / SECOND
+        if seconds_left > 0 and (checks := self._workload.until_ready(self._options)) is not None:
+            self._final(time_limit(seconds_left, checks), lambda: 0)
 
     def _final(self, operations: Liftable, waiting_since: Callable[[], int] | None) -> None:
         """Run final operations while they bring new results, and record why they were cut short, if so.

@@ -75,6 +75,10 @@ class Workload(ABC):
         """Return what to do once no fault is on and all is quiet; by default nothing."""
         return None
 
+    def until_ready(self, options: Mapping[str, Any]) -> Liftable:
+        """Return checks that repeat until the system is back. Idle time may be skipped between them."""
+        return None
+
     def take_note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:  # noqa: B027  few need it
         """Hear one of the `awaited_notes`, so that the generators can wait for what nodes do."""
 

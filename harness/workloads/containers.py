@@ -83,6 +83,9 @@ class TestCommands(Workload):
             drivers,
         )
 
+    def until_ready(self, options: Mapping[str, Any]) -> gen.Liftable:
+        return _health_checks(options)
+
     def final_generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
         """Return the health checks, and then the commands of the end, one at a time."""
         last = [
@@ -111,6 +114,9 @@ class Load(Workload):
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
         # Few test suites can run beside a copy of themselves.
         return gen.on_threads([0], gen.repeat({"f": "load", "value": options["node"]}))
+
+    def until_ready(self, options: Mapping[str, Any]) -> gen.Liftable:
+        return _health_checks(options)
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
         """Wait for the health checks and the load to pass, and then run `--check` once."""
@@ -197,11 +203,12 @@ class Health(Workload):
 
 def _until_healthy(options: Mapping[str, Any]) -> gen.Generator:
     """Check each of the `nodes` until it passes, for `patience` seconds at most."""
+    return gen.time_limit(options["patience"], _health_checks(options))
+
+
+def _health_checks(options: Mapping[str, Any]) -> gen.Generator:
     checks = (gen.repeat({"f": "final-health", "value": node}) for node in options["nodes"])
-    return gen.time_limit(
-        options["patience"],
-        gen.any_of(*(gen.until_ok(gen.delay(HEALTH_RETRY_SECONDS, check)) for check in checks)),
-    )
+    return gen.any_of(*(gen.until_ok(gen.delay(HEALTH_RETRY_SECONDS, check)) for check in checks))
 
 
 class HealthyAgain(Promise):

@@ -1,13 +1,16 @@
 """With `--skip-idle`, every patience begins only when that time has passed since the last fault."""
 
+from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.judging import waiting
 from splitbrain.judging.availability import Availability
+from splitbrain.judging.exits import judge_exits, judge_staying_up
+from splitbrain.judging.judgement import judge_facts
 from splitbrain.judging.keys import judge_keys
 from splitbrain.judging.service import judge_service
 from splitbrain.judging.waiting import Next
 from splitbrain.judging.workers import judge_workers
 
-from .stories import asked, ending, facts, ns, outcome, worker
+from .stories import asked, ending, facts, killed, life, node, ns, outcome, worker
 
 SKIP = {"skip_idle": ns(100)}
 BEFORE = asked("n1", 0, 5)
@@ -37,6 +40,29 @@ def test_so_is_an_idle_worker():
     stories = [facts(asked("n1", 0, 11), now=now, **jobs, **SKIP) for now in (145.9, 146, 250)]
     assert [outcome(judge_workers(story)) for story in stories] == ["did-not-serve", "IDLE", "IDLE"]
     assert [waiting.between_faults(story, ns(6)) for story in stories] == [Next.WAIT, Next.DRAIN, Next.DRAIN]
+
+
+def test_so_is_a_crash_loop_unless_the_node_never_came_up():
+    def until(end, **more):
+        lives = [life(second, second + 1, restarts=True) for second in range(6, end)]
+        return outcome(judge_staying_up(facts(changed=[worker(*lives)], now=end, **SKIP, **more), 0))
+
+    assert (until(135), until(136)) == ("did-not-serve?", "CRASH")
+    assert until(36, faults=[], ending=ending(warm=None)) == "never-came-up"
+
+
+def test_a_restart_is_overdue_only_if_it_has_had_that_time():
+    def until(end):
+        late = node("n2", killed(), life(6, end, up=False, overdue=True))
+        return outcome(judge_exits(facts(BEFORE, changed=[late], now=end, **SKIP)).objections)
+
+    assert (until(105), until(106)) == ("did-not-serve", "LIVE")
+
+
+def test_a_run_that_ends_before_that_time_convicts_no_late_service():
+    late = CheckResult("healthy-again", False, "operations", "Sick.", [Violation("UNHEALTHY", "Sick.", {})])
+    verdicts = [judge_facts(facts(BEFORE, now=now, **SKIP), [late]).checks[0].valid for now in (105, 106)]
+    assert verdicts == ["unknown", False]
 
 
 def test_a_recovery_within_that_time_passes_the_sanity_checks():

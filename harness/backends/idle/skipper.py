@@ -40,7 +40,7 @@ class Skipper:
     def __init__(self, launches: Mapping[str, Launch]) -> None:
         self.skipped = 0
         self.launchers: dict[str, int] = {}
-        """The current process of each node that is up, and that of the clients."""
+        """The current process of each node that has one, and that of the clients."""
         self.obstacle = ""
         """Why time can't be skipped in this run any more, as a clause."""
         self.busy: Counter[str] = Counter()

@@ -40,6 +40,7 @@ class Stage:
         self.faults: list[FaultRecord] = []
         self.now = cluster.now
         self._phases, self._cluster, self._traffic, self._script = phases, cluster, traffic, script
+        self._idle = IdleTime(phases, cluster)
         self._kills = 0
         self._killed: dict[str, int] = {}
         """The nodes that have not been seen back, and when each was killed."""
@@ -74,14 +75,14 @@ class Stage:
 
     def stall(self, seconds: float, is_over: Callable[[], bool] = lambda: False) -> None:
         """Let this much of the nodes' time pass. With `--skip-idle`, it is skipped while they sleep."""
-        idle, until = IdleTime(self._phases, self._cluster), self.now() + round(seconds * SECOND)
+        until = self.now() + round(seconds * SECOND)
 
         def skip_a_little() -> bool:
-            idle.stall(until)
+            self._idle.stall(until)
             return is_over()
 
         self.wait(skip_a_little, seconds)
-        idle.stop()
+        self._idle.stop()
 
     def release(self, held: Stopped) -> None:
         """Let a held message go on."""
@@ -117,8 +118,13 @@ class Stage:
             killed = self._killed.items()
             return all(spoke[node] > time for node, time in killed if launches[node]["role"] in pollers)
 
+        def are_all_up() -> bool:
+            self._idle.during_fault()
+            return phases.nemesis.is_done
+
         self.wait(all_poll_again, FIRST_WORD_SECONDS)
-        self.wait(lambda: phases.nemesis.is_done, KILL_SECONDS + restart_allowance(self._cluster) / SECOND)
+        self.wait(are_all_up, KILL_SECONDS + restart_allowance(self._cluster) / SECOND)
+        self._idle.stop()
         if not phases.cut_short and any(launches[node].get("port") for node in self._killed):
             phases.act(phases.interpreter.reconnect())  # their connections to the old process are dead
         self._killed.clear()

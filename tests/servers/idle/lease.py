@@ -1,6 +1,7 @@
 """A lease of 5 s, its holder, who renews it every second, and a bystander whose pause lets time be skipped.
 
 The granter exits if the lease lapses. It is also a store, which after a restart is locked for a while.
+Meanwhile it refuses, `sleeps` before it listens, or `exits`.
 """
 
 import ctypes
@@ -19,8 +20,23 @@ from pathlib import Path
 PORT = 8413
 
 
-def grant(address, locked_for):
-    renewed, unlocks = [], time.time() + float(locked_for)
+def meet_the_lock(seconds, style):
+    """Return when the lock expires, which is some seconds after the first start that found it."""
+    if not seconds:
+        return 0
+    file = Path("locked-until")
+    if not file.exists():
+        file.write_text(str(time.time() + seconds))
+    unlocks = float(file.read_text())
+    if style == "exits" and time.time() < unlocks:
+        sys.exit("the store is locked")
+    while style == "sleeps" and time.time() < unlocks:
+        time.sleep(1)
+    return unlocks
+
+
+def grant(address, locked_for, style):
+    renewed, unlocks = [], meet_the_lock(float(locked_for), style)
 
     class Handler(socketserver.StreamRequestHandler):
         def handle(self):
@@ -114,7 +130,8 @@ class Lease(Servers):
     def start(self, node):
         address = node.cluster[0].address
         if node.role == "granter":
-            return [*PYTHON, "grant", address, 0 if node.first_incarnation else self.settings["locked_for"]]
+            locked_for = 0 if node.first_incarnation else self.settings["locked_for"]
+            return [*PYTHON, "grant", address, locked_for, self.settings["style"]]
         if node.role == "holder":
             return [*(self.settings["holder"] or [*PYTHON, "hold"]), address, self.settings["style"]]
         return ["sleep", "1000000"]
@@ -135,5 +152,6 @@ class Lease(Servers):
 
 
 class Store(Lease):
-    nodes = {"granter": ServerRole(port=PORT)}
+    nodes = {"granter": ServerRole(port=PORT, restart="on-failure")}
+    startup = 12
     defaults = {**Lease.defaults, "skip_idle": "5m"}

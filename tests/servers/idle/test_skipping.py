@@ -1,6 +1,7 @@
 """`--skip-idle`, calibrated on a lease that must never lapse and on a store that recovers late."""
 
 import json
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -16,7 +17,20 @@ from splitbrain.search.real.space import open_space
 from splitbrain.servers.skip_idle import SKIP_IDLE, skip_idle_seconds
 from splitbrain.systems.contract import SECOND
 
+from ..test_runs import splitbrain as command
+
 HERE = Path(__file__).parent
+CAMPAIGN = f"""runs = 1
+shrink = 0
+
+[[tests]]
+system = "{HERE}/lease.py:Store"
+on = "local"
+faults = "kill"
+time-limit = 5
+settings = {{locked_for = 280}}
+skip-idle = "2m"
+"""
 cluster, slow, nightly = pytest.mark.cluster, pytest.mark.slow, pytest.mark.nightly
 
 
@@ -29,8 +43,8 @@ def run(folder, system, fault, target, seconds, **options):
     )
 
 
-def skipped_seconds(verdict):
-    skips = json.loads(Path(verdict.run, "run.json").read_text())["outcome"]["skips"]
+def skipped_seconds(folder):
+    skips = json.loads(Path(folder, "run.json").read_text())["outcome"]["skips"]
     return sum(skipped for _, _, skipped in skips) / SECOND
 
 
@@ -64,7 +78,7 @@ def test_a_lease_that_is_renewed_never_lapses_while_time_is_skipped(tmp_path, la
     settings = {"holder": holder_in(language, tmp_path)}
     verdict = run(tmp_path, "Lease", "pause", "bystander", seconds, skip_idle="1h", settings=settings)
     assert [check.valid for check in verdict.checks] == [True, True], verdict.reason
-    assert skipped_seconds(verdict) > 0
+    assert skipped_seconds(verdict.run) > 0
     renewals = int(Path(verdict.run, "nodes/granter/node.log").read_text().split()[-1])
     assert 0.75 * seconds < renewals < 1.25 * seconds
 
@@ -83,7 +97,7 @@ def test_a_node_whose_waits_are_out_of_reach_is_named_and_no_time_is_skipped(
     monkeypatch.setattr(idle_time, "GIVE_UP_AFTER", 4 * SECOND)
     settings = {"holder": holder_in(language, tmp_path), "style": style}
     verdict = run(tmp_path, "Lease", "pause", "bystander", 3600, skip_idle="1h", settings=settings)
-    assert (verdict.valid, skipped_seconds(verdict)) == ("unknown", 0)
+    assert (verdict.valid, skipped_seconds(verdict.run)) == ("unknown", 0)
     assert said in verdict.reason
 
 
@@ -103,6 +117,37 @@ def test_a_system_gets_that_much_time_to_recover_and_no_more(
     verdict = conclusive(lambda: run(tmp_path, "Store", "kill", "n1", 0.5, **options).to_json(), dict)
     assert verdict["valid"] is valid, verdict["reason"]
     assert remark in " ".join(verdict["remarks"])
+
+
+@cluster
+@pytest.mark.parametrize(
+    ("style", "skip_idle", "said"),
+    [
+        pytest.param("sleeps", "1h", None, marks=slow),
+        pytest.param("exits", "1h", None, marks=slow),
+        pytest.param("sleeps", "1m", "did not come up again", marks=nightly),
+        pytest.param("exits", "1m", "crash loop|did not recover", marks=nightly),
+    ],
+)
+def test_so_does_a_node_that_waits_before_it_comes_up(tmp_path, conclusive, style, skip_idle, said):
+    options = {"skip_idle": skip_idle, "settings": {"locked_for": 300, "style": style}}
+    verdict = conclusive(lambda: run(tmp_path, "Store", "kill", "n1", 0.5, **options).to_json(), dict)
+    assert verdict["valid"] is (said is None), verdict["reason"]
+    assert said is None or re.search(said, verdict["reason"])
+
+
+@cluster
+@nightly
+def test_a_campaign_skips_and_so_does_the_replay_of_its_run(tmp_path):
+    (tmp_path / "night.toml").write_text(CAMPAIGN)
+    done = command("campaign", "night.toml", "--jobs=1", "--allow", HERE / "lease.py", folder=tmp_path)
+    assert done.returncode == 1, done.stdout + done.stderr
+    (record,) = {file.resolve() for file in tmp_path.glob("store/**/run.json")}
+    assert 60 < skipped_seconds(record.parent) < 120
+
+    again = json.loads(command("replay", record.parent, "--json", folder=tmp_path).stdout)
+    assert again["valid"] is False
+    assert 60 < skipped_seconds(tmp_path / again["run"]) < 120
 
 
 @pytest.mark.parametrize(("text", "seconds"), [("90", 90), (1.5, 1.5), ("2H", 7200), ("1h 30min", 5400)])
