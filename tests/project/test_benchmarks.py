@@ -26,6 +26,7 @@ AT_NIGHT = {
     "durability": "etcd --seeds 1",
     "install": "--against HEAD",
     "published_bugs": "celery --tries 1 --seconds 5 --jobs 1",
+    "real_runs": f"{shlex.quote(sys.executable)} --rounds 1 -- kv --faults none --time-limit 1",
     "servers": "'etcd --workload watch' --tries 1",
     "systems": "kv",
     "time_under_faults": f"{shlex.quote(sys.executable)} -m splitbrain explore etcd --seeds 1 --jobs 1",
