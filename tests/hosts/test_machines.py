@@ -234,3 +234,12 @@ def test_netem_delays_links_and_two_runs_keep_their_own_delays(emulated_machines
     assert probe["seconds"] + probe["margin"] >= 0.3
     assert "lapsed" not in first.do(ClearLinks("kept"))
     assert "netem" not in machines.shell("h1", "tc qdisc show")
+
+
+@pytest.mark.nightly
+def test_a_login_that_may_only_use_tc_gets_slow_links_and_a_slow_disk(emulated_machines, runs, monkeypatch):
+    monkeypatch.setenv("SPLITBRAIN_SETUP_FACTOR", "10")
+    slow = {"fault": "slow", "target": "all", "parameters": {"delay": 0.2}}
+    plan = runs.plan(slow, {"fault": "slow-disk", "target": "all"}, lasts=15)
+    runs.verdict("raft", "--nodes=3", "--rate=5", plan, *emulated_machines.options("admin"))
+    assert runs.effects() == {"slow": True, "slow-disk": True}
