@@ -98,7 +98,7 @@ class JobsEnd(_JobPromise):
             return
         later = f"{len(jobs.drained):,} later jobs ended" if jobs.drained else "no later job ended either"
         for job in missing[:MOST_WITNESSES]:
-            others = f", like {len(missing) - 1:,} more" if len(missing) > 1 else ""
+            others = f", nor did {len(missing) - 1:,} more" if len(missing) > 1 else ""
             yield Broken(
                 "LOST",
                 f"The accepted {job} never {'ended' if jobs.of(job, START) else 'started'}{others}. In a "

@@ -191,7 +191,7 @@ def on_ext4(shrunk: Mapping[str, Any]) -> str:
     if not shrunk.get("on_ext4"):
         return ""
     failed, of = shrunk["on_ext4"]
-    showed = f"It shows too, in {failed} of" if failed else "It did not show in"
+    showed = f"It also showed in {failed} of" if failed else "It did not show in"
     return f"{showed} {plural(of, 'run')} on a disk like ext4 with its default options (--disk ext4)."
 
 

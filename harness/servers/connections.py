@@ -54,7 +54,7 @@ class Connections:
         self.may_have_sent = False
 
     def adopt_thread(self) -> None:
-        """Count what this thread, and the tasks that it starts, do from now on as this session's."""
+        """From now on, watch the sockets of this thread and of the tasks that it starts."""
         _current.set(self)
 
     def begin(self) -> None:
