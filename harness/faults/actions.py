@@ -99,6 +99,12 @@ class Performer:
         if ordered is not None:
             self._complete(ordered, event.outcome, event.error, now)
 
+    def cut_restart_short(self, node: str, now: int) -> None:
+        """Stop waiting for a node to come up, so that the next action strikes it while it starts."""
+        for ticket, ordered in tuple(self._open.items()):
+            if ordered.action == Restart(node):
+                self._complete(self._open.pop(ticket), {"cut_short": True}, None, now)
+
     def advance(self, now: int) -> None:
         """Time out the actions that were already overdue at the previous poll.
 

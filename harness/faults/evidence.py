@@ -127,8 +127,8 @@ def processes_run(observations: Sequence[Observation]) -> bool | None:
         ended = back[node]
         if ended.error is not None or ended.outcome.get("stopped") is True:
             return False
-        if "exited" in ended.outcome:
-            continue  # it was started, and the judge rules on its exit
+        if "exited" in ended.outcome or "cut_short" in ended.outcome:
+            continue  # it was started, and the judge rules on what became of it
         killed = began.outcome.get("pid") if isinstance(began.action, Kill | PowerCut) else None
         if killed is not None and ended.outcome.get("pid") in (None, killed):
             return False

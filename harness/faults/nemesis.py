@@ -346,6 +346,11 @@ class Nemesis:
         each.injection, each.phase = injection, Phase.BEGINNING
         self._say(each, "begin", now, nodes=list(injection.nodes), actions=actions)
         self._record(entry.fault, {"id": entry.id, "phase": "begin", "nodes": list(injection.nodes)}, now)
+        if each.on_disk:
+            # The triggering node is held in a call, and its peers may be unable to come up without it.
+            for action in injection.begin:
+                if isinstance(action, Kill | PowerCut):
+                    self._performer.cut_restart_short(action.node, now)
         self._carry_out(each, "begin", injection.begin, now)
 
     def _on(self, each: Occurrence, now: int) -> None:

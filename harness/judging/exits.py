@@ -141,7 +141,8 @@ def _overdue(facts: Facts, node: NodeRecord, life: Life) -> Objection:
         excuse = excuse or NOT_SKIPPED
     for fault in facts.faults:
         # A server may open its port only when it has reached its peers.
-        was_on = fault.began is not None and fault.began < life.end
+        injected = facts.injection_of(fault)
+        was_on = injected is not None and injected < life.end
         if was_on and (fault.ended or FOREVER) > life.started + SETTLE:
             excuse = excuse or Excuse(Cause.DID_NOT_SERVE, f"{fault.id} was on meanwhile")
     return unless(excuse, Violation("LIVE", summary, evidence))

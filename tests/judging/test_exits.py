@@ -166,6 +166,8 @@ def test_a_restart_that_hangs_is_a_violation_unless_something_may_have_held_it_u
     assert ruled(record, faults=[kill, fault(40, 41), fault(5, 8, "n1"), fault(None, None)]) == "LIVE"
     assert ruled(record, faults=[kill, fault(5, 20, "n1", "partition")]) == "did-not-serve"
     assert ruled(record, faults=[kill], ending=ending(starved="no core")) == "busy-machine"
+    slow_to_begin = {"faults": [kill, fault(37, 38, "n1")], "injected": {"kill-37": ns(7)}}
+    assert ruled(record, **slow_to_begin) == "did-not-serve"
 
 
 def stays_up(record, now, *attempts, **more):
