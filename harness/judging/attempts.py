@@ -12,6 +12,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from splitbrain.systems.errors import was_decided
 
@@ -27,8 +28,8 @@ ERRORS_SHOWN = 3
 READ_ONLY_TXN = "read-only txn"
 READS = frozenset({"read", "get", "list", READ_ONLY_TXN})
 WRITES = frozenset({"write", "put", "append", "add", "enqueue", "txn", "transfer", "submit"})
-NEVER_REFUSED = READS | WRITES | {"dequeue"}
-"""Operations that a healthy system has no reason to refuse. A lock, say, may be refused for ever."""
+NEVER_REFUSED = READS | WRITES | {"dequeue", "delete", "cas"}
+"""Operations that a healthy system has no reason to refuse for ever, as it may a lock."""
 
 _INVOKED = attrgetter("invoked")
 
@@ -51,6 +52,8 @@ class Attempt(Struct, frozen=True, kw_only=True, gc=False):
     """False for a cas whose comparison failed."""
     is_adapters_mistake: bool = False
     """Whether the error came from the adapter's own code, and so says nothing about the node."""
+    is_abort: bool = False
+    """Marks an abort in `Attempts.needing_commits`, where it is no service."""
 
     @property
     def kind(self) -> str:
@@ -60,7 +63,7 @@ class Attempt(Struct, frozen=True, kw_only=True, gc=False):
     @property
     def served(self) -> bool:
         """Whether the system answered it."""
-        return was_served(self.status, self.error)
+        return was_served(self.status, self.error) and not self.is_abort
 
 
 def was_served(status: str, error: Any) -> bool:
@@ -133,10 +136,17 @@ class Attempts:
         self.by_node: dict[str, Track] = defaultdict(Track)
         self.by_kind: dict[str, dict[str, Track]] = defaultdict(lambda: defaultdict(Track))
         """By `Attempt.kind`, and then by node."""
+        self.needing_commits: Attempts | None = None
+        """The same attempts, but an aborted write or transaction counts as refused. None if there is none."""
         for attempt in attempts:
             self.add(attempt)
 
     def add(self, attempt: Attempt) -> None:
+        is_abort = attempt.f in WRITES and attempt.served and attempt.status != "ok"
+        if is_abort and self.needing_commits is None:
+            self.needing_commits = Attempts(self.all)
+        if self.needing_commits is not None:
+            self.needing_commits.add(replace(attempt, is_abort=is_abort))
         self.all.add(attempt)
         self.by_function[attempt.f].add(attempt)
         self.by_node[attempt.node].add(attempt)

@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.checkers.values import listed
 
 from ..verdict import Cause
-from .attempts import FOREVER
+from .attempts import FOREVER, Attempt
 from .objections import Excuse
-from .thresholds import SETTLE
+from .thresholds import MIN_ABORTS, SETTLE
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ..backends.lives import Life, NodeRecord
     from .facts import Facts
@@ -117,6 +117,18 @@ def hidden_damage(facts: Facts, node: NodeRecord, life: Life) -> Excuse | None:
         if is_on_damage and life.started <= harm.cleared <= life.end:
             why = f"it had served since {harm.fault}, but may have come upon the damage only then"
             return Excuse(Cause.BEYOND_FAULT_MODEL, why)
+    return None
+
+
+def excuse_for_errors(refusals: Sequence[Attempt]) -> Excuse | None:
+    """Return an excuse if most of some errors were the adapter's own, or if they may be rightful aborts."""
+    mistakes = [attempt for attempt in refusals if attempt.is_adapters_mistake]
+    if 2 * len(mistakes) > len(refusals):
+        return Excuse(Cause.SET_UP, str(mistakes[-1].error).removesuffix("."))
+    aborted = {attempt.f for attempt in refusals if attempt.is_abort}
+    # Only a conflict aborts one of our transactions. A transfer, say, may lack the money.
+    if aborted - {"txn"} or (aborted and len(refusals) < MIN_ABORTS):
+        return Excuse(Cause.DID_NOT_SERVE, "a healthy system may have had reason to abort them")
     return None
 
 

@@ -14,7 +14,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import Violation
 
@@ -24,11 +23,9 @@ from ..backends.lives import KILL, STOP, Life, NodeRecord
 from ..verdict import Cause
 from .attempts import FOREVER
 from .excuses import NOT_SKIPPED, excuse_for_exit, excuse_for_silence, hidden_damage, starvation
+from .facts import Facts, Span
 from .objections import Doubt, Excuse, Objection, seconds, unless
-from .thresholds import MAX_STAY_UP, MIN_EXITS_OF_A_LOOP, OUTLIVE_FACTOR, SETTLE
-
-if TYPE_CHECKING:
-    from .facts import Facts, Span
+from .thresholds import MAX_STAY_UP, MIN_EXITS_OF_A_LOOP, MIN_SHARE_OF_FIRST_LIFE, OUTLIVE_FACTOR, SETTLE
 
 REASON_CHARACTERS = 200
 
@@ -218,7 +215,18 @@ def _was_recycled(facts: Facts, node: NodeRecord, life: Life) -> bool:
         return False
     # A health check that passes shows no work done, so there it must be a habit from before the faults.
     is_habit = any(earlier.restarts and earlier.end <= facts.before_faults.end for earlier in node.lives)
-    return node.name in facts.jobs or node.up_when == "listening" or is_habit
+    if node.name in facts.jobs or is_habit:
+        return True
+    return node.up_when == "listening" and _got_as_far_as_at_first(facts, node, life)
+
+
+def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, life: Life) -> bool:
+    """Return whether a limit on its age or its requests may have ended a process, but not the first one."""
+    first = Span(node.lives[0].started, min(node.lives[0].end, facts.before_faults.end))
+    if life.end - life.started >= MIN_SHARE_OF_FIRST_LIFE * (first.end - first.start):
+        return True
+    requests = facts.attempts.by_node[node.name].invoked_during
+    return len(requests(life.up or life.started, life.end)) >= MIN_SHARE_OF_FIRST_LIFE * len(requests(*first))
 
 
 def _crash_loop(facts: Facts, node: NodeRecord, last: Life, exits: str) -> Objection:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -181,6 +181,13 @@ class Facts:
         """The attempts of each of the workload's usual kinds of operation, by node."""
         kinds = (*self.functions, READ_ONLY_TXN)
         return {kind: self.attempts.by_kind[kind] for kind in kinds if kind in self.attempts.by_kind}
+
+    @property
+    def with_and_without_aborts(self) -> list[Facts]:
+        """These facts, and then the same with aborts as refusals: a node has to answer, and also commit."""
+        if self.attempts.needing_commits is None or not self.nodes:
+            return [self]
+        return [self, replace(self, attempts=self.attempts.needing_commits)]
 
     def first_work(self, node: str, since: int = 0) -> int | None:
         """Return when a node first ended a job or served a client, from some time on."""

@@ -18,9 +18,9 @@ from splitbrain.checkers.values import listed, name_of_key
 
 from ..verdict import Cause, Gate
 from .attempts import FOREVER, READS, WRITES, Attempt, commonest_errors
-from .excuses import excuse_for_silence
+from .excuses import excuse_for_errors, excuse_for_silence
 from .objections import Doubt, Excuse, Objection, seconds, unless
-from .service import adapters_mistake, has_lasted, most_at_once, owes_service
+from .service import has_lasted, holders_of_a_role, most_at_once, owes_service
 from .thresholds import MIN_REFUSALS
 
 if TYPE_CHECKING:
@@ -29,10 +29,16 @@ if TYPE_CHECKING:
     from .facts import Facts
 
 FINAL_READS = ("final-read", "final-dequeue")
+CHANGES = WRITES | {"cas"}
 
 
 def judge_keys(facts: Facts) -> Iterator[Objection]:
     """Yield the keys that can't be read or written at the end of the run."""
+    found = (list(_judge_keys(view)) for view in facts.with_and_without_aborts)
+    yield from next(filter(None, found), [])
+
+
+def _judge_keys(facts: Facts) -> Iterator[Objection]:
     if facts.ending is None or facts.ending.read_back is None or facts.ending.healed is None:
         return
     final = facts.attempts.all.invoked_during(facts.ending.read_back, FOREVER)
@@ -95,10 +101,15 @@ def _objections(
     """Yield the objection to one key. `history` has all its attempts; it `is_served` by another node."""
     refusals = max(refusing.values(), key=lambda own: own[-1].ended - own[0].invoked)
     first, last = refusals[0], refusals[-1]
-    written = _last_write([attempt for attempt in history if attempt.invoked < first.invoked])
+    earlier = [attempt for attempt in history if attempt.invoked < first.invoked]
+    written = _last_write(earlier)
     if written is None:
-        return  # nothing need be there, and an adapter may raise for what is absent
-    kind, verb = ("UNWRITABLE", "written") if first.kind in WRITES else ("UNREADABLE", "read")
+        return
+    if first.kind not in CHANGES and not is_served and _may_be_deleted(earlier, written):
+        return  # an adapter may raise for what is absent
+    kind, verb = "UNREADABLE", "read"
+    if first.kind in CHANGES:
+        kind, verb = "UNWRITABLE", f"changed by {first.f}" if first.f in ("cas", "append") else "written"
     through = f" through {listed(list(refusing))}" if is_served else ""
     error = next((text for text, _ in commonest_errors(attempt.error for attempt in refusals)), "no error")
     summary = (
@@ -115,7 +126,7 @@ def _objections(
         for attempt in history
         if attempt.served and attempt.node == first.node and attempt.kind == first.kind
     ]
-    excuse = adapters_mistake(refusals) or excuse_for_silence(facts, max(worked, default=0))
+    excuse = excuse_for_errors(refusals) or excuse_for_silence(facts, max(worked, default=0))
     if excuse is None and is_served and not worked and _redirections(facts, first.kind):
         excuse = Excuse(Cause.DID_NOT_SERVE, "the key may belong to another node")
     cited = [(written, "acknowledged"), (first, str(first.error)), (last, str(last.error))]
@@ -129,16 +140,19 @@ def _objections(
 
 
 def _last_write(attempts: Sequence[Attempt]) -> Attempt | None:
-    """Return the last acknowledged write of a key, unless a delete may have come after it."""
+    """Return the last acknowledged write of a key."""
     changes = [attempt for attempt in attempts if attempt.kind not in READS and attempt.applied]
     writes = [change for change in changes if change.status == "ok" and change.f != "delete"]
-    if not writes:
-        return None
-    for delete in (change for change in changes if change.f == "delete"):
-        # One that timed out may take effect at any later time.
-        if delete.status == "info" or (delete.status == "ok" and delete.ended >= writes[-1].invoked):
-            return None
-    return writes[-1]
+    return writes[-1] if writes else None
+
+
+def _may_be_deleted(attempts: Sequence[Attempt], written: Attempt) -> bool:
+    deletes = (attempt for attempt in attempts if attempt.f == "delete" and attempt.applied)
+    # One that timed out may take effect at any later time.
+    return any(
+        delete.status == "info" or (delete.status == "ok" and delete.ended >= written.invoked)
+        for delete in deletes
+    )
 
 
 def final_reads_answered(facts: Facts) -> list[Gate]:
@@ -151,7 +165,7 @@ def final_reads_answered(facts: Facts) -> list[Gate]:
         owing |= _owing_a_final_read(facts, finals, ending.healed)
         if ending.read_back is not None:
             reads = facts.attempts.all.invoked_during(ending.read_back, FOREVER)
-            keys = _by_key(read for read in reads if read.status == "ok" and read.kind not in WRITES)
+            keys = _by_key(read for read in reads if read.status == "ok" and read.kind not in CHANGES)
             observed, held = {"keys": len(keys), "of": ending.keys}, len(keys) >= ending.keys
     missing = sorted(owing - {attempt.node for attempt in finals if attempt.status == "ok"})
     if owing and not observed:
@@ -165,8 +179,10 @@ def _owing_a_final_read(facts: Facts, finals: Sequence[Attempt], healed: int) ->
     """Return the nodes that have to answer a final read. None was asked for one before the faults."""
     asked = {attempt.node for attempt in finals}
     serving = {node for node in asked if _served_to_the_end(facts, node, healed)}
-    if all(attempt.node in serving for attempt in finals if attempt.status == "ok"):
-        return serving
+    answered = {attempt.node for attempt in finals if attempt.status == "ok"}
+    if answered <= serving:
+        # The lead may have moved on since the others were last asked.
+        return answered if len(answered) == holders_of_a_role(facts) else serving
     # A follower has answered, so having lost the lead is no reason to refuse.
     down = {name for name, node in facts.nodes.items() if node.is_down}
     return {node for node in asked - down if facts.attempts.by_node[node].last_served()}

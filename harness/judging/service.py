@@ -20,8 +20,8 @@ from splitbrain.systems.topology import Up
 
 from ..verdict import Cause
 from .attempts import NEVER_REFUSED, Attempt, Track, commonest_errors
-from .excuses import excuse_for_silence
-from .facts import HEALTH, Facts, Span
+from .excuses import excuse_for_errors, excuse_for_silence
+from .facts import HEALTH, Ending, Facts, Span
 from .objections import Doubt, Excuse, Objection, seconds, unless
 from .thresholds import MIN_REFUSALS
 
@@ -44,16 +44,23 @@ def judge_service(facts: Facts) -> list[Objection]:
     """Return the first outage that was proved, or else that at the end of the run."""
     if facts.ending is None:
         return []
+    if not facts.ending.insisted:  # then nobody has waited for a commit
+        return _judge_service(facts, facts.ending)
+    found = (_judge_service(view, facts.ending) for view in facts.with_and_without_aborts)
+    return next(filter(None, found), [])
+
+
+def _judge_service(facts: Facts, ending: Ending) -> list[Objection]:
     # The next fault may have cured it, as a restart cures a process that hangs.
     for span in facts.quiet[:-1]:
         if span.end - span.start >= facts.patience:
             found = outages(facts, span, span.start)
             if any(outage.is_proved for outage in found):
                 return [objection_to(facts, span, found)]
-    if facts.ending.healed is None or facts.after_faults is None:
+    if ending.healed is None or facts.after_faults is None:
         return []
-    found = outages(facts, facts.after_faults, facts.ending.healed)
-    if not facts.ending.insisted:  # then a node may just not have had its time
+    found = outages(facts, facts.after_faults, ending.healed)
+    if not ending.insisted:  # then a node may just not have had its time
         found = [
             outage
             for outage in found
@@ -157,6 +164,13 @@ def _streaks(attempts: Sequence[Attempt]) -> Iterator[Span]:
             yield Span(streak[0].ended, streak[-1].invoked)
 
 
+def holders_of_a_role(facts: Facts) -> int | None:
+    """Return how many nodes serve at a time, if the others stand by."""
+    if not facts.tracks or not all(_standbys(facts, kind) for kind in facts.tracks):
+        return None
+    return max(1, *(most_at_once(tracks.values(), _calm_spans(facts)) for tracks in facts.tracks.values()))
+
+
 def _standbys(facts: Facts, kind: str) -> set[str]:
     """Return the nodes that were refusing a kind of operation when the faults began."""
     before = {node: track.within(*facts.before_faults) for node, track in facts.tracks[kind].items()}
@@ -206,16 +220,17 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
         return Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.", is_open=True)
 
     errors = commonest_errors(attempt.error for attempt in refusals)
+    failures = [facts.tracks[worst.kind][node].last_refusals(0, quiet.end) for node in nodes]
     evidence = {
-        "time": stopped,
+        # The last success may have come before the fault that broke the next attempt.
+        "time": max(stopped, min(own[0].ended for own in failures)),
         "nodes": nodes,
         "refused": [] if is_silent else kinds,
         "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),
     }
-    if facts.has_load_command:  # its last pass may have ended long before the fault that broke the next
-        failures = facts.tracks[worst.kind][nodes[0]].last_refusals(0, quiet.end)
-        evidence["time"] = failures[0].ended
-    excuse = adapters_mistake(refusals) or excuse_for_silence(facts, stopped, () if worst.is_total else nodes)
+    excuse = excuse_for_errors(refusals) or excuse_for_silence(
+        facts, stopped, () if worst.is_total else nodes
+    )
     if excuse is None and not (is_silent or facts.has_load_command) and worst.kind not in NEVER_REFUSED:
         excuse = Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")
     return unless(excuse, Violation("UNHEALTHY" if worst.kind == HEALTH else "LIVE", summary, evidence))
@@ -224,11 +239,3 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
 def _last_success(tracks: Iterable[Track], until: int) -> int:
     served = (track.last_served(until) for track in tracks)
     return max((attempt.ended for attempt in served if attempt is not None), default=0)
-
-
-def adapters_mistake(refusals: Sequence[Attempt]) -> Excuse | None:
-    """Return an excuse if most of some errors were the adapter's own."""
-    mistakes = [attempt for attempt in refusals if attempt.is_adapters_mistake]
-    if 2 * len(mistakes) > len(refusals):
-        return Excuse(Cause.SET_UP, str(mistakes[-1].error).removesuffix("."))
-    return None

@@ -11,6 +11,8 @@ MIN_EXTRA_PATIENCE = 10 * SECOND
 """Real processes get at least this on top of the claim, because TCP and client libraries back off."""
 MIN_REFUSALS = 3
 """Fewer failures in a row may be one broken connection for each of a node's clients."""
+MIN_ABORTS = 30
+"""Even if four transactions in five conflict, only one series in 800 is as long as this."""
 ASKED_SHARE_OF_OLD_RUNS = 0.8
 """Runs before 0.5.0 stopped asking by the clock, so their attempts span only this share of their wait."""
 MIN_JOBS_OF_OTHERS = background_jobs.MIN_JOBS_OF_OTHERS
@@ -26,6 +28,8 @@ OUTLIVE_FACTOR = 2
 """A node that has exited by itself must then last this many times as long, to show that it is in no loop."""
 MIN_EXITS_OF_A_LOOP = 3
 """A restart policy is there to cover an exit, and another while what the node depends on comes back."""
+MIN_SHARE_OF_FIRST_LIFE = 0.5
+"""A server that is recycled gets about as far each time, but may draw its limit at random."""
 
 # Sanity checks.
 

@@ -95,8 +95,10 @@ def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = Tr
     if quiet is None:
         return Next.GO_ON
     objections = judge_staying_up(facts, stay_up)
-    if is_asking and (found := outages(facts, quiet, since)):
-        objections.append(objection_to(facts, quiet, found))
+    for view in facts.with_and_without_aborts:
+        if is_asking and (found := outages(view, quiet, since)):
+            objections.append(objection_to(view, quiet, found))
+            break
     if objections:
         return _after_objections(facts, objections, _waited(facts, since))
     if is_asking and owes_service(facts) and _has_more_to_ask(facts, since):
@@ -166,8 +168,11 @@ def is_service_owed(facts: Facts, kind: str, since: int) -> bool:
     if facts.after_faults is None or _waited(facts, since) >= WAIT_FACTOR * facts.longest_patience:
         return False
     # Nobody asks after this. So a node whose last word is a refusal has to show that it was only a hiccup.
-    found = outages(facts, facts.after_faults, since, allows_hiccups=False)
-    return any(outage.kind == kind and not outage.is_proved for outage in found)
+    return any(
+        outage.kind == kind and not outage.is_proved
+        for view in facts.with_and_without_aborts
+        for outage in outages(view, facts.after_faults, since, allows_hiccups=False)
+    )
 
 
 def wants_keys_written(facts: Facts) -> bool:

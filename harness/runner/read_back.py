@@ -1,4 +1,4 @@
-"""The last phase of a real run: every key is read through each node, and then written.
+"""One round of `key_rounds.py`: the same operation on every key, through each node.
 
 A client whose key fails tries again for as long as the system may take to recover. In between it uses a key
 that works, the *control*, to tell a damaged key from a node that is out. `judging/keys.py` judges the result.
@@ -43,6 +43,8 @@ class Round:
     needs_ok: bool
     """Whether an operation that the system has aborted is repeated."""
     served: set[str] = field(default_factory=set)
+    last_progress: int = 0
+    """When a client was last served a key other than its control."""
 
     def is_settled(self, key: Any) -> bool:
         """Return whether no further node has to serve a key."""
@@ -78,6 +80,8 @@ class Visitor:
         if done.type != "ok" and (self._round.needs_ok or not was_served(done.type, done.error)):
             return False
         self._round.served.add(repr(key))
+        if key != self._control:
+            self._round.last_progress = done.time
         self._control = key
         return True
 

@@ -4,7 +4,7 @@
     faults     the plan. A paced one waits for a recovery between its faults (`pacing.py`)
     recovery   operations, until each node has served again and stayed up
     final      the workload's final operations, for as long as they bring new results
-    read-back  every key is read and written through each node (`read_back.py`)
+    read-back  every key is read and written through each node (`key_rounds.py`)
 
 This module decides nothing about the system. It asks the judge whether to wait (`judging/waiting.py`), and
 leaves out what remains once the verdict can't change.
@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import random
 from functools import partial
-from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -26,18 +25,14 @@ from ..backends.lives import KILL
 from ..faults.actions import restart_allowance
 from ..generators import Liftable, time_limit
 from ..judging import waiting
-from ..judging.attempts import READ_ONLY_TXN
 from ..judging.exits import stay_up_time
 from ..judging.facts import Ending, Facts
-from ..judging.keys import divides_keys
 from ..judging.thresholds import SETTLE, WAIT_FACTOR
 from ..judging.waiting import Next
-from ..plugins.source_files import is_ours
-from ..workloads.final import FIRST_PROBE
 from .idle_time import IdleTime
+from .key_rounds import KeyRounds
 from .loop import HEAL_TIMEOUT_NS, NEVER, Phases
 from .pacing import Pacer
-from .read_back import Round, visit_keys
 from .starvation import Starvation
 
 if TYPE_CHECKING:
@@ -305,44 +300,11 @@ class RealRun:
             self._record(cut=f"none of them had a new result for {silence // SECOND} s")
 
     def _read_back(self) -> None:
-        workload, options = self._workload, self._options
-        keys = [key for key in self._recorder.keys.values() if workload.read_back(key, options)]
-        if (
-            not keys
-            or not self._recorder.attempts.all.last_served()
-            or self._phases.cut_short
-            or self._stopped
-        ):
+        if self._stopped or self._phases.cut_short or not self._recorder.attempts.all.last_served():
             return
-        self._record(read_back=self._now(), keys=len(keys))
-        self._visit(keys, lambda key: workload.read_back(key, options), reads=True)
-        # A user's subclass may write values of another type than the workload that it is made of.
-        may_write = is_ours(type(workload)) and workload.write_back(keys[0], options, 0) is not None
-        if may_write and waiting.wants_keys_written(self._facts()):
-            numbers = count(FIRST_PROBE)
-            self._visit(keys, lambda key: workload.write_back(key, options, next(numbers)), reads=False)
-
-    def _visit(self, keys: list[Any], operation: Callable[[Any], Any], *, reads: bool) -> None:
-        """Perform an operation on every key, through each node."""
-        facts, interpreter = self._facts(), self._phases.interpreter
-        kind = operation(keys[0])["f"]
-        if reads and kind == "txn":
-            kind = READ_ONLY_TXN
-        last = facts.attempts.all.last_served()
-        visits = Round(
-            operation,
-            control=last.key if last is not None and last.key in keys else keys[-1],
-            patience=waiting.patience_with_keys(facts),
-            is_service_owed=lambda: waiting.is_service_owed(self._facts(), kind, facts.now),
-            is_divided=divides_keys(facts, kind),
-            needs_ok=reads,
+        rounds = KeyRounds(
+            self._phases, self._recorder, self._workload, self._options, self._facts, self._final
         )
-        nodes = len(facts.system.served_by(facts.members))
-        for first in range(0, nodes, interpreter.concurrency):
-            if first and interpreter.done and not self._phases.cut_short:
-                self._recorder.moves.append(self._now())
-                self._phases.act(interpreter.move_clients())
-            self._final(
-                visit_keys(keys, visits, concurrency=interpreter.concurrency, nodes=nodes),
-                self._recorder.last_news,
-            )
+        if keys := rounds.readable_keys():
+            self._record(read_back=self._now(), keys=len(keys))
+            rounds.run(keys)

@@ -98,6 +98,10 @@ class Workload(ABC):
             return {"f": "put", "key": key, "value": f"v{number}"}
         return None
 
+    def other_writes(self, number: int) -> Mapping[str, Any]:
+        """Return the further functions that change a key, each with a value that no other `number` gives."""
+        return {}
+
     def settle(self, options: Mapping[str, Any]) -> dict[str, Any]:
         """Return `options` completed by the defaults.
 

@@ -45,3 +45,6 @@ class KvWorkload(Workload):
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         return keyed_operations(VOCABULARY, **self.settle(options), random=random)
+
+    def other_writes(self, number: int) -> Mapping[str, Any]:
+        return {"append": f"v{number}", "cas": [f"u{number}", f"v{number}"]}

@@ -39,6 +39,9 @@ class RegisterWorkload(Workload):
         vocabulary = WITH_CAS_ABSENT if sizes.pop("cas_absent", False) else VOCABULARY
         return keyed_operations(vocabulary, **sizes, random=random)
 
+    def other_writes(self, number: int) -> Mapping[str, Any]:
+        return {"cas": [2 * number, number]}
+
 
 class ReadWriteWorkload(Workload):
     """Two reads to a write: for registers that are no more than that."""

@@ -1,6 +1,7 @@
 """Gateways that share a folder of files, and a worker. After a restart, one shows a defect of the model's."""
 
 import ctypes
+import fcntl
 import json
 import os
 import signal
@@ -14,17 +15,28 @@ from pathlib import Path
 PORT = 8412
 
 
+def access(file, f, *values):
+    stored = int(file.read_text()) if file.exists() else None
+    if f == "read":
+        return stored
+    if f == "cas" and stored != values[0]:
+        return False
+    file.with_name("new").write_text(str(values[-1]))
+    file.with_name("new").replace(file)
+    return True
+
+
 def serve(address, folder, defect):
-    def answer(f, key, value=None):
+    def answer(f, key, *values):
         if defect in ("refuses", f"refuses-{f}", f"refuses-{f}-{key}"):
             return {"error": "500 internal error"}
         if defect == "hangs":
             threading.Event().wait()
-        file = Path(folder, key)
-        if f == "write":
-            Path(folder, str(value)).write_text(str(value))
-            Path(folder, str(value)).replace(file)
-        return {"value": int(file.read_text()) if file.exists() else None}
+        if defect == f"aborts-{f}":
+            return {"aborted": "conflict"}
+        with Path(folder, "lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            return {"value": access(Path(folder, key), f, *values)}
 
     class Handler(socketserver.StreamRequestHandler):
         def handle(self):
@@ -48,7 +60,8 @@ def main(role, address, folder, defect):
 if __name__ == "__main__":
     main(*sys.argv[1:])
 
-from splitbrain.servers import Failed, ServerRole, Servers  # noqa: E402  the nodes run without splitbrain
+# The nodes run without splitbrain.
+from splitbrain.servers import Aborted, Failed, ServerRole, Servers  # noqa: E402
 
 
 class Gateways(Servers):
@@ -56,9 +69,9 @@ class Gateways(Servers):
         "api": ServerRole(2, port=PORT, restart="on-failure"),
         "worker": ServerRole(restart="on-failure"),
     }
-    workloads, recovery, startup = ("read-write",), 3, 13
+    workloads, recovery, startup = ("register",), 3, 13
     settings = {"folder": "", "node": "", "defect": "", "at_once": False}
-    defaults = {"rate": 30, "concurrency": 4}
+    defaults = {"rate": 50, "concurrency": 4}
 
     def start(self, node):
         is_due = self.settings["at_once"] or not node.first_incarnation
@@ -85,9 +98,17 @@ class Gateways(Servers):
     def write(self, db, key, value):
         self.ask(db, "write", key, value)
 
+    def cas(self, db, key, old, new):
+        is_applied = self.ask(db, "cas", key, old, new)
+        if not is_applied and self.settings["defect"] == "raises-on-mismatch":
+            raise Failed("another value")
+        return is_applied
+
     def ask(self, db, *request):
         print(json.dumps(request), file=db, flush=True)
         answer = json.loads(db.readline())
         if "error" in answer:
             raise Failed(answer["error"])
+        if "aborted" in answer:
+            raise Aborted(answer["aborted"])
         return answer["value"]

@@ -14,7 +14,7 @@ from splitbrain.backends.lives import KILL, STOP, Life, NodeRecord
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.generators import Completion
 from splitbrain.judging import waiting
-from splitbrain.judging.attempts import Attempt, Attempts
+from splitbrain.judging.attempts import WRITES, Attempt, Attempts
 from splitbrain.judging.exits import stay_up_time
 from splitbrain.judging.facts import Ending, Facts
 from splitbrain.judging.judgement import judge_facts
@@ -25,6 +25,8 @@ from splitbrain.systems.contract import SECOND, Member
 from splitbrain.systems.system import System
 from splitbrain.verdict import conclude
 
+from .stories import CONFLICT
+
 TICK = SECOND // 4
 RECOVERY, STARTUP, JOB_PATIENCE = 3, 15, 15
 KEYS = (0, 1, 2, 3)
@@ -32,6 +34,7 @@ WORKLOADS = {
     "registers": ("read", "write"),
     "queue": ("enqueue", "dequeue"),
     "set": ("add",),
+    "transactions": ("txn",),
     "own": ("buy", "browse"),
     "jobs": ("submit",),
 }
@@ -39,7 +42,7 @@ LAYOUTS = ("equals", "leader", "leader-writes", "standby", "shards")
 RESTARTING = ("kill", "stop", "wiped-disk", "disk-error")
 FAULTS = (*RESTARTING, "pause", "partition")
 ACTIONS = {"wiped-disk": {"action": "SpoilDisk", "how": "wipe"}, "disk-error": {"action": "FailCall"}}
-SILENT = ("refuses", "hangs")
+SILENT = ("refuses", "hangs", "aborts")
 SYMPTOMS = (*SILENT, "exits", "segfaults", "quits", "segfaults-on-stop", "never-comes-up")
 SEGFAULT = "signal 11 (SIGSEGV)"
 
@@ -85,6 +88,8 @@ class Cluster:
     election_time: int = 2
     early_election: int | None = None
     hiccups: float = 0.0
+    conflicts: float = 0.0
+    """The share of the writes that are aborted."""
     gives_up_on_bad_disk: bool = False
     is_starved: bool = False
     """If so, a restarted node takes longer than it may."""
@@ -120,7 +125,7 @@ class Run:
             )
             for name, role in cluster.roles.items()
         }
-        self.leader, self.elected = 0, 0
+        self.leader, self.elected, self.luck = 0, 0, Random(cluster.seed + 1)
         self.held, self.has_bad_disk = None, None
         self.defect_from = None
         self.is_over = False
@@ -173,14 +178,18 @@ class Run:
         return self.attempts.by_node[node].last_served() is not None and any(map(self.works, followers))
 
     def ask(self, node, f, key=None):
-        status, lasts = "ok", TICK // 10
+        status, lasts, error = "ok", TICK // 10, "500 internal error"
         if not (self.works(node) and self.works("db") and self.is_in_charge(node, f, key)):
             status = "fail"
         elif self.shows(node, "hangs", f=f, key=key):
             status, lasts = "info", TICK - 1
         elif self.shows(node, "refuses", f=f, key=key) or self.random.random() < self.cluster.hiccups:
             status = "fail"
-        error = None if status == "ok" else "500 internal error"
+        elif f in WRITES and (
+            self.shows(node, "aborts", f=f, key=key) or self.luck.random() < self.cluster.conflicts
+        ):
+            status, error = "fail", CONFLICT
+        error = None if status == "ok" else error
         invoked = self.now + len(self.attempts.all) % 1000  # no two at one instant
         ended = self.now + lasts
         self.attempts.add(

@@ -8,6 +8,7 @@ from splitbrain.systems.contract import SECOND, Member
 from splitbrain.systems.system import System
 
 NODES = ("n1", "n2", "n3")
+CONFLICT = "error 14 from n2: conflict"
 WIPE, ROT = {"action": "SpoilDisk", "how": "wipe"}, {"action": "SpoilDisk", "how": "bit-rot"}
 
 

@@ -222,6 +222,17 @@ def test_a_worker_that_makes_way_after_its_jobs_is_in_no_crash_loop():
     assert stays_up(node("n2", *recycled.lives), 36, asked("n2", 0, 36)) == ""
 
 
+def test_a_server_that_leaves_much_sooner_than_before_the_faults_is_in_a_crash_loop():
+    def living_for(seconds, *requests):
+        record = node("n2", life(1, 9, asked=KILL), *loop(10, 46, seconds, obeyed=True))
+        return stays_up(record, 46, *requests, faults=[fault(9, 10)])
+
+    busy, idle = asked("n2", 1, 9) * 2, asked("n2", 1, 7)
+    later = asked("n2", 10, 46)
+    assert (living_for(3, busy, later), living_for(4, busy, later)) == ("CRASH", "")
+    assert (living_for(2, idle, later), living_for(3, idle, later)) == ("CRASH", "")
+
+
 def test_a_container_that_only_passes_its_health_check_may_leave_only_if_it_always_did():
     def leaving_since(start):
         return stays_up(node("n2", *loop(start, 36, obeyed=True), up_when="healthy"), 36, asked("n2", 0, 36))

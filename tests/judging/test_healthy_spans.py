@@ -65,6 +65,18 @@ def test_a_majority_is_healthy_while_the_minority_is_down():
     ]
 
 
+def test_a_span_goes_on_while_those_that_were_healthy_throughout_are_enough():
+    assert spans((0, [], []), (3, ["n3"], []), (6, [], [])) == [(0, 20, ("n1", "n2")), (6, 20, NODES)]
+    assert spans((0, ["n3"], []), (8, ["n1"], [])) == [(0, 8, ("n1", "n2")), (8, 20, ("n2", "n3"))]
+    assert spans((0, [], []), (3, [], [])) == [(0, 20, NODES)]
+
+
+def test_a_span_of_just_the_least_length_counts():
+    assert spans((0, [], []), ended=5) == [(0, 5, NODES)]
+    assert spans((0, NODES, []), (15, [], [])) == [(15, 20, NODES)]
+    assert spans((0, NODES, []), (16, [], [])) == []
+
+
 def test_without_a_majority_that_is_whole_no_node_is_healthy():
     assert spans((0, ["n1", "n2"], [])) == []
     cut_off = [*BOTH, ("n1", "n3"), ("n2", "n3")]

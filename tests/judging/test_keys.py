@@ -4,7 +4,7 @@ import pytest
 
 from splitbrain.judging.keys import final_reads_answered, judge_keys
 
-from .stories import ROT, asked, ending, facts, fault, outcome
+from .stories import CONFLICT, ROT, asked, ending, facts, fault, outcome
 
 END = ending(final=10, read_back=10, keys=2)
 OTHER_KEY = asked("n1 n2", 0, 40, key="good")
@@ -38,6 +38,33 @@ def test_a_key_that_takes_no_write_is_unwritable():
     assert judged(OTHER_KEY, BEFORE, refused(f="write")) == "UNWRITABLE"
 
 
+def test_so_is_one_that_takes_no_cas_or_on_which_every_transaction_aborts():
+    other_key = asked("n1 n2", 0, 40, functions="cas txn", key="good")
+    (violation,) = judge_keys(facts(other_key, BEFORE, refused(f="cas"), ending=END))
+    assert (violation.kind, "can't be changed by cas" in violation.summary) == ("UNWRITABLE", True)
+    assert judged(other_key, BEFORE, refused(30, "txn", error=CONFLICT)) == "UNWRITABLE"
+
+
+def test_the_evidence_cites_the_last_write_and_the_node_that_was_asked_longest():
+    writes = [asked("n1", at, at + 0.5, functions="write", key="bad", position=at) for at in (1, 2, 3, 4)]
+    briefly = asked("n1", 20, 30, "fail", "read", key="bad", position=5)
+    first, last = refused(10.5, position=6), asked("n2", 23.5, 24, "fail", "read", key="bad", position=7)
+    between = asked("n2", 11, 12, "fail", "read", key="bad")
+    (violation,) = judge_keys(facts(OTHER_KEY, *writes, briefly, first, between, last, ending=END))
+    assert [each["position"] for each in violation.evidence["cited_operations"]] == [4, 6, 7]
+
+
+@pytest.mark.parametrize("f", ["append", "write"])
+def test_a_write_that_timed_out_removes_no_key(f):
+    assert judged(OTHER_KEY, BEFORE, asked("n1", 7, 8, "info", f, key="bad"), refused()) == "UNREADABLE"
+
+
+@pytest.mark.parametrize(("node", "f"), [("n3", "read"), ("n2", "write"), ("n2", "append")])
+def test_only_the_same_operation_on_the_same_node_ends_the_excuse_of_damage(node, f):
+    other, rot = asked(node, 7, 8, functions=f, key="bad"), [fault(name="bit-rot", action=ROT)]
+    assert judged(OTHER_KEY, BEFORE, other, refused(), faults=rot) == "beyond-fault-model"
+
+
 def test_an_early_error_of_the_same_text_excuses_no_key():
     hiccup = asked("n2", 1, 1.5, "fail", "read", key="rare")
     assert judged(OTHER_KEY, BEFORE, THROUGH_N1, refused(), hiccup) == "UNREADABLE"
@@ -68,6 +95,12 @@ def test_a_key_that_may_have_been_deleted_may_fail(at, status, expected):
     assert (
         judged(OTHER_KEY, BEFORE, asked("n1", at, at + 1, status, "delete", key="bad"), refused()) == expected
     )
+
+
+def test_a_delete_excuses_no_write_and_no_read_that_another_node_serves():
+    delete = asked("n1", 7, 8, "info", "delete", key="bad")
+    assert judged(OTHER_KEY, BEFORE, delete, refused(f="write")) == "UNWRITABLE"
+    assert judged(OTHER_KEY, BEFORE, delete, refused(), THROUGH_N1) == "UNREADABLE"
 
 
 def test_a_key_that_was_never_written_may_fail():
@@ -119,6 +152,13 @@ def test_where_a_follower_answers_the_final_read_a_former_leader_has_to():
     led = asked("n2", 0, 5)
     assert answered(led, usual, finals) == [(False, {"answered": 2, "of": 3, "missing": ["n2"]})]
     assert answered(usual, finals) == [(True, {"answered": 2, "of": 2})]
+
+
+def test_the_lead_may_move_just_before_the_final_read():
+    usual = [*asked("n1", 0, 7), *asked("n2", 0, 7, "fail"), *asked("n2", 7, 8)]
+    refusal = asked("n1", 9, 10, "fail", "final-read")
+    assert answered(usual, refusal, asked("n2", 9, 10, functions="final-read"))[0][0] is True
+    assert answered(usual, refusal)[0][0] is False
 
 
 def test_a_replica_that_has_to_converge_owes_a_final_read_whatever_it_did():

@@ -26,6 +26,7 @@ def correct_clusters(draw):
         election_time=draw(st.integers(0, 6)),
         early_election=draw(st.none() | st.integers(0, 20)),
         hiccups=draw(st.sampled_from([0.0, 0.0, 0.01, 0.05])),
+        conflicts=draw(st.sampled_from([0.0, 0.0, 0.3])),
         gives_up_on_bad_disk=draw(seldom),
         is_starved=draw(seldom),
         seed=draw(st.integers(0, 2**16)),
@@ -60,7 +61,9 @@ def check_correct(cluster):
     verdict = Run(cluster).verdict()
     event(f"{verdict.valid} {' '.join(verdict.causes)}")
     assert verdict.valid is not False, verdict.reason
-    refuses_much = cluster.hiccups or cluster.early_election or cluster.layout == "shards"
+    refuses_much = (
+        cluster.hiccups or cluster.conflicts or cluster.early_election or cluster.layout == "shards"
+    )
     if not (cluster.is_starved or cluster.gives_up_on_bad_disk or refuses_much):
         assert verdict.valid is True, verdict.reason  # or UNKNOWN for everything would pass this test
 

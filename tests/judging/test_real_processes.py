@@ -43,6 +43,7 @@ def test_a_standby_passes_and_what_was_not_tested_is_said(run):
         pytest.param("api2", "hangs", "LIVE", "api2 did not recover", marks=nightly),
         pytest.param("api2", "refuses-read-k0", "UNREADABLE", "through api2", marks=nightly),
         pytest.param("api2", "refuses-write-k0", "UNWRITABLE", "through api2", marks=slow),
+        pytest.param("api2", "refuses-cas-k0", "UNWRITABLE", "by cas through api2", marks=nightly),
         pytest.param("api2", "exits", "CRASH", "api2 is in a crash loop", marks=nightly),
         pytest.param("worker", "exits", "CRASH", "worker is in a crash loop", marks=slow),
         pytest.param("worker", "quits", "CRASH", "exit status 0", marks=slow),
@@ -52,6 +53,18 @@ def test_a_node_that_comes_back_broken_is_convicted(run, node, defect, kind, sai
     verdict = run(node, defect)
     assert [violation["kind"] for violation in verdict["violations"]] == [kind], verdict["reason"]
     assert said in verdict["reason"]
+
+
+@nightly
+def test_a_node_that_aborts_every_write_is_no_pass(run):
+    verdict = run("api2", "aborts-write")
+    assert (verdict["valid"], "api2 did not recover" in verdict["reason"]) == ("unknown", True)
+
+
+@slow
+def test_an_adapter_may_raise_when_the_comparison_of_a_cas_fails(run):
+    verdict = run("api2", "raises-on-mismatch")
+    assert verdict["valid"] is True, verdict["reason"]
 
 
 @slow

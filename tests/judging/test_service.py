@@ -4,7 +4,7 @@ import pytest
 
 from splitbrain.judging.service import judge_service
 
-from .stories import ROT, WIPE, Store, asked, ending, facts, fault, life, node, ns, outcome
+from .stories import CONFLICT, ROT, WIPE, Store, asked, ending, facts, fault, life, node, ns, outcome
 
 BEFORE = asked("n1 n2 n3", 0, 5)
 LEADER = [*asked("n1", 0, 5), *asked("n2 n3", 0, 5, "fail")]
@@ -29,7 +29,7 @@ def test_a_node_that_never_serves_again_is_named_although_others_serve():
         "30.0 s without a fault, and the system claims to serve within 4 s."
     )
     assert violation.evidence == {
-        "time": ns(5),
+        "time": ns(6.5),
         "nodes": ["n2"],
         "refused": [],
         "errors": "120 times: refused",
@@ -70,8 +70,31 @@ def test_transactions_that_only_read_do_not_stand_in_for_those_that_write():
     assert judged(reads, writes, functions=("txn",)) == "LIVE"
 
 
-def test_an_abort_is_an_answer():
-    assert judged(dead(error="error 14 from n2: conflict")) == ""
+def aborting(f="txn", step=1, until=36, **more):
+    aborts = asked("n2", 6, until, "fail", f, error=CONFLICT)[::step]
+    commits = [*asked("n1", 0, 40, functions=f), *asked("n2", 0, 5, functions=f)]
+    return judged(commits, aborts, asked("n2", 39, 40, functions=f) * (until < 36), functions=(f,), **more)
+
+
+def test_an_abort_is_an_answer_but_a_node_also_has_to_commit_again():
+    assert (aborting(until=35), aborting()) == ("", "LIVE")
+    assert aborting("lock") == aborting(ending=ending(insisted=False)) == aborting(nodes={}) == ""
+
+
+def test_aborts_convict_only_if_they_are_many_and_of_our_transactions():
+    assert (aborting(step=3, until=49.5), aborting(step=3, until=50)) == ("did-not-serve", "LIVE")
+    assert aborting("transfer") == "did-not-serve"
+
+
+@pytest.mark.parametrize("f", ["cas", "delete"])
+def test_every_operation_on_a_key_is_owed(f):
+    before, after = asked("n1", 0, 5, functions=f), asked("n1", 6, 20, "fail", f)
+    assert judged(before, after, asked("n1", 0, 20), functions=("read", f)) == "LIVE"
+
+
+def test_one_node_has_to_serve_even_if_the_only_one_that_did_has_stopped():
+    stopped = [node("n1", life(-1, 5))]
+    assert judged(LEADER, asked("n2 n3", 6, 40, "fail"), changed=stopped) == "did-not-serve"
 
 
 def test_an_operation_that_may_be_refused_for_ever_is_a_doubt_unless_nothing_else_works():

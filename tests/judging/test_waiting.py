@@ -3,7 +3,7 @@
 from splitbrain.judging import waiting
 from splitbrain.judging.waiting import Next
 
-from .stories import ROT, asked, ending, facts, fault, killed, life, node, ns, worker
+from .stories import CONFLICT, ROT, asked, ending, facts, fault, killed, life, node, ns, worker
 
 WAIT, GO_ON, DRAIN, STOP = Next.WAIT, Next.GO_ON, Next.DRAIN, Next.STOP
 BEFORE = asked("n1 n2 n3", 0, 5)
@@ -120,6 +120,13 @@ def test_the_read_back_does_not_end_on_a_refusal_by_a_node_that_has_just_served(
     sound, refusal = asked("n1 n2 n3", 0, 8), asked("n2", 8, 8.5, "info")
     assert waiting.is_service_owed(facts(sound, refusal), "write", ns(6))
     assert not waiting.is_service_owed(facts(sound, refusal, asked("n2", 8.5, 9)), "write", ns(6))
+
+
+def test_a_run_waits_until_each_node_has_committed():
+    aborting = [*BEFORE, *asked("n1 n3", 6, 8), *asked("n2", 6, 8, "fail", error=CONFLICT)]
+    assert waiting.after_faults(facts(aborting), ns(6), stay_up=0) is WAIT
+    assert [waiting.is_service_owed(facts(aborting), f, ns(6)) for f in ("read", "write")] == [False, True]
+    assert waiting.after_faults(facts(aborting, asked("n2", 8, 9)), ns(6), stay_up=0) is GO_ON
 
 
 def test_keys_are_written_back_only_after_faults_from_which_the_system_recovered():

@@ -1,7 +1,7 @@
 """A lease of 5 s, its holder, who renews it every second, and a bystander whose pause lets time be skipped.
 
 The granter exits if the lease lapses. It is also a store, which after a restart is locked for a while.
-Meanwhile it refuses, `sleeps` before it listens, or `exits`.
+Meanwhile it refuses everything or the writes of `one-key`, `sleeps` before it listens, or `exits`.
 """
 
 import ctypes
@@ -47,7 +47,8 @@ def grant(address, locked_for, style):
             if request == "renew":
                 renewed.append(time.monotonic())
                 return "ok"
-            if time.time() < unlocks or abs(time.time() - float(sent)) > 60:  # as with signed requests
+            is_locked = time.time() < unlocks and (style != "one-key" or (key == "k0" and value))
+            if is_locked or abs(time.time() - float(sent)) > 60:  # as with signed requests
                 return "refused"
             with lock, Path(key).open("a+") as file:
                 file.write(f"{value}\n" if value else "")

@@ -125,14 +125,16 @@ def test_a_system_gets_that_much_time_to_recover_and_no_more(
     [
         pytest.param("sleeps", "1h", None, marks=slow),
         pytest.param("exits", "1h", None, marks=slow),
+        pytest.param("one-key", "1h", None, marks=nightly),
         pytest.param("sleeps", "1m", "did not come up again", marks=nightly),
         pytest.param("exits", "1m", "crash loop|did not recover", marks=nightly),
     ],
 )
-def test_so_does_a_node_that_waits_before_it_comes_up(tmp_path, conclusive, style, skip_idle, said):
+def test_so_does_a_node_that_waits_in_another_way(tmp_path, conclusive, style, skip_idle, said):
     options = {"skip_idle": skip_idle, "settings": {"locked_for": 300, "style": style}}
     verdict = conclusive(lambda: run(tmp_path, "Store", "kill", "n1", 0.5, **options).to_json(), dict)
     assert verdict["valid"] is (said is None), verdict["reason"]
+    assert skipped_seconds(verdict["run"]) > 0
     assert said is None or re.search(said, verdict["reason"])
 
 

@@ -1,0 +1,108 @@
+"""The last phase of a real run: a round that reads every key, and one for each way to change it.
+
+`read_back.py` has what a client does in one round, and `judging/keys.py` judges the result.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import partial
+from itertools import count
+from typing import TYPE_CHECKING, Any
+
+from ..generators import Liftable, on_threads
+from ..judging import waiting
+from ..judging.attempts import READ_ONLY_TXN
+from ..judging.keys import divides_keys
+from ..plugins.source_files import is_ours
+from ..workloads.final import FIRST_PROBE
+from .read_back import Round, visit_keys
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from ..judging.facts import Facts
+    from ..workloads.base import Workload
+    from .facts import FactRecorder
+    from .loop import Phases
+
+
+@dataclass
+class KeyRounds:
+    """The rounds of one run."""
+
+    _phases: Phases
+    _recorder: FactRecorder
+    _workload: Workload
+    _options: Mapping[str, Any]
+    _facts: Callable[[], Facts]
+    _final: Callable[[Liftable, Callable[[], int] | None], None]
+    """Runs operations to their end. The function says since when they wait, if idle time may be skipped."""
+
+    def readable_keys(self) -> list[Any]:
+        """Return the keys of the run that its workload knows how to read."""
+        return [key for key in self._recorder.keys.values() if self._workload.read_back(key, self._options)]
+
+    def run(self, keys: list[Any]) -> None:
+        workload, options = self._workload, self._options
+        self._visit(keys, lambda key: workload.read_back(key, options), reads=True)
+        # A user's subclass may write values of another type than the workload that it is made of.
+        if is_ours(type(workload)) and workload.write_back(keys[0], options, 0) is not None:
+            self._write_back(keys)
+
+    def _write_back(self, keys: list[Any]) -> None:
+        """Write every key, and then change it in each other way that has worked."""
+        numbers, attempts = count(FIRST_PROBE), self._recorder.attempts
+
+        def write(key: Any) -> Any:
+            return self._workload.write_back(key, self._options, next(numbers))
+
+        def change(f: str, key: Any) -> Any:
+            return {"f": f, "key": key, "value": self._workload.other_writes(next(numbers))[f]}
+
+        if not waiting.wants_keys_written(self._facts()):
+            return
+        self._visit(keys, write, reads=False)
+        for f in self._workload.other_writes(0):
+            last = attempts.by_function[f].last_served()
+            if last is None or not waiting.wants_keys_written(self._facts()):
+                continue
+            # Some adapters raise when the comparison of a cas fails, as it does here for every key.
+            if self._is_answered(partial(change, f, last.key)):
+                self._visit(keys, partial(change, f), reads=False)
+
+    def _is_answered(self, operation: Callable[[], Any]) -> bool:
+        """Try an operation through one node after another, until one answers it."""
+        facts = self._facts()
+        for thread in range(
+            min(self._phases.interpreter.concurrency, len(facts.system.served_by(facts.members)))
+        ):
+            self._final(on_threads([thread], operation()), None)
+            if facts.attempts.all.first_served(facts.now):
+                return True
+        return False
+
+    def _visit(self, keys: list[Any], operation: Callable[[Any], Any], *, reads: bool) -> None:
+        """Perform an operation on every key, through each node."""
+        facts, interpreter = self._facts(), self._phases.interpreter
+        kind = operation(keys[0])["f"]
+        if reads and kind == "txn":
+            kind = READ_ONLY_TXN
+        last = facts.attempts.all.last_served()
+        visits = Round(
+            operation,
+            control=last.key if last is not None and last.key in keys else keys[-1],
+            patience=waiting.patience_with_keys(facts),
+            is_service_owed=lambda: waiting.is_service_owed(self._facts(), kind, facts.now),
+            is_divided=divides_keys(facts, kind),
+            needs_ok=kind != "cas",  # its comparison is meant to fail
+        )
+        nodes = len(facts.system.served_by(facts.members))
+        for first in range(0, nodes, interpreter.concurrency):
+            if first and interpreter.done and not self._phases.cut_short:
+                self._recorder.moves.append(self._phases.backend.now())
+                self._phases.act(interpreter.move_clients())
+            self._final(
+                visit_keys(keys, visits, concurrency=interpreter.concurrency, nodes=nodes),
+                lambda: visits.last_progress,
+            )
