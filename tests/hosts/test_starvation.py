@@ -14,10 +14,10 @@ IDLE = Load(1.0, 0.0, 0.0)
 @pytest.mark.parametrize(
     ("load", "answered_after", "reason"),
     [
-        (IDLE, SECOND, ""),
-        (IDLE, 5 * SECOND, "the host db2 did not answer for 5 s"),
+        (Load(0.1, 40.0, 40.0), 3 * SECOND, ""),
+        (IDLE, 4 * SECOND, "the host db2 did not answer for 4 s"),
         (Load(0.04, 0.0, 0.0), 0, "on the host db2, a process got only 4% of a core"),
-        (Load(1.0, 0.0, 70.0), 0, "on the host db2, all processes waited for a disk 70% of the time"),
+        (Load(1.0, 0.0, 41.0), 0, "on the host db2, all processes waited for a disk 41% of the time"),
     ],
 )
 def test_each_host_is_judged_by_its_own_samples(monkeypatch, load, answered_after, reason):

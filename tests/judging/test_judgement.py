@@ -12,7 +12,7 @@ from splitbrain.search.passing import Undecided, doubts_about_runs
 from splitbrain.store.run_journals import Run
 from splitbrain.verdict import conclude
 
-from .stories import WIPE, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
+from .stories import CONFLICT, WIPE, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
 
 SOUND = asked("n1 n2 n3", 0, 30)
 DRAIN = {"job_patience": ns(20), "ending": ending(final=10)}
@@ -132,6 +132,22 @@ def test_a_fault_counts_only_if_its_node_was_working(record, first_service, is_h
     assert (not misses(story)) is is_hit
 
 
+def test_a_miss_is_found_after_a_fault_that_never_began_but_not_among_strikes_at_messages():
+    early = {"changed": [worker(life(4))], "faults": [fault(None, None), fault(node="w1")]}
+    assert list(misses(facts(**early))) == ["kill-5"]
+    assert misses(facts(**early, strikes_messages=True)) == {}
+
+
+def test_the_sanity_checks_count_aborts_and_name_a_late_recovery_first():
+    aborts = asked("n1", 20, 25, "fail", error=CONFLICT)
+    gates = {gate.gate: gate.observed for gate in verdict(facts(SOUND, aborts)).gates}
+    assert gates["served-while-healthy"]["aborted"] == len(aborts)
+    silent = failed_gates(facts(asked("n1", 0, 5), asked("n1", 5, 15, "fail")))
+    assert silent["served-after-faults"]["missing"] == {
+        "kill-5": ["any operation within 4 s", "read", "write"]
+    }
+
+
 @pytest.mark.parametrize(
     ("jobs", "now", "expected"),
     [
@@ -155,6 +171,12 @@ def test_an_idle_worker_is_named_once_and_only_if_there_were_jobs():
     )
     assert not verdict(story, CheckResult("workers-recover", "unknown", "notes", "")).violations
     assert outcome(judge_workers(facts(jobs={"w1": [1]}, **DRAIN))) == "did-not-serve"
+
+
+def test_the_jobs_of_other_workers_count_from_the_start_of_the_drain():
+    (doubt,) = judge_workers(facts(SOUND, jobs={"w1": [1, 2, 3, 4], "w2": [1, 9, 10, 11]}, **DRAIN))
+    assert doubt.sentence.startswith("w1 ended no job after 4.0 s.")
+    assert "other workers ended 2." in doubt.sentence
 
 
 def test_a_starved_machine_excuses_a_late_job_and_no_wrong_answer():
