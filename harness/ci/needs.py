@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import json
 import re
+import sys
 from contextlib import suppress
 from dataclasses import fields
 from importlib import metadata
@@ -159,8 +160,11 @@ def _package_for(program: str) -> str | None:
 def _libraries(classes: list[type]) -> tuple[str, ...]:
     """Return the packages from an index that these classes' files import, in the versions installed here."""
     modules = {module for each in classes for base in each.__mro__ for module in _imports(base)}
+    modules -= {"splitbrain", *sys.stdlib_module_names}
+    if not modules:
+        return ()  # the next step looks at every installed file
     providers = metadata.packages_distributions()
-    names = {name for module in modules - {"splitbrain"} for name in providers.get(module, ())}
+    names = {name for module in modules for name in providers.get(module, ())}
     found = [metadata.distribution(name) for name in sorted(names)]
     # One that came from a folder or a URL may not be on PyPI, and another package may have its name there.
     return tuple(f"{each.name}=={each.version}" for each in found if not each.read_text("direct_url.json"))

@@ -22,6 +22,7 @@ def decided(lines, model):
 
 
 @pytest.mark.parametrize("model", MODELS)
+@pytest.mark.slow
 def test_timeouts_with_late_effects_are_decided_with_a_proof(model):
     lines = history_of(model, 600, 0.06)
     result = decided(lines, model)

@@ -160,6 +160,7 @@ FORMATS = {
 
 @pytest.mark.parametrize("padding", [0, 500], ids=["small", "scanned"])
 @pytest.mark.parametrize("form", FORMATS)
+@pytest.mark.slow
 def test_a_flag_of_any_name_withholds_the_verdict_until_its_meaning_is_given(form, padding, tmp_path):
     calls = [*[("write", 1, 1)] * (1 + padding), ("cas", [1, 2], [1, 2], {"won": False}), ("read", None, 2)]
     file = tmp_path / "file"

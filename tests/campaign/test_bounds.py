@@ -38,6 +38,7 @@ def change(random, slower, text="throughput>=90%"):
     return evidence_of_change(read_bound(text), baseline, measured, random)
 
 
+@pytest.mark.slow
 def test_runs_like_those_of_the_baseline_are_seldom_called_worse():
     random = Random(3)
     assert (

@@ -144,6 +144,7 @@ def test_any_campaign_file_has_tests_or_is_refused(file, content):
 
 @SEEDED
 @given(changed(PLAN).map(lambda each: json.dumps(each).encode()) | damaged(json.dumps(PLAN)))
+@pytest.mark.slow
 def test_any_plan_runs_or_is_refused(file, content):
     file.write_bytes(content)
     with suppress(UsageError):

@@ -9,6 +9,7 @@ REPLAYS = Path(__file__).parents[1] / "replays"
 LOST_WRITE = REPLAYS / "kv-ack-before-sync.json"
 
 
+@pytest.mark.slow
 def test_the_event_that_decided_a_failure_is_named_and_drawn(splitbrain, tmp_path):
     page = tmp_path / "cause.html"
     ended = splitbrain("explain", LOST_WRITE, "--cause", "--witness", page, json_output=False)
@@ -62,6 +63,7 @@ def test_a_replay_file_is_explained_with_its_story_and_its_lines(splitbrain):
     assert "Where to look" in ended.out
 
 
+@pytest.mark.slow
 def test_the_lines_come_as_fields_of_the_verdict(splitbrain):
     verdict = splitbrain("explain", REPLAYS / "kv-dies-of-garbage.json").verdict
     assert verdict["valid"] is False

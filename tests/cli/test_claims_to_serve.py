@@ -25,6 +25,7 @@ def without_primary(splitbrain, tmp_path):
     return run
 
 
+@pytest.mark.slow
 def test_a_store_that_never_fails_over_but_claims_to_is_detected_in_simulation(without_primary):
     ended, _ = without_primary("NeverFailsOver", "sim")
     assert (ended.code, ended.kinds) == (1, {"LIVE"})
@@ -38,6 +39,7 @@ def test_on_processes_it_makes_the_run_inconclusive(without_primary):
     assert not gate["held"]
 
 
+@pytest.mark.slow
 def test_one_that_claims_to_need_its_primary_passes_and_says_how_little_it_claims(without_primary):
     ended, gate = without_primary("Honest", "sim")
     assert ended.code == 0, ended.verdict["reason"]

@@ -140,6 +140,7 @@ def test_the_promise_is_checked_and_measured_and_can_be_broken(typed, examples, 
     assert broken.sentence == "acceptor1 refused proposer1 20 times before g0 was decided."
 
 
+@pytest.mark.slow
 def test_the_bug_without_a_plan_is_detected_under_the_faults_that_are_named(typed):
     ended = typed(FORGETFUL, *SIMULATED)
     assert ended.code == 1, ended.verdict.get("reason")

@@ -23,6 +23,7 @@ def check(tmp_path, capsys):
 
 
 @pytest.mark.parametrize("write", FORMS.values(), ids=FORMS)
+@pytest.mark.slow
 def test_whoever_wrote_the_file_its_system_gets_the_right_verdict(write, check):
     for seed in range(3):
         for broken in (False, True):

@@ -134,12 +134,14 @@ def test_a_healthy_system_is_not_detected_but_the_option_is_named_that_clears_it
 
 
 @each_reading
+@pytest.mark.slow
 def test_a_broken_system_is_detected_whatever_its_file_looks_like(history, options, check):
     assert check(history(broken=True))[0] == 1
     assert check(history(broken=True), *options)[0] == 1
 
 
 @each_reading
+@pytest.mark.slow
 def test_the_certificate_of_a_reading_holds(history, options, check, tmp_path):
     proof = tmp_path / "proof.json"
     for broken in (False, True):

@@ -99,6 +99,7 @@ def test_without_the_notes_of_one_node_a_detected_run_never_becomes_valid(how, d
         notes.write_bytes(kept)
 
 
+@pytest.mark.slow
 def test_with_a_quarter_of_all_notes_a_detected_run_never_becomes_valid(detected, judged):
     for notes in detected.glob("nodes/*/notes.jsonl"):
         shorten(notes, 0.25)
@@ -373,6 +374,7 @@ def test_a_module_is_code_too(tmp_path, healthy, judged, monkeypatch):
     assert not marker.exists()
 
 
+@pytest.mark.slow
 def test_a_file_that_was_changed_since_it_was_allowed_is_asked_about_again(own, own_run, judged):
     shutil.rmtree(own_run / "code")
     (own / "mine.py").write_text(OWN + "\nprint('changed')\n")

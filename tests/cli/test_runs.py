@@ -68,6 +68,7 @@ def test_a_finished_run_is_judged_again_from_its_files(shared_run, splitbrain):
     assert "history.jsonl" in refused.err
 
 
+@pytest.mark.slow
 def test_a_missed_bound_has_an_exit_code_of_its_own_and_leaves_the_run_valid(shared_run):
     ended = shared_run(*QUIET)
     assert ended.code == 3
@@ -78,6 +79,7 @@ def test_a_missed_bound_has_an_exit_code_of_its_own_and_leaves_the_run_valid(sha
     assert bound["observed"] > 0
 
 
+@pytest.mark.slow
 def test_replay_repeats_system_seed_and_plan_in_a_new_run(shared_run, judged):
     first = shared_run(*QUIET)
     second = judged("replay", first.run)

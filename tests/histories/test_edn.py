@@ -177,6 +177,7 @@ def test_a_form_may_straddle_any_boundary_of_reading(write, monkeypatch):
 @pytest.mark.parametrize(
     "run", [" ", ", ", "\t", "\n", ";", "#_", "\\", '"', "\u2003", "a", "#", "1 ", "#<", "#<<", "^"]
 )
+@pytest.mark.slow
 def test_a_long_run_of_anything_takes_linear_time(write, run):
     path = write("{:process 0 :type :invoke :f :read}" + run * 300_000)
     try:

@@ -89,6 +89,7 @@ def test_a_history_survives_its_journal(lines):
 
 @QUICK
 @given(well_formed_lines(), st.sampled_from([None, 1]))
+@pytest.mark.slow
 def test_a_history_survives_a_json_array(lines, indent):
     same(read(json.dumps(lines, indent=indent)), build_history(lines))
 
@@ -96,6 +97,7 @@ def test_a_history_survives_a_json_array(lines, indent):
 @QUICK
 @given(well_formed_lines(), st.sampled_from(["%s", "[%s]", "; comment\n(%s)"]))
 @example([{"process": 0, "type": "invoke", "f": "", "value": {"a": 1}}], "%s")
+@pytest.mark.slow
 def test_a_history_survives_edn(lines, wrapping):
     same(read(wrapping % "\n".join(map(edn, lines)), format="edn"), build_history(lines))
 
@@ -116,6 +118,7 @@ def test_every_operation_keeps_its_lines(lines):
 
 @QUICK
 @given(well_formed_lines(), st.data())
+@pytest.mark.slow
 def test_a_completion_that_stands_twice_is_always_refused(lines, data):
     completions = [
         index for index, line in enumerate(lines) if line["type"] != "invoke" and line["process"] != "nemesis"
@@ -191,6 +194,7 @@ def test_random_tokens_never_cause_a_traceback(content, name, keyed, torn):
 
 @settings(QUICK, max_examples=500)
 @given(st.sampled_from(SEEDS), st.data(), *OPTIONS)
+@pytest.mark.slow
 def test_mutated_files_never_cause_a_traceback(content, data, name, keyed, torn):
     for _ in range(data.draw(st.integers(1, 4))):
         start = data.draw(st.integers(0, len(content)))
@@ -200,6 +204,7 @@ def test_mutated_files_never_cause_a_traceback(content, data, name, keyed, torn)
 
 
 @pytest.mark.parametrize("content", SEEDS)
+@pytest.mark.slow
 def test_a_file_cut_anywhere_never_causes_a_traceback(content):
     for end in range(len(content)):
         for torn in (False, True):

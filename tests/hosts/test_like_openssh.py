@@ -222,6 +222,7 @@ def ssh_logs_in(config):
 
 
 @pytest.mark.parametrize("case", CASES.values(), ids=CASES)
+@pytest.mark.slow
 def test_each_transport_logs_in_where_ssh_does_and_nowhere_else(configure, case):
     config = configure(case)
     assert ssh_logs_in(config) == (not case.refused)
@@ -250,6 +251,7 @@ def test_an_unknown_host_is_refused_even_where_ssh_would_accept_it(configure, vi
     assert attempt(config, via) is None, "the suggested command works"
 
 
+@pytest.mark.slow
 def test_a_certificate_in_a_file_of_its_own_is_left_to_ssh(configure, server, tmp_path):
     shutil.copy(server["dir"] / "certified", tmp_path / "key")
     config = configure(Case("CertificateFile {dir}/certified-cert.pub", identity="{here}/key"))

@@ -7,6 +7,8 @@ import tomllib
 from importlib.metadata import packages_distributions
 from pathlib import Path
 
+import pytest
+
 ROOT = Path(__file__).parents[2]
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 ONLY_WITH = {
@@ -38,6 +40,7 @@ def declared_for(file):
     return set(map(normal, names))
 
 
+@pytest.mark.slow
 def test_every_import_is_a_dependency_or_in_the_extra_of_its_part():
     providers = packages_distributions()
     ours = {"splitbrain", "compression", *sys.stdlib_module_names}  # `compression` is part of Python 3.14

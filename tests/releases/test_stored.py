@@ -154,6 +154,7 @@ def test_pruning_keeps_invalid_runs_of_the_first_release_and_what_it_cannot_read
         ("store/campaigns/2*/campaign.json", "campaign night.toml --store store"),
     ],
 )
+@pytest.mark.slow
 def test_a_newer_version_is_refused_by_name(stored, words, tmp_path, command, monkeypatch):
     monkeypatch.chdir(unpacked(SECOND, tmp_path))
     [file] = tmp_path.glob(stored)

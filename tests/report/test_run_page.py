@@ -71,6 +71,7 @@ def test_a_folder_without_a_run_is_a_sentence(tmp_path, capsys):
     assert "run.json" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_the_timeline_of_an_invalid_run_comes_before_its_sanity_checks(run, tmp_path):
     def timeline_is_first(directory):
         assert main(["report", str(directory)]) == 0

@@ -36,6 +36,7 @@ def cases(space, count, seed=0):
 
 
 @pytest.mark.parametrize("system", ["etcd", "redis-sentinel", "postgresql"])
+@pytest.mark.slow
 def test_every_case_and_every_mutant_can_be_run(system):
     space = open_space(RunOptions(system))
     generator = CaseGenerator(space, 0)
@@ -60,6 +61,7 @@ def test_sixty_cases_try_each_choice(etcd):
     assert any(each.fault == "slow-disk" and each.parameters["delay"] > 5 for each in faults)
 
 
+@pytest.mark.slow
 def test_no_fault_but_maintenance_begins_after_a_node_may_have_to_join(etcd):
     for case in cases(etcd, 100):
         faults = [each for each in case.plan(etcd).faults if each.fault not in etcd.system.maintenance_tasks]
@@ -77,6 +79,7 @@ def test_a_fault_that_has_to_be_the_last_does_not_shorten_its_case(etcd):
 
 
 @pytest.mark.needs("iptables")
+@pytest.mark.slow
 def test_only_a_silent_connection_is_struck_for_long(etcd):
     mains = [episode.faults[0] for case in cases(etcd, 100) for episode in case.episodes]
     long = [main for main in mains if main.fault in ("lost-reply", "connection-reset") and main.lasts > 5]
@@ -90,6 +93,7 @@ def test_an_outage_lasts_longer_where_the_cluster_is_slow(etcd):
     assert [(case.is_heavy, case.episodes[0].faults[0].lasts) for case in made][-1] == (True, 50.0)
 
 
+@pytest.mark.slow
 def test_no_fault_waits_for_a_leader_while_a_majority_is_hit(etcd):
     episodes = [episode for case in cases(etcd, 100) for episode in case.episodes]
     later = [fault for each in episodes if each.faults[0].target == "majority" for fault in each.faults[1:]]

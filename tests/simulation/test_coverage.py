@@ -109,6 +109,7 @@ def test_coverages_add_up():
     assert total.to_json()["rules"]["a"] == {"kv": {NO_FAULT: 3, "kill": 4}}
 
 
+@pytest.mark.slow
 def test_a_milestone_that_the_initial_state_satisfies_is_not_reached():
     quiet = draw(surveyed("primary-backup", (), Limits()), 0)
     quiet = structs.replace(quiet, plan=Plan(0, 0.2, 0.1, ()), crash_points=(), environment=Environment())

@@ -40,6 +40,7 @@ def test_an_early_answer_is_detected_at_power_cuts_alone(jobs):
     assert len(search.harmful) < search.points / 2
 
 
+@pytest.mark.slow
 def test_no_crash_harms_the_sane_system():
     search = crash_everywhere(small())
     assert search.tried == search.points > 50

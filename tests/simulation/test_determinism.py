@@ -82,6 +82,7 @@ def test_a_node_that_reads_the_clock_is_named_with_its_line():
     assert f"time.time_ns() is called at unfaithful.py line {line_of('time.time_ns()')}" in divergence.hint
 
 
+@pytest.mark.slow
 def test_a_node_that_uses_global_randomness_is_named_with_its_line():
     divergence = found_in("random", hash_seeds=("1",))
     assert "send n1" in divergence.here
@@ -114,6 +115,7 @@ def test_state_outside_a_node_is_named_with_the_line_that_changes_it(bug, name, 
     assert "keep it in `self`" in hint
 
 
+@pytest.mark.slow
 def test_state_outside_a_node_is_told_even_if_this_run_does_not_show_it():
     writes = tuple(Operation(number * 10**7, 0, "write", "k0", number) for number in range(5))
     case = replace(CASE, bugs=("module",), concurrency=1, operations=writes)

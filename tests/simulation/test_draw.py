@@ -39,6 +39,7 @@ def test_a_bug_changes_nothing_of_what_is_drawn():
         assert replace(sane, bugs=("ack-before-sync",)) == mutated
 
 
+@pytest.mark.slow
 def test_a_case_survives_its_file(drawn):
     for case in drawn:
         assert from_json(RunSpec, to_json(case), "the case") == case

@@ -131,6 +131,7 @@ def test_only_the_allowed_faults_are_added(faults):
     assert used == set(faults)
 
 
+@pytest.mark.slow
 def test_faults_begin_right_after_the_steps_of_nodes():
     lags = []
     for space, _, summary in lineages("paxos", Limits(faults=("pause",)), 2):

@@ -31,6 +31,7 @@ def broken(space, case):
 
 
 @pytest.mark.parametrize("system", ["raft", "clock"])
+@pytest.mark.slow
 def test_nothing_else_goes_wrong_in_a_scenario(system):
     space = space_of(system)
     cases = list(scenarios(space))
@@ -46,6 +47,7 @@ def test_nothing_else_goes_wrong_in_a_scenario(system):
 
 
 @pytest.mark.parametrize("faults", [("pause",), ("kill",), ("partition", "lossy")])
+@pytest.mark.slow
 def test_scenarios_keep_to_the_faults_that_the_user_named(faults):
     cases = scenarios(space_of("raft", faults=faults), 300)
     assert {each.fault for case in cases for each in case.plan.faults} == set(faults)

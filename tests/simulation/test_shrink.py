@@ -95,6 +95,7 @@ def small_read():
     return shrink(failing(STORMY_READ), seconds=None, runs=500)
 
 
+@pytest.mark.slow
 def test_a_stale_read_shrinks_to_a_write_a_read_and_a_partition(small_read):
     case = small_read.case
     assert kinds_of(case) == ("LIN",)
@@ -127,6 +128,7 @@ def test_a_lost_write_shrinks_to_one_fault_and_a_few_operations(stormy_write):
     assert shrunk.case.concurrency <= 2
 
 
+@pytest.mark.slow
 def test_of_a_schedule_the_deviation_that_matters_is_left():
     assert kinds_of(LATE_SYNC) == ("LIN",)
     assert kinds_of(replace(LATE_SYNC, overrides=LATE_SYNC.overrides[::2])) == ()

@@ -152,6 +152,7 @@ def test_a_restored_snapshot_answers_as_the_original_does(before, after):
 
 @settings(max_examples=100, deadline=None)
 @given(OPERATIONS)
+@pytest.mark.slow
 def test_an_error_changes_nothing(operations):
     machine = KeyValueMachine()
     for operation in operations:

@@ -65,6 +65,7 @@ def test_what_is_left_of_the_run_is_small(failure):
     assert case["system"] == "HastySingle" or case["system"].endswith("stores.py:HastySingle")
 
 
+@pytest.mark.slow
 def test_the_replay_file_detects_again_and_acquits_the_fixed_class(failure, stores):
     with pytest.raises(ViolationFound, match="LIN"):
         replay(failure.path)
@@ -73,6 +74,7 @@ def test_the_replay_file_detects_again_and_acquits_the_fixed_class(failure, stor
     assert any("trace differs" in remark for remark in acquitted.remarks)
 
 
+@pytest.mark.slow
 def test_the_seed_alone_finds_the_violation_again(failure, stores, tmp_path):
     with pytest.raises(ViolationFound) as caught:
         simulate(

@@ -1,4 +1,5 @@
 from collections import Counter
+from functools import cache
 from random import Random
 
 import pytest
@@ -46,6 +47,11 @@ def run(workload, operations=20_000, seed=1, responder=None, **options):
     return simulate(first(operations, generator), responder or Store(), concurrency=10, limit=operations)
 
 
+@cache
+def usual_run(workload_class):
+    return tuple(run(workload_class()))
+
+
 def invoked(events):
     return [event for event in events if isinstance(event, Invocation)]
 
@@ -58,28 +64,32 @@ def written(operation):
 
 @pytest.mark.parametrize("workload", [RegisterWorkload(), KvWorkload()])
 def test_no_value_is_written_twice_in_a_whole_run(workload):
-    values = [value for each in invoked(run(workload)) if (value := written(each)) is not None]
+    values = [value for each in invoked(usual_run(type(workload))) if (value := written(each)) is not None]
     assert len(values) > 8000
     assert len(set(values)) == len(values)
 
 
 @pytest.mark.parametrize("workload", [RegisterWorkload(), KvWorkload()])
 def test_each_function_that_is_declared_is_attempted_and_no_other(workload):
-    counts = Counter(each.f for each in invoked(run(workload)))
+    counts = Counter(each.f for each in invoked(usual_run(type(workload))))
     assert set(counts) == set(workload.functions)
     assert min(counts.values()) > 800
 
 
 @pytest.mark.parametrize("workload", [RegisterWorkload(), KvWorkload()])
 def test_a_good_share_of_cas_applies_and_a_good_share_compares_unequal(workload):
-    cas = [each for each in run(workload) if isinstance(each, Completion) and each.invocation.f == "cas"]
+    cas = [
+        each
+        for each in usual_run(type(workload))
+        if isinstance(each, Completion) and each.invocation.f == "cas"
+    ]
     unequal = sum(each.fields.get("applied") is False for each in cas)
     assert 0.1 < unequal / len(cas) < 0.7
 
 
 @pytest.mark.parametrize("workload", [RegisterWorkload(), KvWorkload()])
 def test_a_key_retires_after_its_operations_and_is_revisited_by_reads_alone(workload):
-    events = invoked(run(workload))
+    events = invoked(usual_run(type(workload)))
     bound = workload.options["operations_per_key"]
     load = Counter(each.key for each in events)
     assert len(load) > 0.95 * len(events) / bound

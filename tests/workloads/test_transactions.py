@@ -54,6 +54,7 @@ def test_groups_give_way_to_others_so_that_none_has_a_long_history(workload):
 
 
 @pytest.mark.parametrize("workload", [Bank(), ListAppends(), RwRegisters(), LongForks()])
+@pytest.mark.slow
 def test_a_seed_repeats_the_transactions_and_another_one_does_not(workload):
     assert invoked(workload) == invoked(workload) != invoked(workload, seed=2)
 

@@ -200,6 +200,7 @@ class BothFolders(RuleBasedStateMachine):
 
 
 @pytest.mark.parametrize("examples", [15, pytest.param(500, marks=pytest.mark.nightly)])
+@pytest.mark.slow
 def test_every_call_has_the_result_that_it_has_on_a_real_folder(disk, tmp_path, examples):
     chosen = settings(max_examples=examples, stateful_step_count=30)
     run_state_machine_as_test(lambda: BothFolders(tmp_path, disk.path), settings=chosen)

@@ -28,6 +28,7 @@ def test_compiled_code_says_of_every_level_what_plain_code_says(monkeypatch, mod
 
 
 @pytest.mark.parametrize(("model", "lists"), [(ListAppend, True), (RwRegister, False)])
+@pytest.mark.slow
 def test_wherever_the_time_runs_out_the_verdict_is_unknown_or_the_right_one(model, lists):
     seen = set()
     for seed in range(30):

@@ -9,6 +9,7 @@ NIGHTLY, PARTS = 1_000_000, 32
 
 
 @pytest.mark.parametrize("lists", [False, True])
+@pytest.mark.slow
 def test_every_level_is_decided_as_by_trying_every_order(lists):
     compare(range(HISTORIES), lists=lists, least=2)
 

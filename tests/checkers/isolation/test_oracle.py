@@ -112,6 +112,7 @@ def test_a_stale_read_is_serializable_but_not_in_the_order_of_its_session_or_of_
 
 
 @pytest.mark.parametrize("lists", [False, True])
+@pytest.mark.slow
 def test_the_histories_satisfy_each_level_often_and_fail_it_often(lists):
     found = [holds(build_history(lines_of(seed, lists=lists))) for seed in range(300)]
     for level in LEVELS[1:]:

@@ -154,6 +154,7 @@ def in_columns(history, model, asked):
 
 
 @pytest.mark.parametrize("model", [model for model in BUILT_IN if vars(model).get("symmetric")])
+@pytest.mark.slow
 def test_kinds_by_patterns_are_those_that_the_model_describes_one_by_one(model, monkeypatch):
     refused = 0
     for seed in range(300):

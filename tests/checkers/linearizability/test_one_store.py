@@ -20,6 +20,7 @@ def spread(lines, rng):
 
 
 @pytest.mark.parametrize("seed", range(400))
+@pytest.mark.slow
 def test_one_store_is_valid_exactly_if_each_of_its_keys_is(small, seed):
     rng = random.Random(seed)
     functions = ("get", "get", "put", "append", "cas", "delete")

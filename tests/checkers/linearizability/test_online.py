@@ -35,6 +35,7 @@ def keyed(lines, rng):
 
 
 @pytest.mark.parametrize("seed", range(300))
+@pytest.mark.slow
 def test_a_stream_detects_exactly_what_a_check_afterwards_detects(small, seed):
     rng = random.Random(seed)
     lines = small.random_lines(rng, functions=FUNCTIONS, values=[1, 2], operations=9)

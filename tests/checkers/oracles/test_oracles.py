@@ -41,7 +41,6 @@ NIGHTLY = 20_000
 NAMED_BY_SYSTEMS = {"jobs": ("jobs",), "requests": ("exactly-once",), "timestamps": ("timestamps",)}
 """The properties of the workloads that leave it to the system to ask for them."""
 COUNTS = [
-    200,
     pytest.param(800, marks=pytest.mark.slow),
     pytest.param(NIGHTLY, marks=[pytest.mark.nightly, pytest.mark.timeout(3600)]),
 ]

@@ -111,6 +111,7 @@ def test_a_history_without_changes_can_not_be_corrupted(small):
     assert _score(history, proof).share is None
 
 
+@pytest.mark.slow
 def test_the_same_generator_gives_the_same_score(small):
     valid = _valid(small, 5, operations=100, **POOR)
     assert _score(*valid).to_json() == _score(*valid).to_json()

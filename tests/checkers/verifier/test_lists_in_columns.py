@@ -66,6 +66,7 @@ def scanned(tmp_path, monkeypatch):
     return read
 
 
+@pytest.mark.slow
 def test_an_order_is_confirmed_on_columns_exactly_if_it_is_plainly(scanned, order_of):
     reasons = Counter()
     for seed in range(100):

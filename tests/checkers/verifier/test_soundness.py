@@ -101,6 +101,7 @@ def test_whatever_is_accepted_about_a_register_is_true(written, refuted_by, orde
 @example([(0, "invoke", "put", "a"), (0, "ok", "put", None), (0, "invoke", "append", "b"),
           (0, "ok", "append", None), (0, "invoke", "get", None), (0, "ok", "get", "ab")])  # fmt: skip
 @given(histories(KV))
+@pytest.mark.slow
 def test_whatever_is_accepted_about_a_key_value_store_is_true(
     written, refuted_by, order_of, linearizable, lines
 ):

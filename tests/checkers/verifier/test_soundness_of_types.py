@@ -77,6 +77,7 @@ def test_no_refutation_of_a_linearizable_history_is_accepted(name):
 
 
 @pytest.mark.parametrize("name", TYPES)
+@pytest.mark.slow
 def test_the_whole_history_is_refuted_exactly_if_it_has_no_order(name):
     for seed, history, truth in small_histories(name):
         entries = [{"position": each.invoke, "as": "kept"} for each in history if each.status != "fail"]

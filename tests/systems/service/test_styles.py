@@ -70,6 +70,7 @@ def test_the_examples_stale_reads_are_found():
 
 
 @pytest.mark.parametrize("kind", ["lossy", "partition"])
+@pytest.mark.slow
 def test_a_stale_read_on_a_lossy_network_shrinks_to_one_partition_and_no_preemption(kind):
     space = open_space(f"{STYLES}:Gossip", (), Limits("3"))
     script = [

@@ -62,6 +62,7 @@ def test_each_algorithm_agrees_with_brute_force_on_a_million_histories(drawn, mo
 
 
 @pytest.mark.parametrize("model", ["set", "fifo-queue", "queue", "stack", "priority-queue", "grow-set"])
+@pytest.mark.slow
 def test_without_crashed_removals_an_algorithm_always_answers(drawn, model):
     for seed in range(4000, 4800):
         operations, initial = drawn.draw(model, seed)

@@ -515,6 +515,7 @@ def _goes_wrong(drawn, model, algorithm, seeds):
 
 
 @pytest.mark.parametrize("model", ALGORITHM)
+@pytest.mark.slow
 def test_the_unchanged_algorithms_are_right_on_the_histories_that_detect_the_mutants(drawn, model):
     copies = _mutated(containers, "return", "return")
     assert not _goes_wrong(drawn, model, copies[ALGORITHM[model].__name__], range(1000))

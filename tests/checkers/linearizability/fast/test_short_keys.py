@@ -33,6 +33,7 @@ def interleaved(histories, rng):
     )
 
 
+@pytest.mark.slow
 def test_no_key_is_ordered_that_brute_force_refutes(drawn):
     rng, ordered = random.Random(1), 0
     for first in range(len(drawn) - 3):

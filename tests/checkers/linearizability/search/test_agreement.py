@@ -25,6 +25,7 @@ def _columns(history, model):
 
 
 @pytest.mark.parametrize("profile", range(10))
+@pytest.mark.slow
 def test_the_configuration_graph_agrees_with_brute_force(small, profile):
     refuted = 0
     for seed in range(profile, 3000, 10):
@@ -41,6 +42,7 @@ def test_the_configuration_graph_agrees_with_brute_force(small, profile):
 
 
 @pytest.mark.parametrize("profile", range(7))
+@pytest.mark.slow
 def test_zones_and_the_necessary_conditions_agree_with_brute_force_where_they_answer(small, profile):
     answered = 0
     for seed in range(profile + 10000, 16000, 10):

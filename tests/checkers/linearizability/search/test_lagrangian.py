@@ -63,6 +63,7 @@ def test_prices_agree_with_brute_force_on_many_more_histories(small, scaled):
 
 
 @pytest.mark.parametrize("profile", range(10))
+@pytest.mark.slow
 def test_prices_agree_with_the_exact_walk_on_histories_of_every_profile(small, profile):
     decided = 0
     for seed in range(profile + 40_000, 42_000, 10):
@@ -121,6 +122,7 @@ def test_every_verdict_by_prices_carries_a_certificate_that_the_verifier_accepts
     assert proved > 300
 
 
+@pytest.mark.slow
 def test_the_prices_of_whole_histories_are_accepted_and_without_them_nothing_is_proved(small):
     """Without a smaller witness: everything up to the cut, with the prices as the algorithm found them."""
     proved = 0
@@ -235,6 +237,7 @@ def test_pricing_stops_within_its_budget_and_says_how_far_it_came(small):
     )
 
 
+@pytest.mark.slow
 def test_a_key_on_which_counting_explodes_is_decided_by_prices():
     """Eleven kinds of crashed calls, each of which may have been used or not: two thousand ways to go on."""
     rng = random.Random(7)

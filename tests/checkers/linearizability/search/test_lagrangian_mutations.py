@@ -237,11 +237,13 @@ def _by_search(copies, calls, kinds):
     return rates.write_out(relaxed, answer.path) if isinstance(answer, search.FeasiblePath) else None
 
 
+@pytest.mark.slow
 def test_the_unchanged_algorithm_is_right_on_the_histories_that_detect_the_mutants(small):
     assert not _goes_wrong(small, _algorithm(), 400)
 
 
 @pytest.mark.parametrize("rule", MUTANTS)
+@pytest.mark.slow
 def test_an_algorithm_with_a_rule_broken_is_wrong_about_some_small_history(small, rule):
     assert _goes_wrong(small, _algorithm(*MUTANTS[rule]), 3000), rule
 
@@ -278,6 +280,7 @@ def _verifier_goes_wrong(small, verifier, count):
     return False
 
 
+@pytest.mark.slow
 def test_the_unchanged_verifier_is_right_on_the_histories_that_detect_the_mutants(small):
     assert not _verifier_goes_wrong(small, _copy(prices, None, None, {}), 400)
 
