@@ -55,7 +55,7 @@ def test_one_node_is_not_enough_for_service_to_be_back():
         return after(BEFORE, asked("n1 n3", 6, until), asked("n2", 6, until, "fail"))
 
     assert (with_a_dead_node(35), with_a_dead_node(36)) == (WAIT, STOP)
-    assert after(BEFORE, asked("n1 n2 n3", 6, 7)) == GO_ON
+    assert after(BEFORE, asked("n1 n2 n3", 6, 8)) == GO_ON
 
 
 def test_a_node_that_was_not_asked_yet_is_waited_for_but_not_for_ever():
@@ -68,6 +68,15 @@ def test_a_write_that_has_never_succeeded_gets_the_time_of_a_recovery():
         return after(asked("n1", 0, end, functions="read"), asked("n1", 0, end, "info", "write"))
 
     assert (reads_only(9.5), reads_only(10)) == (WAIT, GO_ON)
+
+
+def test_after_the_last_fault_servers_are_watched_for_a_while_and_until_their_last_word_is_no_refusal():
+    def at(end, *last, **more):
+        return waiting.after_faults(facts(asked("n1 n2 n3", 0, end), *last, **more), ns(6), stay_up=ns(4))
+
+    assert (at(7.5), at(8), at(7.5, faults=[]), at(7.5, nodes={})) == (WAIT, GO_ON, GO_ON, GO_ON)
+    steps = [at(end, asked("n2", end, end + 0.5, "fail")) for end in (11, 11.5, 12)]
+    assert steps == [WAIT, GO_ON, GO_ON]
 
 
 def test_a_doubt_that_nothing_can_settle_ends_the_wait_too():
