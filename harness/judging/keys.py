@@ -112,8 +112,9 @@ def _objections(
         kind, verb = "UNWRITABLE", f"changed by {first.f}" if first.f in ("cas", "append") else "written"
     through = f" through {listed(list(refusing))}" if is_served else ""
     error = next((text for text, _ in commonest_errors(attempt.error for attempt in refusals)), "no error")
+    attempts = f"{len(refusals):,} attempts" if len(refusals) > 1 else "1 attempt"
     summary = (
-        f"The key {name_of_key(first.key)} can't be {verb}{through} any more: {len(refusals):,} attempts in "
+        f"The key {name_of_key(first.key)} can't be {verb}{through} any more: {attempts} in "
         f"{seconds(last.ended - first.invoked)} failed while other keys were served, with {error}."
     )
     still_serves = facts.attempts.by_kind[last.kind][last.node].first_served(last.invoked) is not None

@@ -238,3 +238,40 @@ def test_a_container_that_only_passes_its_health_check_may_leave_only_if_it_alwa
         return stays_up(node("n2", *loop(start, 36, obeyed=True), up_when="healthy"), 36, asked("n2", 0, 36))
 
     assert (leaving_since(0), leaving_since(6)) == ("", "CRASH")
+
+
+def test_only_the_process_that_was_started_on_the_damage_may_find_it_late():
+    def stop(started, name="n2", **how):
+        record = node(name, killed(), life(started, 20), **how)
+        return ruled(record, asked("n1 n2 n3", 0, 9), faults=[fault(action=ROT)])
+
+    assert (stop(5.5), stop(6.5)) == ("beyond-fault-model", "CRASH")
+    assert stop(5.5, "n1") == stop(5.5, "n3") == stop(5.5, protocol="steps") == "CRASH"
+
+
+def test_a_failing_disk_excuses_a_process_that_ran_between_its_start_and_its_end():
+    def is_excused(started, ended):
+        record = node("n2", life(started, ended, had_bad_disk=True))
+        return "failing disk" in ruled(record, faults=[fault(action={"action": "FailCall"})])
+
+    assert [is_excused(*span) for span in ((0, 4.9), (0, 5), (6, 7), (6.1, 7))] == [False, True, True, False]
+
+
+def test_exits_during_a_fault_make_no_loop_after_it():
+    assert stays_up(worker(*loop(0, 4), *loop(6, 36, 15)), 36) == "did-not-serve?"
+
+
+@pytest.mark.parametrize(("started", "expected"), [(-1, ""), (0, ""), (0.1, "did-not-serve?")])
+def test_a_server_that_was_ready_at_the_start_need_not_show_that_it_stays_up(started, expected):
+    assert stays_up(node("n2", life(started)), 1, faults=[]) == expected
+    assert stays_up(node("n2", life(started, 0.5, restarts=True)), 1, faults=[]) == "did-not-serve?"
+
+
+def test_a_health_check_of_a_container_that_has_none_is_no_work():
+    story = facts(asked("n1 w1", 0, 5), changed=[worker()])
+    assert (story.first_work("n1"), story.first_work("w1")) == (ns(0.5), None)
+
+
+def test_the_age_of_a_recycled_server_counts_from_its_own_start():
+    record = node("n2", life(-1, 9, asked=KILL), life(10, 31, restarts=True, obeyed=True))
+    assert stays_up(record, 31, asked("n2", 0, 11), faults=[fault(9, 10)]) == ""

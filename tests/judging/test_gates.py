@@ -381,3 +381,71 @@ def test_a_heal_into_a_gap_too_short_for_the_claim_is_judged_by_the_next_one_tha
     found = gates(history=history, records=records)
     assert found["served-after-faults"].observed == {"asked": 2}
     assert found["served-after-faults"].held
+
+
+def test_the_faults_that_ended_are_counted_and_the_others_named():
+    records = [*(record(name) for name in "abcde"), *(record(name, has_ended=False) for name in "xy")]
+    observed = gates(records=[*records, record("z", has_ended=None, error="stuck")])["faults-ended"].observed
+    unconfirmed = dict.fromkeys("xy", "its end could not be confirmed")
+    assert observed == {"ended": 5, "of": 8, "missing": {**unconfirmed, "z": "stuck"}}
+
+
+@pytest.mark.parametrize(
+    ("how", "why"),
+    [
+        ({"error": "no leader"}, "no leader"),
+        ({"began": None, "ended": None, "cleared": None}, "it never began"),
+        ({}, "it had no effect"),
+        ({"fault": "pause"}, "it had no effect"),
+        ({"fault": "partition", "lost": ()}, "it had no effect"),
+        ({"fault": "partition"}, "it had no effect on n1; if they are idle, aim it: --faults partition@ROLE"),
+        ({"fault": "partition", "took_effect": None}, "its effect could not be observed"),
+    ],
+)
+def test_a_fault_without_effect_says_why(how, why):
+    found = gates(records=[record(**{"took_effect": False} | how)])
+    assert found["faults-took-effect"].observed == {"took effect": 0, "of": 1, "missing": {"k": why}}
+
+
+def test_in_a_series_only_strikes_with_an_effect_or_an_error_count():
+    idle, failed_strike = (
+        record("b", series="s", took_effect=False),
+        record("c", series="s", took_effect=False, error="stuck"),
+    )
+    found = gates(records=[record("a", series="s"), record("d", series="s"), idle, failed_strike])
+    assert found["faults-took-effect"].observed == {
+        "took effect": 2,
+        "of": 3,
+        "without effect": {"c": "stuck"},
+    }
+    assert failed(records=[idle]) == {"faults-took-effect"}
+
+
+def test_a_series_is_one_window_from_its_first_strike_until_its_last_is_cleared():
+    strikes = [record("a", 4, 4.01, series="s"), record("b", 4.5, 4.51, series="s")]
+
+    def is_met_at(time):
+        lines = [
+            {"process": 0, "type": kind, "f": "write", "value": 1, "time": round(at * SECOND)}
+            for kind, at in (("invoke", time), ("ok", time + 0.01))
+        ]
+        return gates(build_history(lines), strikes)["attempted-during-faults"].held
+
+    assert [is_met_at(time) for time in (3.9, 4.2, 4.7, 4.9)] == [False, True, True, False]
+
+
+def test_a_late_recovery_from_one_fault_is_not_made_good_by_that_from_the_next():
+    history = operations(outcome=silent_between(1, 5))
+    found = gates(history, [record("a", 1, 2), record("b", 8, 9)])
+    assert found["served-after-faults"].observed == {
+        "asked": 2,
+        "missing": {"a": ["any operation within 2 s"]},
+    }
+
+
+def test_a_fault_that_something_else_ended_is_not_made_good_by_another_of_its_kind():
+    evidence = ({"stage": "end", "action": "Resume", "outcome": {"lapsed": ["it was continued"]}},)
+    assert failed(records=[record(), record("b", took_effect=False)]) == set()
+    assert failed(records=[record(), record("b", took_effect=False, evidence=evidence)]) == {
+        "faults-took-effect"
+    }

@@ -12,7 +12,7 @@ from splitbrain.search.passing import Undecided, doubts_about_runs
 from splitbrain.store.run_journals import Run
 from splitbrain.verdict import conclude
 
-from .stories import CONFLICT, WIPE, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
+from .stories import CONFLICT, ROT, WIPE, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
 
 SOUND = asked("n1 n2 n3", 0, 30)
 DRAIN = {"job_patience": ns(20), "ending": ending(final=10)}
@@ -225,3 +225,23 @@ def test_service_has_lapsed_where_a_node_that_served_now_refuses():
     served, refused = asked("n1", 0, 5), asked("n1", 5, 9, "fail")
     stories = ([*served, *refused], served, refused, SOUND)
     assert [Attempts(story).has_lapsed(ns(7)) for story in stories] == [True, False, False, False]
+
+
+def test_a_wrong_answer_does_not_hide_an_outage_as_a_crash_does():
+    wrong = [CheckResult(name, False, "", "", [Violation("LIN", "Stale.")]) for name in ("bank", "set")]
+    checks = verdict(facts(SOUND, asked("n2", 30, 70, "fail")), *wrong).checks
+    assert [check.checker for check in checks if not check.valid] == ["bank", "set", "recovery"]
+
+
+def test_damage_excuses_a_late_job_only_if_none_has_ended_since():
+    def causes(*ends):
+        lost = CheckResult("jobs-end", False, "", "", [Violation("LOST", "Gone.")])
+        story = facts(SOUND, jobs={"w1": ends}, faults=[fault(name="bit-rot", action=ROT)])
+        return verdict(story, lost).causes
+
+    assert (causes(1, 2, 3), causes(1, 2, 7)) == (("beyond-fault-model",), ())
+
+
+def test_a_standby_that_has_taken_over_is_not_named_among_the_idle_workers():
+    (doubt,) = judge_workers(facts(SOUND, jobs={"w1": [1], "w2": [1], "w3": [11]}, **DRAIN))
+    assert doubt.sentence.startswith("w1 and w2 ended no job")

@@ -165,3 +165,19 @@ def test_a_replica_that_has_to_converge_owes_a_final_read_whatever_it_did():
     assert answered(must_converge=["n1"], ending=None) == [
         (False, {"answered": 0, "of": 1, "missing": ["n1"]})
     ]
+
+
+def test_more_answers_than_were_owed_do_no_harm():
+    assert answered(OTHER_KEY, THROUGH_N1, ending=ending(read_back=10, keys=1))[0][0] is True
+    finals = asked("n1 n2", 9, 10, functions="final-read")
+    assert answered(finals, must_converge=["n1"], ending=None) == [(True, {"answered": 1, "of": 1})]
+
+
+def test_a_delete_that_ends_as_a_write_begins_may_come_after_it():
+    assert judged(OTHER_KEY, BEFORE, asked("n1", 4, 4.5, functions="delete", key="bad"), refused()) == ""
+
+
+def test_a_key_that_was_not_tried_again_once_its_node_served_is_a_doubt():
+    attempts = [*asked("n2", 10, 11.5, "fail", "read", key="bad", error="down"), *refused(12)[-1:]]
+    (doubt,) = judge_keys(facts(BEFORE, attempts, asked("n2", 13, 14, key="good"), ending=END))
+    assert "1 attempt in 0.5 s failed while other keys were served, with refused." in doubt.sentence

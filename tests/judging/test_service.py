@@ -224,3 +224,46 @@ def test_a_node_may_refuse_on_its_own_wiped_disk_but_not_for_that_of_another():
 def test_the_adapters_own_errors_convict_nobody_unless_they_are_few():
     assert judged(dead(is_adapters_mistake=True)) == "set-up"
     assert judged(dead(), asked("n2", 6, 36, "info", is_adapters_mistake=True)) == "LIVE"
+
+
+def test_the_nodes_that_still_run_owe_service_and_none_owes_more_for_those_that_stopped():
+    five = [node("n4"), node("n5", life(-1, 5))]
+    before, stuck = asked("n1 n2 n3 n4 n5", 0, 5), asked("n4", 6, 40, "fail")
+    (doubt,) = judge_service(facts(before, asked("n1 n2 n3", 6, 40), stuck, changed=five))
+    assert doubt.sentence.endswith("n5 stayed down.")
+    with_a_standby = [*asked("n1 n2 n3 n5", 0, 5), *asked("n4", 0, 5, "fail")]
+    assert judged(with_a_standby, asked("n1 n2 n3", 6, 40), stuck, changed=five) == ""
+
+
+def test_a_node_is_a_standby_by_its_last_answer_before_the_faults():
+    slow_starter = [*asked("n2", 0, 4.5, "fail"), *asked("n2", 4.5, 5)]
+    assert judged(asked("n1", 0, 40), slow_starter, asked("n2", 6, 40, "fail")) == "did-not-serve?"
+
+
+def test_three_answers_in_a_row_show_that_a_node_served_beside_another():
+    def after(answers):
+        begins = 5 - answers / 2
+        before = [*asked("n2", 0, begins, "fail"), *asked("n2", begins, 5)]
+        return judged(asked("n1", 0, 40), before, asked("n2", 6, 40, "fail"))
+
+    assert (after(2), after(3)) == ("did-not-serve?", "LIVE")
+
+
+def test_a_sentence_has_all_kinds_that_the_blamed_node_refuses_although_others_refuse_some():
+    reads = [*asked("n1 n3", 6, 36, functions="read"), *asked("n2", 6, 36, "fail", "read")]
+    writes = [*asked("n1", 6, 36, functions="write"), *asked("n2 n3", 6, 36, "fail", "write")]
+    (violation,) = judge_service(facts(BEFORE, reads, writes))
+    assert (violation.evidence["nodes"], violation.evidence["errors"]) == (["n2"], "120 times: refused")
+
+
+def test_the_evidence_has_the_three_commonest_errors():
+    spans = {"busy": (6, 8), "gone": (8, 20), "late": (20, 30), "full": (30, 36)}
+    refusals = [asked("n2", *span, "fail", error=error) for error, span in spans.items()]
+    (violation,) = judge_service(facts(BEFORE, asked("n1 n3", 6, 36), *refusals))
+    assert violation.evidence["errors"] == "48 times: gone\n40 times: late\n24 times: full"
+
+
+@pytest.mark.parametrize("workload", ["health", "test-commands"])
+def test_silence_says_nothing_of_a_system_that_makes_no_claim_to_serve(workload):
+    modest = type("Modest", (Store,), {"skipped_gates": ("served-after-faults",), "workloads": (workload,)})
+    assert judged(all_dead(), system=modest) == ""

@@ -38,3 +38,13 @@ def test_faults_that_overlap_disturb_together():
         (3, ["n1"]),
         (4, []),
     ]
+
+
+def test_no_stretch_goes_past_the_end():
+    assert [each.end // SECOND for each in cut(killed("n1", ended=7, cleared=8))] == [1, 5]
+
+
+def test_the_others_have_to_serve_while_the_links_of_one_node_are_slow():
+    links = tuple(("n1", f"n{number}") for number in range(2, 6))
+    slow = FaultRecord("s", "slow", impaired=links, strained=links, began=SECOND)
+    assert [each.claimed for each in cut(slow)] == [True, True]

@@ -144,3 +144,13 @@ def test_keys_are_written_back_only_after_faults_from_which_the_system_recovered
     assert not waiting.wants_keys_written(facts(sound, faults=[]))
     assert not waiting.wants_keys_written(facts(sound, ending=ending(healed=None)))
     assert not waiting.wants_keys_written(facts(sound, asked("n2", 8, 20, "fail")))
+
+
+def test_the_bounds_on_waiting_hold_however_late_the_run_asks():
+    never_asked_before = asked("n1", 0, 99), asked("n2", 6, 99, "fail")
+    assert after(*never_asked_before) == STOP
+    owed = [waiting.is_service_owed(facts(*never_asked_before), "read", ns(since)) for since in (8, 9, 10)]
+    assert owed == [False, False, True]
+    assert at_first(now=5) == at_first(BEFORE, now=61, **JOBS) == GO_ON
+    assert at_first(BEFORE, now=25, jobs={"w1": [10, 20]}, **JOBS) == GO_ON
+    assert at_first(asked("n1 n2", 0, 3)) == GO_ON
