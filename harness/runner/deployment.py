@@ -176,7 +176,7 @@ class Roles(SteppedNodes):
         if spec.skip_idle and spec.hosts:
             raise UsageError("Idle time can be skipped only on one machine; over ssh, use --skip-idle 0.")
         check_backend(system, spec.on, len(spec.members), len(spec.hosts))
-        role_source(system).check_clients(workload)
+        role_source(system).check_clients(workload.name, (*workload.functions, *workload.other_functions))
         for entry in spec.plan.faults:
             if entry.when is not None and not entry.when.on_disk:
                 raise UsageError(

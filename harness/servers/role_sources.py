@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from splitbrain.systems.system import System
 
     from ..backends.parts import Clients
-    from ..workloads.base import Workload
     from .launch import Deployment
 
 
@@ -43,9 +42,9 @@ class RoleSource:
         """Return the source files beside which its servers may use other files."""
         return adapter_files(self.system)
 
-    def check_clients(self, workload: type[Workload]) -> None:
+    def check_clients(self, workload: str, functions: Sequence[str]) -> None:
         """Raise `UsageError` unless its clients can perform each operation of a workload."""
-        check_methods(self.system, workload.name, (*workload.functions, *workload.other_functions))
+        check_methods(self.system, workload, functions)
 
     def clients(self, options: Mapping[str, Any], deployment: Deployment) -> Clients:  # noqa: ARG002  as above
         """Return the clients of a run with these options of its workload."""
@@ -85,7 +84,7 @@ class ProjectRoles(RoleSource):
 class ProjectWithoutAdapter(ProjectRoles):
     """A project whose clients are its own commands and health checks, or `--load`."""
 
-    def check_clients(self, workload: type[Workload]) -> None:
+    def check_clients(self, workload: str, functions: Sequence[str]) -> None:
         """Do nothing: a project offers only the workloads that it has commands for."""
 
     def clients(self, options: Mapping[str, Any], deployment: Deployment) -> Clients:
