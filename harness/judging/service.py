@@ -158,10 +158,17 @@ def most_at_once(tracks: Iterable[Track], spans: Sequence[Span]) -> int:
 
 def _streaks(attempts: Sequence[Attempt]) -> Iterator[Span]:
     """Yield the spans throughout which a node served: it did just before them, and just after."""
-    for served, group in groupby(attempts, lambda attempt: attempt.served):
+    for served, group in groupby(_without_conflicts(attempts), lambda attempt: attempt.served):
         streak = list(group)
         if served and streak[0].ended < streak[-1].invoked:
             yield Span(streak[0].ended, streak[-1].invoked)
+
+
+def _without_conflicts(attempts: Sequence[Attempt]) -> Sequence[Attempt]:
+    """Leave out the aborts of a node that also commits: they don't show that it lacks a role."""
+    if not any(attempt.served for attempt in attempts):
+        return attempts
+    return [attempt for attempt in attempts if not attempt.is_abort]
 
 
 def holders_of_a_role(facts: Facts) -> int | None:
@@ -173,7 +180,10 @@ def holders_of_a_role(facts: Facts) -> int | None:
 
 def _standbys(facts: Facts, kind: str) -> set[str]:
     """Return the nodes that were refusing a kind of operation when the faults began."""
-    before = {node: track.within(*facts.before_faults) for node, track in facts.tracks[kind].items()}
+    before = {
+        node: _without_conflicts(track.within(*facts.before_faults))
+        for node, track in facts.tracks[kind].items()
+    }
     refusing = {node for node, attempts in before.items() if attempts and not attempts[-1].served}
     if not refusing:
         return set()

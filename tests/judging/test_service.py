@@ -81,6 +81,12 @@ def test_an_abort_is_an_answer_but_a_node_also_has_to_commit_again():
     assert aborting("lock") == aborting(ending=ending(insisted=False)) == aborting(nodes={}) == ""
 
 
+def test_conflicts_before_the_faults_make_no_standby_of_a_node_that_also_committed():
+    leader, aborts = asked("n1", 0, 40, "ok", "txn"), asked("n2", 0, 40, "fail", "txn", error=CONFLICT)
+    assert judged(leader, aborts, asked("n2", 0, 3, "ok", "txn"), functions=("txn",)) == "LIVE"
+    assert judged(leader, aborts, functions=("txn",)) == ""
+
+
 def test_aborts_convict_only_if_they_are_many_and_of_our_transactions():
     assert (aborting(step=3, until=49.5), aborting(step=3, until=50)) == ("did-not-serve", "LIVE")
     assert aborting("transfer") == "did-not-serve"
