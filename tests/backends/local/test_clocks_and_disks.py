@@ -42,9 +42,9 @@ class Deployed:
         return self.do(Request("n1", body, within=10.0))["answer"]
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def deployed(tmp_path_factory):
-    """One node whose clock and disk can be set, for all tests of this module."""
+    """One node whose clock and disk can be set. No two tests share it, since each leaves records."""
     if os.geteuid() != 0 or device_problem():
         pytest.skip("needs root and /dev/fuse")
     members, directory = [Member("n1", "server", "", {})], tmp_path_factory.mktemp("run") / "nodes"
@@ -90,7 +90,6 @@ def test_a_node_that_ends_since_its_disk_is_full_does_as_it_has_to(deployed):
     stopped = deployed.cluster.records["n1"].lives[-2]
     assert stopped.had_bad_disk  # by which the judge excuses it
     assert "No space left on device" in stopped.error
-    deployed.exits.clear()
 
 
 def test_a_kill_that_comes_just_after_a_full_disk_ended_the_node_makes_no_crash_of_it(deployed):
@@ -111,7 +110,6 @@ def test_a_kill_that_comes_just_after_a_full_disk_ended_the_node_makes_no_crash_
     stopped, restarted = deployed.cluster.records["n1"].lives[-2:]
     assert (stopped.had_bad_disk, restarted.had_bad_disk) == (True, False)  # by which the judge excuses it
     assert "No space left on device" in stopped.error
-    deployed.exits.clear()
 
 
 def test_a_disk_rots_or_is_replaced_while_its_node_is_down(deployed):
