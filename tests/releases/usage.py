@@ -58,6 +58,8 @@ MAKING = (
     f"run {QUEUE} --seed 1013 {LOCAL}",
     f"run {QUEUE} --setting bug=forgets-delivered-job --seed 1014 {LOCAL}",
     f"run project/compose.yaml --faults kill --time-limit 6 --seed 1015 {LOCAL}",
+    f"run {QUEUE} --faults kill --skip-idle 2m --seed 1016 {LOCAL}",
+    "explore examples/coupons/coupons.py:Coupons --sweep --faults hold-reply --jobs 1 --store swept",
     f"explore ./{ADAPTERS[1]}:Stored --faults kill --time 15 --seed 1 --jobs 1 --store searched",
     "campaign night.toml --store store --jobs 1",
     "campaign guided.toml --store guided --jobs 1",
@@ -66,7 +68,7 @@ MAKING = (
 
 USING = (
     *(f"{each} --json" for each in ("systems", "workloads", "models", "faults", "promises", "bugs")),
-    *(f"check store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, *range(1005, 1016))),
+    *(f"check store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, *range(1005, 1017))),
     *(f"explain store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, 1007)),
     f"check {STALE} --model register --json",
     f"check {CRASHED} --model register --method zones --vacuity --json",
@@ -89,6 +91,9 @@ USING = (
     "runs compare store/*/*-1001 store/*/*-1002 --json",
     "findings --store store --json",
     "findings --store searched --json",
+    "findings --store swept --json",
+    "check swept/coupons/latest --json",
+    "report swept/coupons/latest --json",
     "findings show {finding} --store store --json",
     "serve --store store --export site",
     "init starter.toml",
