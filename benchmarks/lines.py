@@ -19,13 +19,13 @@ from typing import TYPE_CHECKING
 from machine import machine
 from splitbrain.diagnosis.cause.locate import SECONDS, locate
 from splitbrain.replay.file import read_replay
-from splitbrain.runner.resolve import resolve
+from splitbrain.spec.resolve import resolve
 from splitbrain.systems.system import node_classes
 
 if TYPE_CHECKING:
     from types import CodeType
 
-    from splitbrain.runner.spec import RunSpec
+    from splitbrain.spec.run_spec import RunSpec
 
 NEW_BUGS = Path(__file__).resolve().with_name("new_bugs")
 SAMPLES = {"seeded": Path(__file__).parents[1] / "tests" / "replays", "new": NEW_BUGS / "replays"}

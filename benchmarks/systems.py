@@ -23,10 +23,10 @@ from splitbrain.faults.plan import Plan
 from splitbrain.plugins import registry
 from splitbrain.report.spacetime.diagram import render_lamport
 from splitbrain.report.text import render_table
-from splitbrain.runner.resolve import resolve
-from splitbrain.runner.spec import Operation, RunSpec, places
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
+from splitbrain.spec.run_spec import Operation, RunSpec, places
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -13,12 +13,12 @@ from .backends.capabilities import BACKENDS, is_simulated
 from .backends.hosts.inventory import read_host, read_hosts
 from .backends.netns.network import as_root
 from .errors import UsageError, meant
+from .judging.judge import judge
 from .plugins.source_files import LOADING
-from .runner.judge import judge
-from .runner.members import arguments_as_settings, as_typed
 from .runner.prepare import Prepared, RunOptions, prepare, prepare_again
 from .runner.run import execute
 from .simulation.stored_run import execute_simulated
+from .spec.members import arguments_as_settings, as_typed
 from .store.directory import RunDirectory
 from .support.child_process import call_in_child
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from .runner.loop import Watcher
-    from .runner.spec import RunSpec
+    from .spec.run_spec import RunSpec
     from .verdict import Verdict
 
 POSITIVE = ("time_limit", "operation_timeout", "concurrency")

@@ -173,7 +173,7 @@ class Verdict:
     replay: str | None = None
     """The command that repeats the run."""
     context: Mapping[str, Any] | None = None
-    """Where and when the evidence was observed, and the faults of the run (`runner/context.py`)."""
+    """Where and when the evidence was observed, and the faults of the run (`judging/context.py`)."""
     error: str | None = None
     """Why the command reached no verdict: "usage", "harness" or "undecided"."""
     history: History | None = field(default=None, repr=False, compare=False)

@@ -13,10 +13,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
 from . import process_tree
-from .clock_readings import ClockReadings
+from .clock.readings import ClockReadings
 from .disk.crash_points import is_disk_effect
 from .hostile import HostileClient
-from .lapses import LAPSED
+from .network.lapses import LAPSED
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.runtime.log import PENDING, cut, materialise
 
-from .clocks import Clock, Clocks
-from .disks import Disk, enter_mount_namespace
+from .clock.process_clocks import Clock, Clocks
+from .disk.mounts import Disk, enter_mount_namespace
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence

@@ -30,13 +30,13 @@ from . import privileges
 from .commands import UndoJournal, undo_all
 from .devices import HostDevices
 from .event_loop import Loop
-from .firewall import check_source_address, find_firewall
 from .host import identity
 from .leftovers import undo
-from .real_links import EVERYWHERE
-from .servers.links import ServerLinks
+from .network.firewall import check_source_address, find_firewall
+from .network.host_links import EVERYWHERE
+from .network.server_links import ServerLinks
+from .network.traffic_control import TrafficControl
 from .time_limits import stretched
-from .traffic_control import TrafficControl
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -29,7 +29,7 @@ from . import privileges, user_code
 from .guard import Guard
 from .leftovers import CLOSED, clean, end
 from .load import measure_load
-from .real_links import EVERYWHERE
+from .network.host_links import EVERYWHERE
 from .supervisor import Supervisor, raise_open_file_limit
 from .time_limits import stretched
 

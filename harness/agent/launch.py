@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
 
     from .event_loop import Loop
-    from .links import Links
+    from .network.links import Links
 
 START_SECONDS = 30.0
 """The usual time that a node may take to come up."""

@@ -20,8 +20,8 @@ from splitbrain.systems.runtime.log import DISK
 
 from .exits import excerpt
 from .json_pipe import JsonPipe
-from .links import Links, ProxiedLinks
-from .real_links import RealLinks
+from .network.host_links import RealLinks
+from .network.links import Links, ProxiedLinks
 
 if TYPE_CHECKING:
     import selectors

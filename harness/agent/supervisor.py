@@ -48,7 +48,7 @@ from .node_process import Incarnation, NodeProcess, killed
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from .links import Links
+    from .network.links import Links
 
 PROTOCOLS = {"steps": ".node_process", "maelstrom": ".programs.process", "own": ".servers.process"}
 """The module whose `deploy` makes the links and the nodes of a site. Only one is imported, to start fast."""

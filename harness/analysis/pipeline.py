@@ -194,7 +194,7 @@ def _sensitivity(
 
 
 def _check_run(path: Path, options: CheckOptions) -> Verdict:
-    from ..runner.judge import judge  # noqa: PLC0415  only a run needs it
+    from ..judging.judge import judge  # noqa: PLC0415  only a run needs it
     from ..store.directory import RunDirectory  # noqa: PLC0415  as above
 
     if replace(options, timeout=None, max_memory=None, sensitivity=False) != CheckOptions():

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.budget import Budget
     from splitbrain.systems.promise import NodeNote
 
-    from ..runner.record import Outcome
+    from ..spec.record import Outcome
 
 ASSUMPTIONS = ("model", "initial", "nil_reads", "failed_cas", "keyed", "reading", "assume")
 """The assumptions in a certificate of linearizability."""
@@ -132,7 +132,7 @@ def _against_time(
 def _verify_notes(
     proof: Mapping[str, Any], run: Path, budget: Budget | None, timeout: float | None, max_memory: int | None
 ) -> Verification:
-    from ..runner.record import read_record  # noqa: PLC0415  only a run needs it
+    from ..spec.record import read_record  # noqa: PLC0415  only a run needs it
 
     if not is_run(run):
         raise UsageError(
@@ -176,7 +176,7 @@ def _named(assumption: str, value: Any) -> str:
 
 def _recorded(run: RunDirectory) -> dict[str, Any]:
     """Return what a run's history is checked with; what its record does not state is the default."""
-    from ..runner.record import read_record  # noqa: PLC0415  only a run needs it
+    from ..spec.record import read_record  # noqa: PLC0415  only a run needs it
 
     record = read_record(run)
     recorded = {"model": record.model, "nil_reads": "exact", "failed_cas": "ignored"}

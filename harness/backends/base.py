@@ -12,8 +12,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 
-from ..agent.link_policy import CLIENTS as CLIENTS  # noqa: PLC0414  # re-exported for faults
-from ..agent.link_policy import LinkPolicy as LinkPolicy  # noqa: PLC0414, TC001  # re-exported for faults
+from ..agent.network.link_policy import CLIENTS as CLIENTS  # noqa: PLC0414  # re-exported for faults
+from ..agent.network.link_policy import LinkPolicy as LinkPolicy  # noqa: PLC0414, TC001  # re-exported for faults
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

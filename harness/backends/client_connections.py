@@ -27,7 +27,7 @@ from splitbrain.systems.node import ADMINISTRATOR
 from splitbrain.systems.runtime.streams import Stream, connect
 from splitbrain.systems.runtime.wire import credential
 
-from ..agent.link_policy import Link, lift_all, total
+from ..agent.network.link_policy import Link, lift_all, total
 from .base import CLIENTS, Action, LinkPolicy, Probe, Request
 from .events import ActionDone, ClientDisconnected, ClientMessage, ClientUnreachable
 from .parts import Clients

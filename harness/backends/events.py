@@ -56,7 +56,8 @@ class NodeUp(NamedTuple):
 class NodeExited(NamedTuple):
     """A node's process exited without a fault causing it. `log` is the end of its log.
 
-    `error` names a cause on the machine, such as lack of memory. `judging/exits.py` says if it is a crash.
+    `error` names a cause on the machine, such as lack of memory. `judging/rules/exits.py` says if it is a
+    crash.
     """
 
     node: str

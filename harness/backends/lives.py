@@ -1,4 +1,4 @@
-"""Each start and each end of a node's process, as its agent reported it. `judging/exits.py` judges them.
+"""Each start and end of a node's process, as its agent reported it. `judging/rules/exits.py` judges them.
 
 Times are nanoseconds since the run began, by the controller's clock. Nodes first start before that.
 """

@@ -21,7 +21,7 @@ from splitbrain.systems.runtime.notes_file import NotesFile
 from ..agent import exits
 from ..agent.devices import IDLE_TIME
 from ..agent.launch import START_SECONDS, Launch
-from ..agent.strikes import dated
+from ..agent.network.strikes import dated
 from ..agent.time_limits import stretched
 from ..errors import HarnessError, UndecidedError, UsageError
 from .base import CLIENTS, Action, ClearLinks, LinkCounters, Probe, SetLinks
@@ -133,7 +133,7 @@ class ProcessCluster:
         self.on_note: Callable[[str, str, Mapping[str, Any]], None] = lambda _node, _kind, _fields: None
         """Gets each watched note as it comes."""
         self.on_tap: Callable[[Mapping[str, Any]], None] = lambda _tapped: None
-        """Gets what the taps report (`agent/servers/tap.py`). Data waits until `answer_tap`."""
+        """Gets what the taps report (`agent/network/tap.py`). Data waits until `answer_tap`."""
         self._notes: dict[str, list[tuple[int, Note]]] = defaultdict(list)
         self.send, self.retire = self.clients.send, self.clients.retire
         self.measure_hosts = placement.measure_hosts

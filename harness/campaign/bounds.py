@@ -21,7 +21,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import UsageError
-from ..runner.measurements import parse_requirements
+from ..judging.measurements import parse_requirements
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

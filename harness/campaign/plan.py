@@ -44,10 +44,10 @@ from ..errors import UsageError, meant
 from ..limits import DURATION, TESTS
 from ..plugins import registry
 from ..plugins.source_files import is_path
-from ..runner.members import as_typed
 from ..runner.prepare import RunOptions, find_promises, named_bugs, prepare
 from ..search.generate.space import Limits, open_space
 from ..servers.skip_idle import SKIP_IDLE
+from ..spec.members import as_typed
 from ..support.typed_json import Count, MisfitError, Positive, check_values, from_json, load_text, parse_toml
 from .bounds import read_bound
 from .toml_places import locate

@@ -22,7 +22,7 @@ from .options import PATH, emit, json_option, store_option, time_option
 from .shrink import Progress, case_to_shrink
 
 if TYPE_CHECKING:
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
 
 
 @click.command()

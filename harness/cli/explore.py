@@ -52,8 +52,8 @@ from .run import fault_names, promise_option, setting_option
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
 
-    from ..runner.spec import RunSpec
     from ..search.tally import SearchResult
+    from ..spec.run_spec import RunSpec
 
 DEFAULT_SECONDS = 60.0
 MAX_UNDECIDED_KEPT = 3

@@ -20,6 +20,7 @@ from ..report.progress import LiveLine
 from ..report.real_search import progress_line, render_search
 from ..runner.prepare import RunOptions
 from ..search.real.search import Budget, Progress, Search
+from ..search.real.shrink_run import shrink_run
 from ..search.real.space import open_space
 from ..search.real.verdict import verdict_of
 from ..shrink.real import DEFAULT_TIME
@@ -27,7 +28,7 @@ from ..simulation.programs import has_python_programs
 from ..store.directory import RunDirectory
 from ..verdict import exit_code
 from .options import emit
-from .shrink_real import shrink_run
+from .shrink_real import show_step
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -92,7 +93,9 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
         click.echo(
             f"Found {found['finding']} in {found['run']}. Shrinking for up to {shrink_seconds:g} s.", err=True
         )
-        found["shrunk"] = shrink_run(RunDirectory(Path(found["run"])), found["kind"], seconds=shrink_seconds)
+        found["shrunk"] = shrink_run(
+            RunDirectory(Path(found["run"])), found["kind"], seconds=shrink_seconds, progress=show_step
+        )
         found["finding"] = found["shrunk"]["finding"] or found["finding"]
         if found["shrunk"]["interrupted"] or not options["keep_going"]:
             break

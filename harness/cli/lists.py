@@ -31,7 +31,7 @@ SYSTEM_COLUMNS = ("name", "members", "summary")
 @json_option
 def systems(systems: tuple[str, ...], *, json_output: bool) -> None:
     """List the systems under test, or show the details of each SYSTEM."""
-    from ..runner.members import as_typed  # noqa: PLC0415  keeps --help fast
+    from ..spec.members import as_typed  # noqa: PLC0415  keeps --help fast
 
     rows = []
     for name in systems or registry.names("systems"):

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..runner.members import arguments_as_settings
 from ..runner.prepare import RunOptions, prepare
+from ..spec.members import arguments_as_settings
 from .options import COUNT, POSITIVE, SECONDS, json_option, store_option
 from .run import fault_names, show_run
 

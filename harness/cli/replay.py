@@ -24,10 +24,10 @@ from ..report.output_files import write_text
 from ..report.spacetime.diagram import render_lamport
 from ..report.verdict import render_verdict
 from ..runner.prepare import prepare_again
-from ..runner.record import read_record
-from ..runner.resolve import resolve
 from ..search.reproduce_run import real_case, search, violated
 from ..shrink.shrinker import processors, shrink
+from ..spec.record import read_record
+from ..spec.resolve import resolve
 from ..store.directory import RunDirectory, is_run, without_latest
 from .help import OptionsByTopic
 from .options import (

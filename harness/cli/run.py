@@ -179,8 +179,8 @@ def run(
 
     With --bug, the faults are those that expose the bug, unless --plan or --faults says otherwise.
     """  # noqa: D301  click takes \b for "keep these lines"
-    from ..runner.members import arguments_as_settings  # noqa: PLC0415  keeps --help fast
     from ..runner.prepare import RunOptions, prepare  # noqa: PLC0415  keeps --help fast
+    from ..spec.members import arguments_as_settings  # noqa: PLC0415  keeps --help fast
 
     if arguments and (":" in options["system"] or "/" not in options["system"]):
         raise click.UsageError(f"Got unexpected extra argument ({arguments[0]})")

@@ -13,11 +13,11 @@ from ..errors import INVALID, UsageError
 from ..replay.file import read_replay
 from ..report.simulated_failure import write_failure
 from ..report.text import plural
-from ..runner.record import RUN, read_record
-from ..runner.resolve import resolve
 from ..runner.run import interrupts
 from ..shrink.shrinker import DEFAULT_TIME, Shrunk, Size, processors
 from ..shrink.shrinker import shrink as make_small
+from ..spec.record import RUN, read_record
+from ..spec.resolve import resolve
 from ..store.directory import RunDirectory, is_run, without_latest
 from ..support.terminal import overwrite_line
 from ..support.typed_json import to_json
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
 
 
 @click.command()

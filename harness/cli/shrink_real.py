@@ -1,301 +1,37 @@
-"""`splitbrain shrink RUN` for a run of servers: runs it again with ever smaller fault plans."""
+"""`splitbrain shrink RUN` for a run of servers."""
 
 from __future__ import annotations
 
 import json
-import shlex
-import shutil
-import tempfile
-from contextlib import closing, suppress
-from datetime import UTC, datetime
-from itertools import count
-from math import inf
-from pathlib import Path
-from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 import click
-from msgspec.structs import replace
 
-from splitbrain.histories import HistoryError, read_history
-
-from ..backends.capabilities import BUILDS, can
-from ..backends.netns.network import become_root
-from ..errors import INVALID, UNKNOWN, UndecidedError, UsageError
-from ..faults.crash_points import at_one_point
-from ..faults.kinds.process import PowerCut
-from ..findings.fingerprint import SIGNATURE, blamed_in, fingerprint
-from ..report.real_search import render_shrunk, size_in_words
-from ..runner.judge import judge_and_keep
-from ..runner.lost_files import by_pattern, lost_files
-from ..runner.lost_replies import Strike, aimed_strikes, suspect_strikes
-from ..runner.prepare import prepare_again
-from ..runner.record import read_record
-from ..runner.resolve import resolve
-from ..runner.run import execute
-from ..runner.saved_folders import START
-from ..runner.signatures import HEADLINE, SHRUNK, read_shrunk
-from ..runner.strikes import point_of, suspects
-from ..search.real.runs import write_plan
+from ..errors import INVALID, UNKNOWN
+from ..report.real_search import render_shrink_step, render_shrunk
+from ..search.real.shrink_run import ShrinkStep, shrink_run
 from ..search.reproduce_run import violated
-from ..servers.disk_model import DISK, SPARE
-from ..shrink.files import harmful_files
-from ..shrink.folders import exits_again, fails_again
-from ..shrink.real import DEFAULT_TIME, PlanShrinker, ShrunkPlan
-from ..store.directory import RunDirectory
-from ..store.index import INDEX, Index
-from ..support.typed_json import to_json
+from ..shrink.real import DEFAULT_TIME
 from .options import emit
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Mapping
 
-    from ..faults.occurrence import FaultRecord
-    from ..faults.plan import Plan, PlannedFault
-    from ..runner.spec import RunSpec
-
-MAX_POINTS_TRIED = 6
-EXT4_RUNS = 3
-FILES_SHARE = 0.5
-"""The search for the file may add this share to the time of a shrink."""
-
-
-class _Trials:
-    """Runs plans in a scratch store, and remembers a failing run of each.
-
-    `anomalies` are those of the original run, the one in its headline first.
-    """
-
-    def __init__(self, spec: RunSpec, kind: str, anomalies: Sequence[str], store: Path) -> None:
-        self.spec, self._kind, self._anomalies, self._store = spec, kind, anomalies, store
-        # Another anomaly of the same kind may be easier to show, and would lead away from this one.
-        cause = str if kind == "CRASH" else blamed_in
-        self._wanted = {anomaly for anomaly in anomalies if cause(anomaly) == cause(anomalies[0])}
-        self.failures: dict[str, Path] = {}
-        self.interrupted = False
-        self._numbers = count(1)
-
-    def with_setting(self, name: str, value: str) -> _Trials:
-        """Return trials of the same failure on another disk."""
-        spec = replace(self.spec, settings={**self.spec.settings, name: value})
-        trials = _Trials(spec, self._kind, self._anomalies, self._store)
-        trials._numbers = self._numbers
-        return trials
-
-    def __call__(self, plan: Plan) -> bool | None:
-        number = next(self._numbers)
-        prepared = prepare_again(replace(self.spec, plan=plan))
-        alone = self._wanted.issuperset(self._anomalies)  # or else another one might end every run too soon
-        try:
-            verdict, run = execute(prepared, self._store, datetime.now(UTC), lambda *_: None, fail_fast=alone)
-        except (UndecidedError, UsageError) as error:
-            if isinstance(error, UsageError) and number == 1:
-                raise  # a later error is transient, such as a slow start, and must not lose the result
-            click.echo(f"run {number}: {error}", err=True)
-            return None
-        except KeyboardInterrupt:  # between runs, or while one is checked
-            self.interrupted = True
-            return None
-        outcome = read_record(run).outcome
-        assert outcome is not None
-        self.interrupted = outcome.interrupted and not (outcome.stopped or outcome.lost)
-        found = [_anomaly(each) for each in verdict.to_json()["violations"] if each["kind"] == self._kind]
-        shown = [anomaly for anomaly in found if "" in self._wanted or anomaly in self._wanted]
-        if failed := bool(shown):
-            self.failures[repr(plan)] = run.path
-            if shown[0] != found[0]:
-                run.write(HEADLINE, {"version": 1, "shape": shown[0]})
-        else:
-            shutil.rmtree(run.path)
-        size = size_in_words(size_of(plan), to_json(plan)["faults"])
-        disk = f" on {self.spec.settings[DISK]}" if DISK in self.spec.settings else ""
-        if SPARE in self.spec.settings:
-            disk += f" with --spare {shlex.quote(self.spec.settings[SPARE])}"
-        click.echo(f"run {number}: {size}{disk}: {'' if failed else 'no '}{self._kind}", err=True)
-        if outcome.interrupted and not failed:
-            return None  # the violation might still have come
-        return failed
+    from ..store.directory import RunDirectory
 
 
 def shrink_real(directory: RunDirectory, options: Mapping[str, Any], *, json_output: bool) -> int:
     """Shrink the plan of a failing run and print the result; return the exit code."""
     seconds = options["seconds"] or (None if options["runs"] else DEFAULT_TIME)
     kind = violated(directory, options["kind"])
-    result = shrink_run(directory, kind, seconds=seconds, runs=options["runs"], output=options["output"])
+    result = shrink_run(
+        directory, kind, seconds=seconds, runs=options["runs"], output=options["output"], progress=show_step
+    )
     paths = f"plan:   {result['files'][0]}\nrepeat: {result['replay']}"
     emit(json.dumps(result) if json_output else f"{render_shrunk(result)}\n\n{paths}")
     return INVALID if result["repeated"] else UNKNOWN
 
 
-def shrink_run(
-    directory: RunDirectory,
-    kind: str,
-    *,
-    seconds: float | None,
-    runs: int | None = None,
-    output: Path | None = None,
-) -> dict[str, Any]:
-    """Shrink the plan of a run with a violation of a kind. Write the plan, and keep a failing run of it."""
-    spec, folder = read_record(directory).spec, directory.path.resolve()
-    if spec.plan.trials:
-        raise UsageError(
-            f"{directory.path} is a run of trials, which has no load or timing to shrink. The run that "
-            "`explore --sweep` names for a finding has just one trial with faults."
-        )
-    system = prepare_again(spec).resolved.system
-    output = output or folder / f"shrunk-{kind}.plan.json"
-    write_plan(output, spec.plan)  # fail now if the folder can't be written
-    become_root(spec.on, all_users=spec.is_of_compose_project)
-    violations = [each for each in directory.read("verdict.json")["violations"] if each["kind"] == kind]
-    records, strikes = _suspects(directory, violations)
-    with tempfile.TemporaryDirectory(prefix="splitbrain-shrink-") as store:
-        trials = _Trials(spec, kind, [*map(_anomaly, violations)], Path(store))
-        shrunk = PlanShrinker(
-            trials,
-            suspects=list(dict.fromkeys(each.series or each.id for each in records)),
-            points=[*_points(spec.plan, records), *aimed_strikes(spec.plan, strikes)],
-            recovery=system.recovery,
-            seconds=seconds,
-            runs=runs,
-            interrupted=lambda: trials.interrupted,
-        ).shrink(spec.plan)
-        on_ext4 = _on_ext4(trials, shrunk) if can(system, BUILDS) else None
-        example, files, folders = None, None, {}
-        if repr(shrunk.plan) in trials.failures:
-            example = folder / f"shrunk-{kind}"
-            shutil.rmtree(example, ignore_errors=True)
-            shutil.move(trials.failures[repr(shrunk.plan)], example)
-            if not trials.interrupted and can(system, BUILDS):
-                files = _harmful_files(trials, shrunk, RunDirectory(example), seconds)
-            if not trials.interrupted and not spec.hosts:
-                folders = _telling_folders(RunDirectory(example), kind)
-    write_plan(output, shrunk.plan)
-    result = {
-        "kind": kind,
-        "before": size_of(spec.plan),
-        "after": size_of(shrunk.plan),
-        **{name: getattr(shrunk, name) for name in ("failed", "of", "runs", "complete", "original")},
-        "reduced": shrunk.plan != spec.plan,
-        "on_ext4": on_ext4,
-        "harmful_files": files,
-        "folders": folders,
-        "repeated": example is not None,
-        "interrupted": trials.interrupted,
-        "faults": to_json(shrunk.plan)["faults"],
-        "files": [str(each) for each in (output, example) if each is not None],
-        "replay": f"splitbrain replay {shlex.quote(str(example or folder))}",
-    }
-    if shrunk.is_minimal:
-        result["needs"] = sorted({fault.fault.rpartition(":")[2] for fault in shrunk.plan.faults})
-    result["finding"] = _remember(RunDirectory(folder), result, example)
-    return result
-
-
-def _on_ext4(trials: _Trials, shrunk: ShrunkPlan) -> tuple[int, int] | None:
-    """Return in how many of how many runs a plan with power cuts fails on the milder disk."""
-    faults = resolve(replace(trials.spec, plan=shrunk.plan)).faults.values()
-    has_cuts = any(isinstance(fault, PowerCut) for fault in faults)
-    if not (has_cuts and shrunk.failed) or trials.spec.settings.get(DISK) == "ext4" or trials.interrupted:
-        return None
-    milder, failed, runs = trials.with_setting(DISK, "ext4"), 0, 0
-    while runs < EXT4_RUNS and not failed and not milder.interrupted:
-        failed, runs = bool(milder(shrunk.plan)), runs + 1
-    return None if milder.interrupted else (int(failed), runs)
-
-
-def _harmful_files(
-    trials: _Trials, shrunk: ShrunkPlan, example: RunDirectory, seconds: float | None
-) -> list[str] | None:
-    """Return the patterns of the files whose lost data was shown to bring the failure about."""
-    outcome, evidence = (
-        read_record(example).outcome,
-        example.read("verdict.json")["violations"][0]["evidence"],
-    )
-    assert outcome is not None
-    lost = list(by_pattern(lost_files(outcome.faults), evidence))
-    if not lost or not shrunk.failed or 2 * shrunk.failed < shrunk.of:
-        return None  # where failures are rare, a few passes show nothing
-    deadline = monotonic() + FILES_SHARE * (seconds or inf)
-
-    def fails_losing(patterns: Sequence[str]) -> bool | None:
-        if trials.interrupted or monotonic() > deadline:
-            return None
-        spare = ["*", *(f"!{pattern}" for pattern in patterns), trials.spec.settings.get(SPARE, "")]
-        sparing = trials.with_setting(SPARE, ",".join(filter(None, spare)))
-        failed = sparing(shrunk.plan)
-        trials.interrupted = sparing.interrupted
-        return failed
-
-    return harmful_files(fails_losing, lost)
-
-
-def _telling_folders(example: RunDirectory, kind: str) -> dict[str, dict[str, Any]]:
-    """Return the saved data folders that show the failure by themselves, and the request for each."""
-    spec, verdict = read_record(example).spec, example.read("verdict.json")
-    evidence = next(found["evidence"] for found in verdict["violations"] if found["kind"] == kind)
-    history = read_history(example.history, format="jsonl", tolerate_torn=True)
-    refused = [op for op in history if op.error and str(op.error) in str(evidence.get("errors", ""))]
-    folders = {}
-    for node, name in verdict["context"].get("strike", {}).get("folders", {}).items():
-        archive = example.path / name
-        if not archive.is_file() or "command" not in example.read(f"nodes/{node}/{START}"):
-            continue
-        if kind == "CRASH" and evidence.get("node") == node and exits_again(spec, node, archive, evidence):
-            folders[node] = {"archive": name}
-        # A node whose peers start empty may refuse requests for that reason alone.
-        elif refused and len(spec.members) == 1 and fails_again(spec, node, archive, refused[-1]):
-            folders[node] = {"archive": name, "request": [refused[-1].f, refused[-1].key, refused[-1].value]}
-    return folders
-
-
-def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path | None) -> str:
-    """Keep what was found with the run, and return its finding, which the faults that it needs may change."""
-    kept = {name: value for name, value in result.items() if name not in ("files", "replay")}
-    verdict = directory.read("verdict.json")
-    with suppress(OSError):  # with --output, the run itself need not be writable
-        for run in (*([RunDirectory(example)] if example else []), directory):
-            run.write(SHRUNK, {"version": 1, "kinds": {**read_shrunk(run), result["kind"]: kept}})
-            verdict = judge_and_keep(run).to_json()
-    store, name = directory.path.parents[1], directory.path.parent.name
-    if (store / INDEX).exists():
-        with closing(Index(store)) as index:
-            index.read_again(f"{name}/{directory.path.name}")
-    of_kind = [violation for violation in verdict["violations"] if violation["kind"] == result["kind"]]
-    return fingerprint(name, of_kind).id if of_kind else ""
-
-
-def _suspects(
-    directory: RunDirectory, violations: Sequence[Mapping[str, Any]]
-) -> tuple[list[FaultRecord], list[Strike]]:
-    """Return a run's faults and its struck messages, the likeliest cause of its violation first."""
-    outcome = read_record(directory).outcome
-    try:
-        history = read_history(directory.history, format="jsonl", tolerate_torn=True)
-    except HistoryError as error:
-        raise UsageError(str(error)) from error
-    if outcome is None or not violations:
-        return [], []
-    evidence = [violation.get("evidence") or {} for violation in violations]
-    return suspects(outcome.faults, evidence[0], history), suspect_strikes(outcome.faults, evidence, history)
-
-
-def _points(plan: Plan, records: Sequence[FaultRecord]) -> list[PlannedFault]:
-    """Return a series for each of the first few crash points at which these faults struck."""
-    entries = {each.id: each for each in plan.faults}
-    found = [
-        at_one_point(entries[each.series], by) for each in records if each.series and (by := point_of(each))
-    ]
-    distinct = {repr((each.fault, each.when and (each.when.effect, each.when.where))): each for each in found}
-    return list(distinct.values())[:MAX_POINTS_TRIED]
-
-
-def _anomaly(violation: Mapping[str, Any]) -> str:
-    """Return what tells a violation from others of its kind. A stall's errors depend on the faults."""
-    evidence = violation.get("evidence", {})
-    is_signed = violation["kind"] != "LIVE" and SIGNATURE in evidence
-    return str(evidence.get("anomaly") or (evidence[SIGNATURE]["shape"] if is_signed else ""))
-
-
-def size_of(plan: Plan) -> dict[str, float]:
-    """Return how many faults a plan has, and how long it lasts."""
-    return {"faults": len(plan.faults), "seconds": plan.duration}
+def show_step(step: ShrinkStep) -> None:
+    """Tell the user how one run of a shrink went."""
+    click.echo(render_shrink_step(step), err=True)

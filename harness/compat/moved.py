@@ -1,128 +1,130 @@
-"""Where the modules and names of earlier releases are now. A move or rename adds a row here."""
+"""Where the modules and names of earlier releases are now. A move or rename adds a row to `MOVED`."""
 
 from __future__ import annotations
 
-_KERNELS = ("splitbrain.histories.columns", "splitbrain.kernels.runtime")
-_ORDER, _VALUES = "splitbrain.analysis.interpretations.order", "splitbrain.analysis.interpretations.values"
-_INITIAL = "splitbrain.analysis.interpretations.initial_state"
-_REGISTERS = ("splitbrain.checkers.linearizability.fast.registers",)
-
-MODULES: dict[str, tuple[str, ...]] = {
-    "splitbrain.checkers.beginnings": (_INITIAL,),
-    "splitbrain.checkers.models.possibilities": ("splitbrain.checkers.models.base",),
-    "splitbrain.checkers.readings": ("splitbrain.analysis.interpretations.table",),
-    "splitbrain.cli.deciding": ("splitbrain.cli.check_options",),
-    "splitbrain.cli.follow": ("splitbrain.analysis.following",),
-    "splitbrain.cli.many": ("splitbrain.analysis.batch",),
-    "splitbrain.cli.output_files": ("splitbrain.report.output_files", "splitbrain.cli.check_options"),
-    "splitbrain.cli.readings": ("splitbrain.analysis.loading", "splitbrain.analysis.options"),
-    "splitbrain.cli.reconsider": ("splitbrain.analysis.interpretations.second_look",),
-    "splitbrain.cli.remembered": ("splitbrain.analysis.options",),
-    "splitbrain.cli.waiting": ("splitbrain.report.check_progress",),
-    "splitbrain.report.kinds": ("splitbrain.report.verdict",),
-    "splitbrain.report.witness_dot": ("splitbrain.report.witness.dot",),
-    "splitbrain.report.witness_page": ("splitbrain.report.witness.page",),
-    "splitbrain.report.witness_svg": ("splitbrain.report.witness.svg",),
-    "splitbrain.report.witness_text": ("splitbrain.report.witness.text", "splitbrain.report.witness.labels"),
-    "splitbrain.explore.worker_pool": ("splitbrain.support.workers",),
-    "splitbrain.histories.readers.json_tokens": ("splitbrain.histories.readers.scan_values",),
-    "splitbrain.histories.readers.transactions_scan": ("splitbrain.histories.readers.transactions",),
-    "splitbrain.histories.joined_runs": ("splitbrain.analysis.interpretations.joined_runs",),
-    "splitbrain.histories.lost_answers": ("splitbrain.analysis.interpretations.outcomes",),
-    "splitbrain.histories.null_words": (_VALUES,),
-    "splitbrain.histories.several_clocks": (_ORDER,),
-    "splitbrain.histories.text_numbers": (_VALUES,),
-    "splitbrain.histories.unwritten": (_VALUES,),
-    "splitbrain.checkers.isolation.kernels": _KERNELS,
-    "splitbrain.checkers.linearizability.search.compiled.jit": _KERNELS,
-    "splitbrain.checkers.linearizability.fast.registers_numpy": _REGISTERS,
-    "splitbrain.checkers.linearizability.fast.registers_numpy.columns": _REGISTERS,
-    "splitbrain.checkers.linearizability.fast.registers_numpy.decide": _REGISTERS,
-    "splitbrain.checkers.linearizability.fast.registers_numpy.to_lists": _REGISTERS,
-    "splitbrain.checkers.linearizability.fast.registers_numpy.zones": _REGISTERS,
-}
-"""For each removed module, the modules that are searched for its names, in order."""
-
-NAMES: dict[str, dict[str, str]] = {
-    "splitbrain.explore.explore": {"Campaign": "splitbrain.search.tally:SearchResult"},
-    "splitbrain.checkers.linearizability.fast.containers": {
-        "gather": "splitbrain.checkers.linearizability.fast.by_value:gather"
-    },
-    "splitbrain.checkers.beginnings": {"Beginning": f"{_INITIAL}:InitialState"},
-    "splitbrain.cli.ci": {"installed_from": "splitbrain.ci.needs:installed_from"},
-    "splitbrain.cli.deciding": {"Asked": "splitbrain.analysis.options:CheckOptions"},
-    "splitbrain.histories.text_numbers": {"are_numbers_told_as_text": f"{_VALUES}:are_numbers_text"},
-}
-"""By module, existing or removed: each old name and its replacement as "module:name"."""
-
-# Moves between the first and the second release.
-
-_KINDS, _OLD_NAMES = "splitbrain.faults.kinds", "splitbrain.compat.old_names"
-
-MODULES |= {
-    "splitbrain.backend": (
-        "splitbrain.backends.events",
-        "splitbrain.backends.base",
-        "splitbrain.agent.link_policy",
-    ),
-    "splitbrain.checkers.invariants": (),
-    "splitbrain.checkers.invariants.notes": ("splitbrain.checkers.protocols.notes",),
-    "splitbrain.checkers.invariants.raft": (),
-    "splitbrain.checkers.portfolio": ("splitbrain.checkers.linearizability.check",),
-    "splitbrain.checkers.verdict": ("splitbrain.checkers.result", "splitbrain.systems.promise"),
-    "splitbrain.checkers.verification": ("splitbrain.checkers.verifier",),
-    "splitbrain.faults.clocks": (f"{_KINDS}.clock",),
-    "splitbrain.faults.disks": (f"{_KINDS}.disk",),
-    "splitbrain.faults.inquiry": ("splitbrain.faults.actions",),
-    "splitbrain.faults.membership": (f"{_KINDS}.membership",),
-    "splitbrain.faults.network": (f"{_KINDS}.network",),
-    "splitbrain.faults.partition": (f"{_KINDS}.partition",),
-    "splitbrain.faults.process": (f"{_KINDS}.process",),
-    "splitbrain.plan": ("splitbrain.faults.plan",),
-    "splitbrain.systems.bare": ("splitbrain.systems.system",),
-    "splitbrain.systems.description": ("splitbrain.compat.old_systems", "splitbrain.systems.system"),
-    "splitbrain.systems.machine": ("splitbrain.systems.key_value", "splitbrain.systems.errors"),
-}
-
-NAMES |= {
-    "splitbrain.checkers.invariants.raft": {
-        "RaftInvariants": "splitbrain.checkers.protocols.raft.check:RaftSafety"
-    },
-    "splitbrain.faults.base": {
-        "ClusterView": "splitbrain.faults.targets:ClusterView",
-        "UnresolvedTargetError": "splitbrain.faults.targets:UnresolvedTargetError",
-        **{
-            name: f"{_OLD_NAMES}:{name}" for name in ("only_parameters", "number_parameter", "flag_parameter")
-        },
-    },
-    "splitbrain.faults.targets": {name: f"{_OLD_NAMES}:{name}" for name in ("LEADER", "player")},
-    "splitbrain.generators": {"clients": f"{_OLD_NAMES}:clients"},
-    "splitbrain.systems.contract": {"MICROSECOND": "splitbrain.compat.old_systems:MICROSECOND"},
-    "splitbrain.systems.machine": {
-        name: f"splitbrain.compat.old_systems:{name}" for name in ("TIMEOUT", "CRASH")
-    },
-}
-
-# Moves and renames after release 01f1afb. Names are relative to `splitbrain`.
-
-_MOVED_MODULES = {
+MOVED = {
     "adversary_actions": "support.adversary_actions",
+    "agent.clock_readings": "agent.clock.readings",
+    "agent.clocks": "agent.clock.process_clocks",
+    "agent.devices:Equipment": "agent.devices:HostDevices",
+    "agent.devices:NodeEquipment": "agent.devices:NodeDevices",
+    "agent.disks": "agent.disk.mounts",
     "agent.equipment": "agent.devices",
+    "agent.firewall": "agent.network.firewall",
+    "agent.lapses": "agent.network.lapses",
+    "agent.link_policy": "agent.network.link_policy",
+    "agent.links": "agent.network.links",
+    "agent.node_process:Life": "agent.node_process:Incarnation",
+    "agent.proxy": "agent.network.proxy",
+    "agent.real_links": "agent.network.host_links",
+    "agent.servers.damage": "agent.disk.damage",
+    "agent.servers.delay": "agent.network.delay",
+    "agent.servers.devices:ServerEquipment": "agent.servers.devices:ServerDevices",
     "agent.servers.equipment": "agent.servers.devices",
+    "agent.servers.links": "agent.network.server_links",
+    "agent.servers.packet_queue": "agent.network.packet_queue",
+    "agent.servers.static_clocks": "agent.clock.static_clocks",
+    "agent.servers.struck_folders": "agent.disk.struck_folders",
+    "agent.servers.tap": "agent.network.tap",
+    "agent.servers.tcp": "agent.network.tcp",
+    "agent.servers.tcp_strikes": "agent.network.tcp_strikes",
+    "agent.streams": "agent.json_pipe systems.runtime.streams",
+    "agent.strikes": "agent.network.strikes",
+    "agent.traffic_control": "agent.network.traffic_control",
     "allowed_code": "plugins.allowed_code",
+    "backend": "backends.events backends.base agent.network.link_policy",
     "backends.abilities": "backends.capabilities",
+    "backends.base:Aborted": "backends.events:Aborted",
+    "backends.base:ActionDone": "backends.events:ActionDone",
+    "backends.base:BackendEvent": "backends.events:BackendEvent",
+    "backends.base:ClientDisconnected": "backends.events:ClientDisconnected",
+    "backends.base:ClientMessage": "backends.events:ClientMessage",
+    "backends.base:ClientUnreachable": "backends.events:ClientUnreachable",
+    "backends.base:DiskPoint": "backends.events:DiskPoint",
+    "backends.base:HostClock": "backends.events:HostClock",
+    "backends.base:HostLost": "backends.events:HostLost",
+    "backends.base:NodeExited": "backends.events:NodeExited",
+    "backends.base:NodeGaveUp": "backends.events:NodeGaveUp",
+    "backends.base:NodeNoted": "backends.events:NodeNoted",
+    "backends.base:NodeUp": "backends.events:NodeUp",
+    "backends.base:ServerProgram": "backends.events:ServerProgram",
+    "backends.base:Triggered": "backends.events:Triggered",
+    "backends.hosts.cluster": "backends.hosts.placement",
     "backends.hosts.errands": "backends.hosts.admin",
+    "backends.hosts.failures:Trouble": "backends.hosts.failures:HostFailure",
+    "backends.hosts.failures:TroubleError": "backends.hosts.failures:HostError",
+    "backends.hosts.remote:HostsMet": "backends.hosts.remote:HostIdentities",
+    "backends.hosts.ssh_config:Way": "backends.hosts.ssh_config:SshConfig",
+    "backends.hosts.ssh_config:read_way": "backends.hosts.ssh_config:read_ssh_config",
     "backends.hosts.trouble": "backends.hosts.failures",
+    "backends.local.cluster": "backends.local.placement",
+    "backends.netns.cluster": "backends.netns.placement",
     "backends.sim.circles": "backends.sim.partition_groups",
+    "backends.sim.overrides:Deviation": "backends.sim.overrides:Override",
+    "backends.sim.partition_groups:Circle": "backends.sim.partition_groups:PartitionGroup",
+    "backends.sim.partition_groups:Circles": "backends.sim.partition_groups:PartitionGroups",
     "campaign.conduct": "campaign.execute",
     "campaign.found": "campaign.triage",
+    "campaign.matrix.searches:Found": "campaign.matrix.searches:BugSearchResult",
+    "campaign.triage:Found": "campaign.triage:CampaignFinding",
+    "checkers.beginnings": "analysis.interpretations.initial_state",
+    "checkers.beginnings:Beginning": "analysis.interpretations.initial_state:InitialState",
     "checkers.heap": "kernels.heap",
+    "checkers.invariants": "",
+    "checkers.invariants.notes": "checkers.protocols.notes",
+    "checkers.invariants.raft": "",
+    "checkers.invariants.raft:RaftInvariants": "checkers.protocols.raft.check:RaftSafety",
+    "checkers.isolation.kernels": "histories.columns kernels.runtime",
+    "checkers.isolation.list_versions:Found": "checkers.isolation.list_versions:DirectAnomalies",
+    "checkers.isolation.sources:Sessions": "checkers.isolation.sources:SessionChains",
+    "checkers.linearizability.fast.containers:gather": "checkers.linearizability.fast.by_value:gather",
     "checkers.linearizability.fast.heaps": "kernels.heap",
+    "checkers.linearizability.fast.registers_numpy": "checkers.linearizability.fast.registers",
+    "checkers.linearizability.fast.registers_numpy.columns": "checkers.linearizability.fast.registers",
+    "checkers.linearizability.fast.registers_numpy.decide": "checkers.linearizability.fast.registers",
+    "checkers.linearizability.fast.registers_numpy.to_lists": "checkers.linearizability.fast.registers",
+    "checkers.linearizability.fast.registers_numpy.zones": "checkers.linearizability.fast.registers",
+    "checkers.linearizability.fast.transactions_by_key:Seen": (
+        "checkers.linearizability.fast.transactions_by_key:RefutedView"
+    ),
+    "checkers.linearizability.search.compiled.jit": "histories.columns kernels.runtime",
+    "checkers.linearizability.search.lagrangian.bounded_search:Found": (
+        "checkers.linearizability.search.lagrangian.bounded_search:FeasiblePath"
+    ),
+    "checkers.linearizability.search.lagrangian.relaxed_graph:Step": (
+        "checkers.linearizability.search.lagrangian.relaxed_graph:Layer"
+    ),
+    "checkers.models.possibilities": "checkers.models.base",
+    "checkers.portfolio": "checkers.linearizability.check",
+    "checkers.protocols.session_guarantees:Step": "checkers.protocols.session_guarantees:WriteDependency",
+    "checkers.readings": "analysis.interpretations.table",
+    "checkers.verdict": "checkers.result systems.promise",
+    "checkers.verification": "checkers.verifier",
+    "checkers.verifier.models.steps:Step": "checkers.verifier.models.steps:Transition",
+    "cli.ci:installed_from": "ci.needs:installed_from",
+    "cli.deciding": "cli.check_options",
+    "cli.deciding:Asked": "analysis.options:CheckOptions",
+    "cli.follow": "analysis.following",
+    "cli.many": "analysis.batch",
+    "cli.output_files": "report.output_files cli.check_options",
+    "cli.readings": "analysis.loading analysis.options",
+    "cli.reconsider": "analysis.interpretations.second_look",
+    "cli.remembered": "analysis.options",
+    "cli.shrink_real:EXT4_RUNS": "search.real.shrink_run:EXT4_RUNS",
+    "cli.shrink_real:FILES_SHARE": "search.real.shrink_run:FILES_SHARE",
+    "cli.shrink_real:MAX_POINTS_TRIED": "search.real.shrink_run:MAX_POINTS_TRIED",
+    "cli.shrink_real:size_of": "search.real.shrink_run:size_of",
+    "cli.waiting": "report.check_progress",
+    "diagnosis.cause.executed:Step": "diagnosis.cause.executed:HandledEvent",
+    "diagnosis.cause.futures:Luck": "diagnosis.cause.futures:Continuation",
+    "explore": "",
     "explore.check_case": "simulation.check_case",
     "explore.conformance": "search.conformance",
     "explore.coverage": "simulation.coverage",
     "explore.crash_points": "search.crash_points",
     "explore.determinism": "simulation.determinism",
+    "explore.explore": "search.explore search.task search.tally",
+    "explore.explore:Campaign": "search.tally:SearchResult",
     "explore.extent": "search.extent",
     "explore.generate.rhythms": "search.generate.periodic_plans",
     "explore.guided": "search.guided",
@@ -133,27 +135,159 @@ _MOVED_MODULES = {
     "explore.simulated_run": "simulation.stored_run",
     "explore.suspects": "simulation.nondeterminism",
     "explore.verdict": "search.verdict",
+    "explore.worker_pool": "support.workers",
+    "faults.base:ClusterView": "faults.targets:ClusterView",
+    "faults.base:UnresolvedTargetError": "faults.targets:UnresolvedTargetError",
+    "faults.base:abilities_for": "faults.base:capabilities_for",
+    "faults.base:flag_parameter": "compat.old_names:flag_parameter",
+    "faults.base:number_parameter": "compat.old_names:number_parameter",
+    "faults.base:only_parameters": "compat.old_names:only_parameters",
+    "faults.clocks": "faults.kinds.clock",
+    "faults.disks": "faults.kinds.disk",
+    "faults.evidence:hostility_refused": "faults.evidence:hostile_requests_refused",
+    "faults.evidence:settings_took": "faults.evidence:settings_applied",
+    "faults.inquiry": "faults.actions",
+    "faults.membership": "faults.kinds.membership",
+    "faults.network": "faults.kinds.network",
+    "faults.node_state:Life": "faults.node_state:Incarnation",
+    "faults.partition": "faults.kinds.partition",
+    "faults.process": "faults.kinds.process",
     "faults.seen": "faults.evidence",
+    "faults.targets:LEADER": "compat.old_names:LEADER",
+    "faults.targets:Speech": "faults.targets:MessageSamples",
+    "faults.targets:player": "compat.old_names:player",
+    "findings.catalog:Seen": "findings.catalog:Sighting",
+    "generators:clients": "compat.old_names:clients",
+    "histories.joined_runs": "analysis.interpretations.joined_runs",
     "histories.kernels": "kernels.runtime",
     "histories.limits": "limits",
+    "histories.lost_answers": "analysis.interpretations.outcomes",
+    "histories.null_words": "analysis.interpretations.values",
+    "histories.readers.json_tokens": "histories.readers.scan_values",
+    "histories.readers.transactions_scan": "histories.readers.transactions",
+    "histories.several_clocks": "analysis.interpretations.order",
+    "histories.text_numbers": "analysis.interpretations.values",
+    "histories.text_numbers:are_numbers_told_as_text": "analysis.interpretations.values:are_numbers_text",
+    "histories.unwritten": "analysis.interpretations.values",
+    "judging.attempts": "judging.rules.attempts",
+    "judging.availability": "judging.rules.availability",
+    "judging.excuses": "judging.rules.excuses",
+    "judging.exits": "judging.rules.exits",
+    "judging.facts": "judging.rules.facts spec.ending",
+    "judging.healthy_spans": "judging.rules.healthy_spans spec.reach",
+    "judging.hits": "judging.rules.hits",
+    "judging.judgement": "judging.rules.judgement",
+    "judging.keys": "judging.rules.keys",
+    "judging.objections": "judging.rules.objections",
+    "judging.sanity_checks": "judging.rules.sanity_checks",
+    "judging.service": "judging.rules.service",
+    "judging.thresholds": "judging.rules.thresholds",
+    "judging.timeline": "judging.rules.timeline",
+    "judging.waiting": "judging.rules.waiting",
+    "judging.workers": "judging.rules.workers",
+    "labels": "",
+    "labels.base": "runner.trials.labels.base",
+    "labels.connection": "runner.trials.labels.connection",
+    "labels.http1": "runner.trials.labels.http1",
+    "labels.postgresql": "runner.trials.labels.postgresql",
+    "labels.redis": "runner.trials.labels.redis",
+    "labels.sql": "runner.trials.labels.sql",
+    "maelstrom.results": "judging.programs",
+    "plan": "faults.plan",
+    "plugins.registry:Found": "plugins.registry:Plugin",
     "random_streams": "support.random_streams",
     "registry": "plugins.registry",
+    "replay.scenario:Step": "replay.scenario:ScenarioEvent",
+    "replay.scenario:deviation_name": "replay.scenario:override_name",
+    "report.kinds": "report.verdict",
+    "report.narrative.events:Life": "report.narrative.events:NodeEvent",
+    "report.narrative.faults_and_notes:life_in_words": (
+        "report.narrative.faults_and_notes:describe_node_event"
+    ),
+    "report.spacetime.marks:draw_lives": "report.spacetime.marks:draw_node_events",
+    "report.witness_dot": "report.witness.dot",
+    "report.witness_page": "report.witness.page",
+    "report.witness_svg": "report.witness.svg",
+    "report.witness_text": "report.witness.text report.witness.labels",
     "revisions": "plugins.revisions",
-    "runner.gates": "judging.sanity_checks",
-    "runner.sanity_checks": "judging.sanity_checks",
-    "runner.timeline": "judging.timeline",
-    "runner.healthy_spans": "judging.healthy_spans",
-    "runner.speech": "runner.message_samples",
+    "runner.checks": "judging.checks",
+    "runner.checks:Remains": "judging.checks:RecordedRun",
+    "runner.client_errors": "judging.remarks.client_errors",
+    "runner.client_threads:Sessions": "runner.client_threads:ClientThreads",
+    "runner.context": "judging.context",
+    "runner.events": "judging.remarks.node_events",
+    "runner.facts": "judging.gather runner.fact_recorder",
+    "runner.gates": "judging.rules.sanity_checks",
+    "runner.healthy_spans": "judging.rules.healthy_spans spec.reach",
+    "runner.idle_time:OF_LATENESS": "judging.remarks.idle_time:OF_LATENESS",
+    "runner.idle_time:remarks_on_idle_time": "judging.remarks.idle_time:remarks_on_idle_time",
+    "runner.judge": "judging.judge judging.soundness judging.remarks.hints",
+    "runner.live_check": "judging.live_check",
+    "runner.live_check:Examiner": "judging.live_check:LiveChecker",
+    "runner.live_check:Lookout": "judging.live_check:LiveCheckProcess",
+    "runner.lost_files": "judging.remarks.lost_files",
+    "runner.lost_replies": "judging.remarks.lost_replies",
+    "runner.measurements": "judging.measurements",
+    "runner.members": "spec.members",
+    "runner.message_samples": "spec.message_samples",
+    "runner.message_samples:speech_of": "spec.message_samples:sample_messages",
+    "runner.programs": "runner.deployment",
+    "runner.record": "spec.record",
+    "runner.resolve": "spec.resolve",
+    "runner.run_code": "spec.run_code",
+    "runner.sanity_checks": "judging.rules.sanity_checks",
+    "runner.servers": "runner.deployment backends.capabilities",
+    "runner.signatures": "judging.signatures",
+    "runner.spec": "spec.run_spec",
+    "runner.speech": "spec.message_samples",
+    "runner.strikes": "judging.remarks.disk_faults",
+    "runner.timeline": "judging.rules.timeline",
+    "runner.trials.record": "spec.trial_log",
+    "runner.trials.verdict": "judging.trials",
     "running": "api",
+    "search.generate.cases:draw_deviations": "search.generate.cases:draw_overrides",
+    "search.generate.fault_sequences:Step": "search.generate.fault_sequences:FaultStep",
+    "search.reproduce_run:Found": "search.reproduce_run:Reproduction",
+    "servers.adapter:Node": "servers.adapter:ServerNode",
     "servers.beside": "servers.local_files",
+    "servers.client_process:Sessions": "servers.client_process:SessionPool",
+    "simulation.edits:with_deviations": "simulation.edits:with_overrides",
     "source_files": "plugins.source_files",
     "store.elsewhere": "store.run_journals",
     "store.findings": "findings.catalog",
     "store.remarks": "findings.marks",
+    "store.run_journals:write_down": "store.run_journals:record_runs",
+    "systems.bare": "systems.system",
+    "systems.contract:MICROSECOND": "compat.old_systems:MICROSECOND",
+    "systems.contract:Node": "systems.contract:BaseNode",
+    "systems.description": "compat.old_systems systems.system",
+    "systems.eventual_kv.session:Sessions": "systems.eventual_kv.session:SessionRequests",
+    "systems.machine": "systems.key_value systems.errors",
+    "systems.machine:CRASH": "compat.old_systems:CRASH",
+    "systems.machine:TIMEOUT": "compat.old_systems:TIMEOUT",
+    "systems.raft.sessions:Sessions": "systems.raft.sessions:ClientSessions",
     "terminal": "support.terminal",
     "typed_json": "support.typed_json",
     "workers": "support.workers",
+    "workloads.sessions:Sessions": "workloads.sessions:SessionsWorkload",
 }
+"""Sorted by the old place. All places are relative to `splitbrain`.
+
+A removed module has the modules that are searched for its names, in order, with blanks between them.
+A "module:name" has its replacement. That module may still exist.
+"""
+
+MODULES: dict[str, tuple[str, ...]] = {}
+"""The rows of `MOVED` for modules, with full names."""
+NAMES: dict[str, dict[str, str]] = {}
+"""Its rows for names, by module."""
+
+for _old, _new in MOVED.items():
+    _module, _, _name = f"splitbrain.{_old}".partition(":")
+    if _name:
+        NAMES.setdefault(_module, {})[_name] = f"splitbrain.{_new}"
+    else:
+        MODULES[_module] = tuple(f"splitbrain.{home}" for home in _new.split())
 
 PACKAGES = {
     "splitbrain.checking": "splitbrain.analysis",
@@ -166,85 +300,12 @@ PACKAGES = {
 }
 """A package that moved as a whole, with the modules in it."""
 
-_RENAMED = {
-    "agent.devices": {"Equipment": "HostDevices", "NodeEquipment": "NodeDevices"},
-    "agent.node_process": {"Life": "Incarnation"},
-    "agent.servers.devices": {"ServerEquipment": "ServerDevices"},
-    "backends.hosts.failures": {"Trouble": "HostFailure", "TroubleError": "HostError"},
-    "backends.hosts.remote": {"HostsMet": "HostIdentities"},
-    "backends.hosts.ssh_config": {"Way": "SshConfig", "read_way": "read_ssh_config"},
-    "backends.sim.overrides": {"Deviation": "Override"},
-    "backends.sim.partition_groups": {"Circle": "PartitionGroup", "Circles": "PartitionGroups"},
-    "campaign.triage": {"Found": "CampaignFinding"},
-    "checkers.isolation.list_versions": {"Found": "DirectAnomalies"},
-    "checkers.isolation.sources": {"Sessions": "SessionChains"},
-    "checkers.linearizability.fast.transactions_by_key": {"Seen": "RefutedView"},
-    "checkers.linearizability.search.lagrangian.bounded_search": {"Found": "FeasiblePath"},
-    "checkers.linearizability.search.lagrangian.relaxed_graph": {"Step": "Layer"},
-    "checkers.protocols.session_guarantees": {"Step": "WriteDependency"},
-    "checkers.verifier.models.steps": {"Step": "Transition"},
-    "diagnosis.cause.executed": {"Step": "HandledEvent"},
-    "diagnosis.cause.futures": {"Luck": "Continuation"},
-    "faults.base": {"abilities_for": "capabilities_for"},
-    "faults.evidence": {"hostility_refused": "hostile_requests_refused", "settings_took": "settings_applied"},
-    "faults.node_state": {"Life": "Incarnation"},
-    "faults.targets": {"Speech": "MessageSamples"},
-    "findings.catalog": {"Seen": "Sighting"},
-    "campaign.matrix.searches": {"Found": "BugSearchResult"},
-    "plugins.registry": {"Found": "Plugin"},
-    "replay.scenario": {"Step": "ScenarioEvent", "deviation_name": "override_name"},
-    "report.narrative.events": {"Life": "NodeEvent"},
-    "report.narrative.faults_and_notes": {"life_in_words": "describe_node_event"},
-    "report.spacetime.marks": {"draw_lives": "draw_node_events"},
-    "runner.checks": {"Remains": "RecordedRun"},
-    "runner.client_threads": {"Sessions": "ClientThreads"},
-    "runner.live_check": {"Examiner": "LiveChecker", "Lookout": "LiveCheckProcess"},
-    "runner.message_samples": {"speech_of": "sample_messages"},
-    "search.generate.cases": {"draw_deviations": "draw_overrides"},
-    "search.generate.fault_sequences": {"Step": "FaultStep"},
-    "search.reproduce_run": {"Found": "Reproduction"},
-    "servers.adapter": {"Node": "ServerNode"},
-    "servers.client_process": {"Sessions": "SessionPool"},
-    "simulation.edits": {"with_deviations": "with_overrides"},
-    "store.run_journals": {"write_down": "record_runs"},
-    "systems.contract": {"Node": "BaseNode"},
-    "systems.eventual_kv.session": {"Sessions": "SessionRequests"},
-    "systems.raft.sessions": {"Sessions": "ClientSessions"},
-    "workloads.sessions": {"Sessions": "SessionsWorkload"},
-}
-
-MODULES["splitbrain.explore"] = ()
-MODULES["splitbrain.explore.explore"] = tuple(
-    f"splitbrain.search.{each}" for each in ("explore", "task", "tally")
-)
-MODULES["splitbrain.agent.streams"] = ("splitbrain.agent.json_pipe", "splitbrain.systems.runtime.streams")
-MODULES |= {f"splitbrain.{old}": (f"splitbrain.{new}",) for old, new in _MOVED_MODULES.items()}
-for _module, _names in _RENAMED.items():
-    NAMES.setdefault(f"splitbrain.{_module}", {}).update(
-        {old: f"splitbrain.{_module}:{new}" for old, new in _names.items()}
-    )
-
-# Moves after release 8cbafac.
-
-MODULES |= {
-    "splitbrain.runner.programs": ("splitbrain.runner.deployment",),
-    "splitbrain.runner.servers": ("splitbrain.runner.deployment", "splitbrain.backends.capabilities"),
-    **{
-        f"splitbrain.backends.{place}.cluster": (f"splitbrain.backends.{place}.placement",)
-        for place in ("local", "hosts", "netns")
-    },
-}
-
-_EVENTS = """ClientMessage ClientUnreachable ClientDisconnected NodeNoted NodeUp NodeExited NodeGaveUp
-    HostLost Aborted Triggered ActionDone BackendEvent DiskPoint HostClock ServerProgram"""
-NAMES["splitbrain.backends.base"] = {name: f"splitbrain.backends.events:{name}" for name in _EVENTS.split()}
-
 MEMBERS = {
     "splitbrain.backends.events": {"NodeExited": {"trouble": "error"}},
     "splitbrain.faults.base": {"Fault": {"abilities": "capabilities"}},
     "splitbrain.faults.targets": {"Cluster": {"speech": "message_samples"}},
-    "splitbrain.runner.spec": {"RunSpec": {"deviations": "overrides"}},
     "splitbrain.servers.adapter": {"ServerNode": {"first_life": "first_incarnation"}},
+    "splitbrain.spec.run_spec": {"RunSpec": {"deviations": "overrides"}},
 }
 """By module and class: the old and the new name of each renamed field or method."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ..agent.link_policy import LINK_CAPABILITIES
+from ..agent.network.link_policy import LINK_CAPABILITIES
 from ..backends.capabilities import BUILDS, can
 from ..errors import UsageError
 from ..plugins import registry

@@ -11,7 +11,7 @@ from msgspec import Struct
 
 from splitbrain.systems.contract import SECOND
 
-from ..agent.lapses import LAPSED
+from ..agent.network.lapses import LAPSED
 from ..backends.base import Kill, Pause, PowerCut, SetDisk, SetLinks
 from .evidence import Link, Observation, observation_to_json
 

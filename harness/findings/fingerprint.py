@@ -7,7 +7,7 @@ Failures with the same fingerprint are one finding. What a fingerprint keeps dep
     a crash         the exception, and the innermost functions of the system's own code
 
 That is the *symptom*, and its ID is all that a simulated failure has. Real servers have many more ways to
-fail, so their violations carry a *signature* (`runner/signatures.py`), which extends the ID:
+fail, so their violations carry a *signature* (`judging/signatures.py`), which extends the ID:
 
     minio-lin-3f9a2c                    the symptom
     minio-lin-3f9a2c-81be               the operations of the witness, or the cause of a crash

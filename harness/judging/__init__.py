@@ -1,14 +1,15 @@
-"""Judges a run from its facts. Nothing here reads a file, a clock or a process.
+"""From the files of a run to its verdict. No other package makes a check or a sanity check of a run.
 
-Agents and the runner only record (`facts.py`): each attempt of a client, each start and exit of a node, and
-each fault's span. `judgement.judge_facts` applies these rules to them:
+`judge.py` takes these steps:
 
-    service.py, keys.py, workers.py   what worked before the faults works after them
-    exits.py                          every exit is judged, and a node has to stay up
-    excuses.py                        an excuse belongs to one fault, and ends when the node has served again
-    hits.py                           a fault counts only if it hit something that was working
-    sanity_checks.py, availability.py the run could have found a violation, had there been one
+    1. gather.py         reads the facts: each attempt of a client, each life of a process, each fault
+    2. checks.py         runs the checkers on the history and on the nodes' notes
+    3. rules/            judges the facts. A new rule goes there
+    4. soundness.py, trials.py, programs.py
+                         add the sanity checks of the run's files, of its trials, and of Maelstrom's replies
+    5. measurements.py   measures, and evaluates `--require`
+    6. signatures.py, context.py, remarks/
+                         say more about what was found, and never change the verdict
 
-The runner asks the same rules whether to wait any longer (`waiting.py`), so it can't stop before the judge
-has what it needs. Every number that a rule depends on is in `thresholds.py`.
+`live_check.py` runs the checkers while a run is still going on.
 """

@@ -21,9 +21,9 @@ from ..backends.sim.trace import performed
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..runner.resolve import Resolved
-    from ..runner.spec import RunSpec
     from ..simulation.simulate import Outcome
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
 
 WORDLESS = ("sync", "refuse", "replace log")
 """Effects whose names contain no message or record type."""

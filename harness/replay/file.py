@@ -7,7 +7,7 @@
      "case": {"system": "raft", ...},
      "scenario": [[413691655, "start", "n1: send request_vote to n2"], ...]}
 
-`case` determines the run (`runner/spec.py`). `expect` is the result when the file was written: the kinds of
+`case` determines the run (`spec/run_spec.py`). `expect` is the result when the file was written: the kinds of
 violation, a summary, and the digest of the trace, which shows whether the code still takes the same steps.
 `effects` lists the kinds of effects that nodes performed, and `scenario` the messages between the faults
 (`scenario.py`).
@@ -30,7 +30,7 @@ from .. import __version__
 from ..compat.replays import current_replay
 from ..errors import UsageError
 from ..plugins.source_files import is_path
-from ..runner.spec import RunSpec
+from ..spec.run_spec import RunSpec
 from ..support.typed_json import from_json, load_json, replace_file, to_json
 from .scenario import ScenarioEvent
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ..faults.plan import PlannedFault
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
 
 ORDERING_GAP_NANOSECONDS = 1_000
 """The least time between two instants, which keeps their order."""

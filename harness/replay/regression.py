@@ -13,9 +13,9 @@ from random import Random
 from time import process_time
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
-from ..runner.resolve import resolve
 from ..simulation.check_case import Assessment, assess
 from ..simulation.simulate import Outcome, simulate
+from ..spec.resolve import resolve
 from .neighbours import Neighbourhood, Variation
 from .replay import Repetition, repeat, verdict_of
 from .scenario import Following, following
@@ -23,7 +23,7 @@ from .scenario import Following, following
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
     from ..verdict import Verdict
     from .file import Replay
 

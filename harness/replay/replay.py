@@ -12,12 +12,12 @@ from splitbrain.histories import build_history
 from ..errors import UsageError
 from ..faults.base import not_promised
 from ..faults.plan import validate_plan
-from ..runner.context import context_of
-from ..runner.resolve import Resolved, resolve
+from ..judging.context import context_of
 from ..simulation.check_case import Assessment, assess
 from ..simulation.edits import with_faults
 from ..simulation.programs import with_hash_seed
 from ..simulation.simulate import Outcome, simulate
+from ..spec.resolve import Resolved, resolve
 from ..support.hash_seed import SETTING, hash_seed_of, is_pinned
 from ..verdict import Verdict, conclude
 from .compatibility import compare, effects_of
@@ -27,7 +27,7 @@ from .scenario import scenario_of
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
 
 NOTHING = "Nothing broke."
 MAX_THREADS = 10_000

@@ -23,8 +23,8 @@ from ..support.typed_json import Count
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ..runner.spec import RunSpec
     from ..simulation.simulate import Outcome
+    from ..spec.run_spec import RunSpec
 
 START = "start"
 NODE = ": "

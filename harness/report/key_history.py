@@ -13,7 +13,7 @@ from splitbrain.checkers.values import name_of_key
 from splitbrain.systems.contract import SECOND
 
 from ..errors import UsageError
-from ..runner.context import entries_at
+from ..judging.context import entries_at
 from .text import as_json, clock, plural, printable
 from .witness.labels import label_of
 

@@ -13,7 +13,7 @@ from .text import clock, printable, shorten
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from ..runner.record import Outcome
+    from ..spec.record import Outcome
     from ..store.directory import RunDirectory
 
 TAIL_BYTES = 40_000

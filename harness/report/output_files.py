@@ -93,7 +93,7 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
     """Return the JSON form of a verdict; for a history file, add nodes, times and client names."""
     document = verdict.to_json()
     if verdict.context is None and verdict.history is not None and verdict.violations:
-        from ..runner.context import context_of  # noqa: PLC0415  only for violations
+        from ..judging.context import context_of  # noqa: PLC0415  only for violations
 
         document["context"] = {"operations": context_of(verdict.violations, verdict.history)["operations"]}
     return document

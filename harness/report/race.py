@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..faults import trials
 from ..faults.trials import MESSAGE_FAULTS, Call, MessageFault, Trial
 from ..runner.trials.idle import unasked_roles
-from ..runner.trials.record import Message, TrialRecord
+from ..spec.trial_log import Message, TrialRecord
 from ..support.typed_json import from_json
 from .text import GAP, as_json, shorten, wrap
 

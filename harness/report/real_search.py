@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
-from ..runner.events import not_covered
-from ..runner.members import as_typed
-from ..runner.strikes import describe_point
+from ..judging.remarks.disk_faults import describe_point
+from ..judging.remarks.node_events import not_covered
+from ..search.real.shrink_run import ShrinkStep, size_of
+from ..servers.disk_model import DISK, SPARE
 from ..shrink.files import CONTROL_RUNS
+from ..spec.members import as_typed
 from ..store.recognise import is_run
+from ..support.typed_json import to_json
 from .explore import with_found
 from .text import GAP, plural, printable, shorten, terminal_width, wrap
 from .verdict import command_line, headline, joined
@@ -205,3 +209,14 @@ def _fault(fault: Mapping[str, Any]) -> str:
         moment = describe_point(when["effect"], when["where"])
     line = f"  {moment}, for {fault['for']:g} s: {fault['fault']}"
     return f"{line} ({details})" if details else line
+
+
+def render_shrink_step(step: ShrinkStep) -> str:
+    """Return the line of progress for one run of a shrink."""
+    if step.error:
+        return f"run {step.number}: {step.error}"
+    size = size_in_words(size_of(step.plan), to_json(step.plan)["faults"])
+    disk = f" on {step.settings[DISK]}" if DISK in step.settings else ""
+    if SPARE in step.settings:
+        disk += f" with --spare {shlex.quote(step.settings[SPARE])}"
+    return f"run {step.number}: {size}{disk}: {'' if step.failed else 'no '}{step.kind}"

@@ -18,13 +18,13 @@ from splitbrain.systems.contract import SECOND
 from ..backends.capabilities import FOREIGN, can, is_simulated
 from ..compat.versions import NewerVersionError
 from ..errors import HarnessError, UsageError
-from ..runner.context import context_of, injection_times
-from ..runner.judge import judge, judge_and_keep
-from ..runner.members import as_typed
-from ..runner.record import Outcome, RunRecord, damage, read_record
-from ..runner.resolve import Resolved, needs_a_library, resolve
-from ..runner.run_code import find_code
+from ..judging.context import context_of, injection_times
+from ..judging.judge import judge, judge_and_keep
 from ..servers.adapter import LEADERS
+from ..spec.members import as_typed
+from ..spec.record import Outcome, RunRecord, damage, read_record
+from ..spec.resolve import Resolved, needs_a_library, resolve
+from ..spec.run_code import find_code
 from ..verdict import GATES
 from .history_data import MICROSECOND
 from .logs import log_excerpts
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.promise import NodeNote
 
     from ..faults.occurrence import FaultRecord
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
 
 REPORT = "report.html"

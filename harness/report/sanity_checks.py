@@ -1,4 +1,4 @@
-"""The sanity checks of a verdict in words. `judging/sanity_checks.py` decides them."""
+"""The sanity checks of a verdict in words. `judging/rules/sanity_checks.py` decides them."""
 
 from __future__ import annotations
 

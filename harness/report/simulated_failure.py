@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
 
 
 class Explanation(NamedTuple):

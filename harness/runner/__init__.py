@@ -1,1 +1,1 @@
-"""Executes one run: operations, faults, recording, sanity checks and the verdict."""
+"""Carries one run out: deploys it, drives its operations and faults, and records them for `judging/`."""

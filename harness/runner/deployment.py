@@ -45,7 +45,7 @@ from ..servers.launch import TIMEOUT_SHARE, Deployment, describe
 from ..servers.local_files import adapter_files, files_beside, texts_of
 from ..servers.role_sources import role_source
 from ..servers.roles import roles_of
-from .members import read_settings
+from ..spec.members import read_settings
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -56,8 +56,8 @@ if TYPE_CHECKING:
     from ..agent.launch import Launch
     from ..backends.parts import Placement, Setup
     from ..backends.process_cluster import ProcessCluster
-    from .resolve import Resolved
-    from .spec import Place, RunSpec
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import Place, RunSpec
 
 OF_THE_SUPERVISOR = ("args", "latency", "latency_dist", "init_timeout")
 """Settings that take effect only where the supervisor runs programs directly."""
@@ -290,7 +290,7 @@ def may_mount(system: type[System], spec: RunSpec) -> bool:
     Of other hosts that is not known before the run. Without root, only `--on netns` is sure to have the
     namespace that it needs.
     """
-    from ..agent.disks import device_problem  # noqa: PLC0415  only servers need it
+    from ..agent.disk.mounts import device_problem  # noqa: PLC0415  only servers need it
 
     is_root = has(spec.on, NAMESPACES) or (not has(spec.on, REMOTE) and os.geteuid() == 0)
     return (

@@ -15,13 +15,7 @@ from ..backends.idle.restarts import late_from
 from .loop import NEVER, Phases
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
-    from splitbrain.checkers.result import CheckResult
-
     from ..backends.process_cluster import ProcessCluster
-    from .record import Outcome
-    from .spec import RunSpec
 
 TRUE_START = 5 * SECOND
 """A wait or an outage begins in true time: most waits are over by then, and a fault has met some load."""
@@ -38,8 +32,6 @@ TURN = SECOND // 20
 """The true time after which the loop gets control back, to show progress and to notice an interrupt."""
 GIVE_UP_AFTER, MIN_SKIPPED = 60 * SECOND, 6 * SECOND
 """If a true minute gains less than this, an hour would take most of an hour. The run then ends as unknown."""
-OF_LATENESS = ("jobs-end", "workers-recover", "healthy-again", "recovery", "readable")
-"""The checks that more time may satisfy."""
 
 
 class IdleTime:
@@ -138,24 +130,3 @@ class IdleTime:
                 f"The run gave up a wait that it could not skip: {skipper.obstacle or why}. Leave out "
                 "--skip-idle, and shorten the system's timers instead."
             )
-
-
-def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[CheckResult]) -> Iterator[str]:
-    """Say how much time was skipped, or that skipping may tell something late from something lost."""
-    if skipped := sum(skip.skipped for skip in outcome.skips):
-        total, true = outcome.ended / SECOND, (outcome.ended - skipped) / SECOND
-        yield f"Idle time was skipped: {total:,.0f} s passed for the nodes, in {true:,.0f} s of true time."
-    if outcome.not_skipped and not outcome.lost:
-        yield f"Idle time could not be skipped: {outcome.not_skipped}."
-    could_skip = not spec.skip_idle and not spec.hosts and any(node.is_server for node in outcome.nodes)
-    was_late = any(
-        result.checker in OF_LATENESS or violation.kind == "LIVE"
-        for result in results
-        for violation in result.violations
-    )
-    if could_skip and was_late:
-        waited = outcome.ended - max((fault.ended or 0 for fault in outcome.faults), default=0)
-        yield (
-            f"The run waited {waited / SECOND:,.0f} s without a fault. If the system recovers by a longer "
-            "timer, add --skip-idle with more than that time, such as --skip-idle 2h."
-        )

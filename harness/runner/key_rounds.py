@@ -1,6 +1,6 @@
 """The last phase of a real run: a round that reads every key, and one for each way to change it.
 
-`read_back.py` has what a client does in one round, and `judging/keys.py` judges the result.
+`read_back.py` has what a client does in one round, and `judging/rules/keys.py` judges the result.
 """
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from ..generators import Liftable, on_threads
-from ..judging import waiting
-from ..judging.attempts import READ_ONLY_TXN
-from ..judging.keys import divides_keys
+from ..judging.rules import waiting
+from ..judging.rules.attempts import READ_ONLY_TXN
+from ..judging.rules.keys import divides_keys
 from ..plugins.source_files import is_ours
 from ..workloads.final import FIRST_PROBE
 from .read_back import Round, visit_keys
@@ -21,9 +21,9 @@ from .read_back import Round, visit_keys
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ..judging.facts import Facts
+    from ..judging.rules.facts import Facts
     from ..workloads.base import Workload
-    from .facts import FactRecorder
+    from .fact_recorder import FactRecorder
     from .loop import Phases
 
 

@@ -34,9 +34,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
     from ..backends.base import Backend
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
     from ..workloads.base import Workload
-    from .resolve import Resolved
-    from .spec import RunSpec
 
 PROGRESS_INTERVAL = SECOND // 5
 """The interval between progress callbacks, in nanoseconds."""

@@ -37,19 +37,19 @@ from ..faults.plan import Plan, read_plan, validate_plan
 from ..faults.random_plan import SLACK_GAP, draw_plan
 from ..faults.targets import Cluster, split_aim
 from ..generators import lift
-from ..judging.facts import claims_to_serve
+from ..judging.measurements import parse_requirements
+from ..judging.rules.facts import claims_to_serve
 from ..plugins import registry
 from ..plugins.source_files import is_ours, source_of
 from ..servers.builds import UPGRADE_TO
 from ..servers.checks import check_attributes
 from ..servers.skip_idle import SKIP_IDLE
+from ..spec.members import read_members, read_settings
+from ..spec.record import read_record
+from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
+from ..spec.run_spec import RunSpec, check_limits, places
 from ..store.directory import RunDirectory, is_run
 from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
-from .measurements import parse_requirements
-from .members import read_members, read_settings
-from .record import read_record
-from .resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
-from .spec import RunSpec, check_limits, places
 from .trials.prepare import fit_for_trials
 
 if TYPE_CHECKING:

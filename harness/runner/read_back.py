@@ -1,7 +1,8 @@
 """One round of `key_rounds.py`: the same operation on every key, through each node.
 
 A client whose key fails tries again for as long as the system may take to recover. In between it uses a key
-that works, the *control*, to tell a damaged key from a node that is out. `judging/keys.py` judges the result.
+that works, the *control*, to tell a damaged key from a node that is out. `judging/rules/keys.py` judges the
+result.
 """
 
 from __future__ import annotations
@@ -12,8 +13,8 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from splitbrain.systems.contract import SECOND
 
 from ..generators import PENDING, Answer, Completion, Context, Event, Generator, Invocation, Pending
-from ..judging.attempts import was_served
-from ..judging.thresholds import MIN_REFUSALS
+from ..judging.rules.attempts import was_served
+from ..judging.rules.thresholds import MIN_REFUSALS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

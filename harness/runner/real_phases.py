@@ -6,8 +6,8 @@
     final      the workload's final operations, for as long as they bring new results
     read-back  every key is read and written through each node (`key_rounds.py`)
 
-This module decides nothing about the system. It asks the judge whether to wait (`judging/waiting.py`), and
-leaves out what remains once the verdict can't change.
+This module decides nothing about the system. It asks the judge whether to wait (`judging/rules/waiting.py`),
+and leaves out what remains once the verdict can't change.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from splitbrain.systems.contract import SECOND
 from ..backends.lives import KILL
 from ..faults.actions import restart_allowance
 from ..generators import Liftable, time_limit
-from ..judging import waiting
-from ..judging.exits import stay_up_time
-from ..judging.facts import Ending, Facts
-from ..judging.thresholds import SETTLE, WAIT_FACTOR
-from ..judging.waiting import Next
+from ..judging.rules import waiting
+from ..judging.rules.exits import stay_up_time
+from ..judging.rules.thresholds import SETTLE, WAIT_FACTOR
+from ..judging.rules.waiting import Next
+from ..spec.ending import Ending
 from .idle_time import IdleTime
 from .key_rounds import KeyRounds
 from .loop import HEAL_TIMEOUT_NS, NEVER, Phases
@@ -39,9 +39,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ..backends.process_cluster import ProcessCluster
+    from ..judging.rules.facts import Facts
+    from ..spec.run_spec import RunSpec
     from ..workloads.base import Workload
-    from .facts import FactRecorder
-    from .spec import RunSpec
+    from .fact_recorder import FactRecorder
 
 MIN_SLOW_TIMEOUT_SECONDS = 60.0
 """The least time for an operation such as the read of a whole set. A longer run gives it more."""

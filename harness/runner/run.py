@@ -14,19 +14,19 @@ from msgspec.structs import replace
 from splitbrain.histories import Journal
 
 from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError
+from ..judging.judge import judge_and_keep
+from ..judging.live_check import LiveCheckProcess
+from ..judging.remarks.disk_faults import with_hits
 from ..plugins.revisions import revision_of
+from ..spec.record import Outcome, RunRecord, finish, write_record
+from ..spec.run_code import copy_code
 from ..store.directory import RunDirectory, create_run, withdraw
 from ..verdict import Cause
 from .deployment import cluster_for
-from .facts import FactRecorder
-from .judge import judge_and_keep
-from .live_check import LiveCheckProcess
+from .fact_recorder import FactRecorder
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
 from .real_phases import RealRun
-from .record import Outcome, RunRecord, finish, write_record
-from .run_code import copy_code
 from .saved_folders import keep_what_matters, write_starts
-from .strikes import with_hits
 from .trials.driver import TrialDriver
 
 if TYPE_CHECKING:

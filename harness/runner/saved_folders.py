@@ -1,7 +1,7 @@
 """What a failed run of servers keeps for a maintainer: how each node was started, and one struck data folder.
 
     nodes/N/start.json        its command, environment, files and folders
-    nodes/N/struck/PID.tar    its data as the last strike left it (`agent/servers/struck_folders.py`)
+    nodes/N/struck/PID.tar    its data as the last strike left it (`agent/disk/struck_folders.py`)
 
 A valid run keeps neither.
 """
@@ -13,7 +13,7 @@ import re
 import shutil
 from typing import TYPE_CHECKING, Any
 
-from ..agent.servers.struck_folders import STRUCK
+from ..agent.disk.struck_folders import STRUCK
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Protocol, runtime_checkable
 from splitbrain.systems.contract import SECOND
 
 from ..agent.load import Load, measure_load
-from ..judging.thresholds import MAX_PRESSURE_PERCENT, MAX_STALL, MIN_SHARE_OF_A_CORE
+from ..judging.rules.thresholds import MAX_PRESSURE_PERCENT, MAX_STALL, MIN_SHARE_OF_A_CORE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

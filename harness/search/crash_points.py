@@ -19,11 +19,11 @@ from msgspec.structs import replace
 from ..backends.sim.environment import Disk, Environment, Network
 from ..backends.sim.overrides import CrashPoint
 from ..faults.plan import Plan
-from ..runner.resolve import Resolved, resolve
-from ..runner.spec import RunSpec, places
 from ..simulation.check_case import assess
 from ..simulation.determinism import HASH_SEEDS, compare_traces
 from ..simulation.simulate import simulate
+from ..spec.resolve import Resolved, resolve
+from ..spec.run_spec import RunSpec, places
 from ..support.workers import results
 
 if TYPE_CHECKING:

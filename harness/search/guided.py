@@ -12,7 +12,7 @@ from .generate.cases import draw
 from .generate.distributions import PARTS
 
 if TYPE_CHECKING:
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
     from .generate.space import Space
     from .tally import SearchResult
     from .task import Task

@@ -20,19 +20,19 @@ from ..backends.sim.environment import Disk, Environment, Network
 from ..errors import UsageError
 from ..replay.neighbours import near
 from ..replay.replay import check_case
-from ..runner.record import read_record
-from ..runner.resolve import resolve
 from ..servers.checks import check_simulable
 from ..simulation.check_case import assess
 from ..simulation.simulate import simulate
 from ..simulation.stored_run import USUAL
+from ..spec.record import read_record
+from ..spec.resolve import resolve
 from ..support.workers import cores, results
 from .generate.distributions import Draws, draws
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
 
 MICROSECOND = 1_000

@@ -15,7 +15,7 @@ from .generate.space import Limits
 from .passing import Undecided
 
 if TYPE_CHECKING:
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
     from ..store.run_journals import Run
     from .task import Task
 

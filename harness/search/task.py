@@ -33,8 +33,8 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.system import NotePattern
 
-    from ..runner.spec import RunSpec
     from ..simulation.live_case import LiveCase
+    from ..spec.run_spec import RunSpec
 
 SAMPLE = 16
 """Rule coverage is measured in one of this many runs, since measuring doubles a run's time."""

@@ -9,7 +9,7 @@ from splitbrain.systems.contract import SECOND, BaseNode, Client, Complete, Invo
 from splitbrain.systems.system import Leader, System
 from splitbrain.systems.topology import Role
 
-from ..agent.link_policy import LINK_CAPABILITIES
+from ..agent.network.link_policy import LINK_CAPABILITIES
 from ..backends.capabilities import BUILDS, FOREIGN, OWN_CLIENT, OWN_FILES, SEPARATE_HOSTS, has
 from .roles import (
     Method,

@@ -1,7 +1,7 @@
 """Finds the files beside an adapter that its servers use: programs, and files named in their commands.
 
 Like the adapter, they count as the run's code, so they need the user's permission (`allowed_code`) and are
-copied (`runner/run_code`). An adapter need not list them. They are detected as paths that begin with the
+copied (`spec/run_code`). An adapter need not list them. They are detected as paths that begin with the
 adapter's folder, in any command, configuration file or environment variable.
 """
 

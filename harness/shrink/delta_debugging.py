@@ -15,7 +15,7 @@ from typing import Any, TypeAlias, TypeVar
 
 from msgspec.structs import replace
 
-from ..runner.spec import RunSpec
+from ..spec.run_spec import RunSpec
 
 Steps: TypeAlias = Generator[Iterable[RunSpec], int | None, None]
 """Yields candidates; is sent the index of the first that fails, or None."""

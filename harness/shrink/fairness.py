@@ -11,9 +11,9 @@ from ..maelstrom.clients import FINAL_READ
 from ..maelstrom.workloads import Converging
 
 if TYPE_CHECKING:
-    from ..runner.resolve import Resolved
-    from ..runner.spec import RunSpec
     from ..simulation.simulate import Outcome
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
 
 
 def keeps_names(case: RunSpec, resolved: Resolved) -> bool:

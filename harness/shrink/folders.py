@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from splitbrain.histories import Operation
 
     from ..backends.process_cluster import ProcessCluster
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
 
 RESTORE = 'find "$1" -mindepth 1 -delete && tar --extract --no-same-owner --file="$2" --directory="$1"'
 RETRY_NS = SECOND // 4

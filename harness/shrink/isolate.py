@@ -24,7 +24,7 @@ from .delta_debugging import Steps, under_seeds
 if TYPE_CHECKING:
     from splitbrain.systems.system import System
 
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
     from .remove import Facts
 
 PARTITION = "partition"

@@ -27,9 +27,9 @@ from ..simulation.edits import (
 from .delta_debugging import Steps, first_failing, reseeded, thin, thinning, under_seeds, with_other_seeds
 
 if TYPE_CHECKING:
-    from ..runner.spec import RunSpec
     from ..simulation.check_case import Assessment
     from ..simulation.simulate import Outcome
+    from ..spec.run_spec import RunSpec
 
 LIVE = "LIVE"
 """The kind of liveness violations. Their runs must stay long enough for progress to be expected."""

@@ -12,7 +12,7 @@ from ..simulation.edits import with_item
 from .delta_debugging import Steps, first_failing
 
 if TYPE_CHECKING:
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
     from .remove import Facts
 
 MILLISECOND = 1_000_000

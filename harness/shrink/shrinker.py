@@ -24,10 +24,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec import Struct
 
 from ..errors import UsageError
-from ..runner.resolve import Resolved, resolve
 from ..simulation.check_case import assess
 from ..simulation.edits import incidents, spelled_out
 from ..simulation.simulate import simulate
+from ..spec.resolve import Resolved, resolve
 from . import isolate, remove, schedule, simplify
 from .delta_debugging import Steps, thinning
 from .remove import Facts
@@ -37,7 +37,7 @@ from .trials import BudgetSpentError, Trier
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
 
 DEFAULT_TIME = 60.0
 """Default time limit in seconds."""

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ..faults.plan import PlannedFault
-    from ..runner.spec import Operation, RunSpec
+    from ..spec.run_spec import Operation, RunSpec
     from .remove import Facts
 
 MILLISECOND = 1_000_000

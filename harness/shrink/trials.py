@@ -13,16 +13,16 @@ from typing import TYPE_CHECKING, NamedTuple, Self
 
 from ..errors import HarnessError, UsageError
 from ..replay.replay import check_case
-from ..runner.resolve import Resolved, resolve
 from ..simulation.check_case import assess
 from ..simulation.simulate import simulate
+from ..spec.resolve import Resolved, resolve
 from ..support.workers import Pool, WorkerDiedError
 from .fairness import had_time_to_converge, keeps_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
 
 
 class BudgetSpentError(Exception):

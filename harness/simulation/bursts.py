@@ -11,7 +11,7 @@ from ..generators.timing import Paced
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..runner.spec import Burst
+    from ..spec.run_spec import Burst
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,12 +10,12 @@ from splitbrain.histories import build_history
 
 from ..backends.sim.environment import EPOCH
 from ..findings.fingerprint import fingerprint
-from ..runner.checks import RecordedRun, check_run
+from ..judging.checks import RecordedRun, check_run
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..runner.resolve import Resolved
+    from ..spec.resolve import Resolved
     from .simulate import Outcome
 
 CHECK_TIMEOUT = 5.0

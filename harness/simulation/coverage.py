@@ -31,8 +31,8 @@ if TYPE_CHECKING:
     from splitbrain.systems.promise import NodeNote
     from splitbrain.systems.system import NotePattern, System
 
-    from ..runner.resolve import Resolved
-    from ..runner.spec import RunSpec
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
     from .live_case import LiveCase
 
 NO_FAULT = "no fault"

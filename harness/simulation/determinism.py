@@ -31,8 +31,8 @@ from splitbrain.systems.external import OWN_PROCESS
 
 from ..backends.capabilities import any_can
 from ..errors import HarnessError, UsageError
-from ..runner.resolve import Resolved, resolve
-from ..runner.spec import RunSpec
+from ..spec.resolve import Resolved, resolve
+from ..spec.run_spec import RunSpec
 from ..support.hash_seed import hash_seed_of
 from ..support.terminal import PlainStream
 from ..support.typed_json import from_json, to_json

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import SECOND
 
 from ..backends.sim.overrides import CrashPoint, Override
-from ..runner.spec import Operation, RunSpec
+from ..spec.run_spec import Operation, RunSpec
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

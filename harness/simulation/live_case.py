@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ..faults.nemesis import Nemesis
     from ..faults.plan import PlannedFault
     from ..runner.interpreter import Interpreter
-    from ..runner.spec import Burst, RunSpec
+    from ..spec.run_spec import Burst, RunSpec
 
 
 class LiveCase:

@@ -28,8 +28,8 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import BaseNode
     from splitbrain.systems.system import System
 
-    from ..runner.resolve import Resolved
-    from ..runner.spec import RunSpec
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
 
 PYTHON = re.compile(r"python[\d.]*")
 

@@ -17,10 +17,10 @@ from ..backends.sim.trace import Keep, Trace, waits
 from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
 from ..generators import Answer, Context, Generator, Invocation, Liftable, Pending
 from ..generators.base import lift
-from ..judging.healthy_spans import Reach
 from ..runner.loop import Watcher, drive, interpreter_for, nemesis_for, paced_operations
-from ..runner.spec import Burst, Operation, RunSpec, is_quick, settled_at
 from ..servers.checks import check_simulable
+from ..spec.reach import Reach
+from ..spec.run_spec import Burst, Operation, RunSpec, is_quick, settled_at
 from .bursts import Bursty
 from .live_case import LiveCase
 from .programs import refusals_as_usage_errors, simulated_classes
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ..faults.nemesis import Nemesis
     from ..faults.occurrence import FaultRecord
     from ..runner.interpreter import Interpreter
-    from ..runner.resolve import Resolved
+    from ..spec.resolve import Resolved
 
 
 @dataclass(frozen=True)

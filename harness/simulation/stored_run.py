@@ -14,15 +14,15 @@ from splitbrain.histories import Journal
 from splitbrain.histories.gc_pause import collection_rare
 
 from ..backends.sim.environment import EVEN, Disk, Environment, Network
-from ..judging.healthy_spans import Reach
+from ..judging.judge import judge_and_keep
+from ..judging.live_check import LiveChecker
 from ..replay.file import write_replay
 from ..replay.replay import recorded
-from ..runner.judge import judge_and_keep
-from ..runner.live_check import LiveChecker
 from ..runner.prepare import Prepared, prepare_again
-from ..runner.record import Outcome as RunOutcome
-from ..runner.record import RunRecord, finish
 from ..runner.run import begin_record, first_crash, interrupts
+from ..spec.reach import Reach
+from ..spec.record import Outcome as RunOutcome
+from ..spec.record import RunRecord, finish
 from .check_case import CHECK_TIMEOUT
 from .determinism import HASH_SEEDS, Divergence, compare_traces
 from .programs import check_simulable_programs, with_hash_seed
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     from ..backends.sim.trace import Trace
     from ..runner.loop import Watcher
-    from ..runner.spec import RunSpec
+    from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
 

@@ -1,8 +1,8 @@
 """The run directory, which holds all files of one run.
 
 STORE/SYSTEM/2026-11-21T02-03-04-SEED/
-    run.json       the whole description of the run, and how it went (`runner/record.py`)
-    code/          copies of the user's source files (`runner/run_code.py`)
+    run.json       the whole description of the run, and how it went (`spec/record.py`)
+    code/          copies of the user's source files (`spec/run_code.py`)
     history.jsonl  operations and faults, one line each, as they happened
     faults.jsonl   what the nemesis intended, did and observed
     verdict.json   the verdict

@@ -19,8 +19,8 @@ from ..backends.capabilities import LOCAL, NETNS, usual_backend
 from ..errors import UsageError
 from ..plugins import registry
 from ..report.verdict import render_verdict
-from ..runner.members import as_typed
 from ..runner.prepare import RunOptions, prepare
+from ..spec.members import as_typed
 from .failures import Inconclusive, ViolationFound
 from .simulating import reference
 

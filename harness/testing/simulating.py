@@ -42,8 +42,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ..faults.base import Fault
-    from ..runner.spec import RunSpec
     from ..search.tally import SearchResult
+    from ..spec.run_spec import RunSpec
     from ..workloads.base import Workload
 
 SEEDS = 100

@@ -16,7 +16,7 @@ from splitbrain.checkers.protocols.assertions import Assertions, coverage_of
 from splitbrain.checkers.protocols.notes import read_notes
 from splitbrain.checkers.protocols.promises import decide
 from splitbrain.checkers.verifier import verify_notes
-from splitbrain.runner.events import remarks_on_events
+from splitbrain.judging.remarks.node_events import remarks_on_events
 from splitbrain.systems.promise import Run
 
 

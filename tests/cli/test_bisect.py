@@ -8,7 +8,7 @@ import pytest
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
 from splitbrain.replay.file import write_replay
 from splitbrain.replay.replay import record
-from splitbrain.runner.spec import Operation, Place, RunSpec
+from splitbrain.spec.run_spec import Operation, Place, RunSpec
 
 sys.path.append(str(Path(__file__).parents[1] / "simulation"))
 from planted import REFERENCE, git, plant

@@ -10,7 +10,7 @@ import pytest
 from splitbrain.faults.plan import Plan
 from splitbrain.main import main
 from splitbrain.replay.file import Expectation, Replay, write_replay
-from splitbrain.runner.spec import Place, RunSpec
+from splitbrain.spec.run_spec import Place, RunSpec
 
 HEALTHY = (
     "raft",
@@ -329,7 +329,7 @@ def test_a_plan_loads_no_file_that_its_user_did_not_name(evil, tmp_path, capsys)
 
 @pytest.mark.parametrize("field", ["system", "workload"])
 def test_a_run_from_elsewhere_loads_no_file_that_its_user_did_not_name(field, evil, healthy, judged):
-    from splitbrain.runner.record import RunRecord, write_record
+    from splitbrain.spec.record import RunRecord, write_record
     from splitbrain.store.directory import RunDirectory
     from splitbrain.support.typed_json import from_json
 
@@ -358,7 +358,7 @@ def test_a_compiled_file_beside_allowed_code_is_not_read(allowed, own, own_run, 
 
 
 def test_a_module_is_code_too(tmp_path, healthy, judged, monkeypatch):
-    from splitbrain.runner.record import RunRecord, write_record
+    from splitbrain.spec.record import RunRecord, write_record
     from splitbrain.store.directory import RunDirectory
     from splitbrain.support.typed_json import from_json
 

@@ -12,8 +12,8 @@ from splitbrain.main import main
 from splitbrain.plugins import registry
 from splitbrain.replay.file import write_replay
 from splitbrain.replay.replay import record
-from splitbrain.runner.record import RunRecord, read_record, write_record
-from splitbrain.runner.spec import Operation, RunSpec, places
+from splitbrain.spec.record import RunRecord, read_record, write_record
+from splitbrain.spec.run_spec import Operation, RunSpec, places
 from splitbrain.store.directory import RunDirectory
 from splitbrain.systems.kv import KvSystem
 

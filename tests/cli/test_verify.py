@@ -13,8 +13,8 @@ from splitbrain.checkers.models import BUILT_IN
 from splitbrain.faults.plan import Plan
 from splitbrain.histories import read_history
 from splitbrain.main import main
-from splitbrain.runner.record import RunRecord, write_record
-from splitbrain.runner.spec import Place, RunSpec
+from splitbrain.spec.record import RunRecord, write_record
+from splitbrain.spec.run_spec import Place, RunSpec
 from splitbrain.store.directory import RunDirectory
 
 GIGABYTE = 1 << 30

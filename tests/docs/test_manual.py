@@ -9,8 +9,8 @@ import pytest
 
 from splitbrain.cli import command as cli
 from splitbrain.faults.kinds.upgrade import Upgrade
+from splitbrain.judging.measurements import REQUIRABLE
 from splitbrain.plugins import registry
-from splitbrain.runner.measurements import REQUIRABLE
 from splitbrain.systems import System
 from splitbrain.verdict import GATES, KINDS
 

@@ -16,7 +16,7 @@ from splitbrain.faults.random_plan import (
     draw_plan,
 )
 from splitbrain.faults.targets import Cluster
-from splitbrain.judging.timeline import stretches
+from splitbrain.judging.rules.timeline import stretches
 from splitbrain.plugins.registry import find
 from splitbrain.plugins.registry import names as registered
 from splitbrain.support.typed_json import from_json, to_json

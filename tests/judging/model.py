@@ -1,7 +1,7 @@
 """A model of a cluster, which produces the facts of a run without any process: the judge's oracle.
 
 It knows what the judge has to guess: who leads, who is merely slow, and whether its one defect has shown. It
-takes the steps of `runner/real_phases.py`, and asks `judging/waiting.py` when to take the next.
+takes the steps of `runner/real_phases.py`, and asks `judging/rules/waiting.py` when to take the next.
 """
 
 from dataclasses import dataclass, field
@@ -13,14 +13,15 @@ from msgspec.structs import replace
 from splitbrain.backends.lives import KILL, STOP, Life, NodeRecord
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.generators import Completion
-from splitbrain.judging import waiting
-from splitbrain.judging.attempts import WRITES, Attempt, Attempts
-from splitbrain.judging.exits import stay_up_time
-from splitbrain.judging.facts import Ending, Facts
-from splitbrain.judging.judgement import judge_facts
-from splitbrain.judging.keys import divides_keys
-from splitbrain.judging.waiting import Next
+from splitbrain.judging.rules import waiting
+from splitbrain.judging.rules.attempts import WRITES, Attempt, Attempts
+from splitbrain.judging.rules.exits import stay_up_time
+from splitbrain.judging.rules.facts import Facts
+from splitbrain.judging.rules.judgement import judge_facts
+from splitbrain.judging.rules.keys import divides_keys
+from splitbrain.judging.rules.waiting import Next
 from splitbrain.runner.read_back import Round, Visitor
+from splitbrain.spec.ending import Ending
 from splitbrain.systems.contract import SECOND, Member
 from splitbrain.systems.system import System
 from splitbrain.verdict import conclude

@@ -2,8 +2,9 @@
 
 from splitbrain.backends.lives import KILL, Life, NodeRecord
 from splitbrain.faults.occurrence import FaultRecord
-from splitbrain.judging.attempts import Attempt, Attempts
-from splitbrain.judging.facts import Ending, Facts
+from splitbrain.judging.rules.attempts import Attempt, Attempts
+from splitbrain.judging.rules.facts import Facts
+from splitbrain.spec.ending import Ending
 from splitbrain.systems.contract import SECOND, Member
 from splitbrain.systems.system import System
 

@@ -3,7 +3,7 @@
 import pytest
 
 from splitbrain.backends.lives import KILL, STOP
-from splitbrain.judging.exits import crashes, judge_exits, judge_staying_up, stay_up_time
+from splitbrain.judging.rules.exits import crashes, judge_exits, judge_staying_up, stay_up_time
 
 from .stories import ROT, WIPE, Store, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
 

@@ -4,10 +4,10 @@ import pytest
 
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.histories.builder import build_history
-from splitbrain.judging.attempts import FOREVER, Attempt, Attempts, Track, unseen
-from splitbrain.judging.facts import Facts
-from splitbrain.judging.sanity_checks import sanity_checks
-from splitbrain.runner.facts import attempt_of
+from splitbrain.judging.gather import attempt_of
+from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track, unseen
+from splitbrain.judging.rules.facts import Facts
+from splitbrain.judging.rules.sanity_checks import sanity_checks
 from splitbrain.systems.contract import BaseNode
 from splitbrain.systems.errors import ABORT, TEMPORARILY_UNAVAILABLE, refusal
 from splitbrain.systems.promise import NodeNote

@@ -9,7 +9,8 @@ import pytest
 from splitbrain.backends.base import CLIENTS
 from splitbrain.checkers.liveness import HealthySpan
 from splitbrain.faults.occurrence import FaultRecord
-from splitbrain.judging.healthy_spans import Reach, Serving, healthy_spans, membership_changes
+from splitbrain.judging.rules.healthy_spans import Serving, healthy_spans, membership_changes
+from splitbrain.spec.reach import Reach
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.node import Node

@@ -4,10 +4,10 @@ import pytest
 
 from splitbrain.backends.lives import KILL
 from splitbrain.checkers.result import CheckResult, Violation
-from splitbrain.judging.attempts import FOREVER, Attempt, Attempts, Track
-from splitbrain.judging.hits import misses
-from splitbrain.judging.judgement import judge_facts
-from splitbrain.judging.workers import judge_workers
+from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track
+from splitbrain.judging.rules.hits import misses
+from splitbrain.judging.rules.judgement import judge_facts
+from splitbrain.judging.rules.workers import judge_workers
 from splitbrain.search.passing import Undecided, doubts_about_runs
 from splitbrain.store.run_journals import Run
 from splitbrain.verdict import conclude

@@ -2,7 +2,7 @@
 
 import pytest
 
-from splitbrain.judging.keys import final_reads_answered, judge_keys
+from splitbrain.judging.rules.keys import final_reads_answered, judge_keys
 
 from .stories import CONFLICT, ROT, asked, ending, facts, fault, outcome
 

@@ -1,9 +1,9 @@
 """With `--load`, one operation is a whole run of the user's command, on a node of its own."""
 
-from splitbrain.judging import waiting
-from splitbrain.judging.hits import remarks_on_what_was_not_tested
-from splitbrain.judging.service import judge_service
-from splitbrain.judging.waiting import Next
+from splitbrain.judging.rules import waiting
+from splitbrain.judging.rules.hits import remarks_on_what_was_not_tested
+from splitbrain.judging.rules.service import judge_service
+from splitbrain.judging.rules.waiting import Next
 
 from .stories import Store, asked, facts, node, ns, outcome
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from splitbrain.judging.service import judge_service
+from splitbrain.judging.rules.service import judge_service
 
 from .stories import CONFLICT, ROT, WIPE, Store, asked, ending, facts, fault, life, node, ns, outcome
 

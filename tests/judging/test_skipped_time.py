@@ -1,14 +1,14 @@
 """With `--skip-idle`, every patience begins only when that time has passed since the last fault."""
 
 from splitbrain.checkers.result import CheckResult, Violation
-from splitbrain.judging import waiting
-from splitbrain.judging.availability import Availability
-from splitbrain.judging.exits import judge_exits, judge_staying_up
-from splitbrain.judging.judgement import judge_facts
-from splitbrain.judging.keys import judge_keys
-from splitbrain.judging.service import judge_service
-from splitbrain.judging.waiting import Next
-from splitbrain.judging.workers import judge_workers
+from splitbrain.judging.rules import waiting
+from splitbrain.judging.rules.availability import Availability
+from splitbrain.judging.rules.exits import judge_exits, judge_staying_up
+from splitbrain.judging.rules.judgement import judge_facts
+from splitbrain.judging.rules.keys import judge_keys
+from splitbrain.judging.rules.service import judge_service
+from splitbrain.judging.rules.waiting import Next
+from splitbrain.judging.rules.workers import judge_workers
 
 from .stories import asked, ending, facts, killed, life, node, ns, outcome, worker
 

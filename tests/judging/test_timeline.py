@@ -1,7 +1,7 @@
 """The time axis: which faults were on when."""
 
 from splitbrain.faults.occurrence import FaultRecord
-from splitbrain.judging.timeline import disturbances, stretches
+from splitbrain.judging.rules.timeline import disturbances, stretches
 from splitbrain.systems.raft import RaftSystem
 
 SECOND = 1_000_000_000

@@ -1,7 +1,7 @@
 """A run waits for as long as the judge needs, and no longer."""
 
-from splitbrain.judging import waiting
-from splitbrain.judging.waiting import Next
+from splitbrain.judging.rules import waiting
+from splitbrain.judging.rules.waiting import Next
 
 from .stories import CONFLICT, ROT, asked, ending, facts, fault, killed, life, node, ns, worker
 

@@ -3,9 +3,9 @@
 import pytest
 
 from splitbrain.histories import build_history
-from splitbrain.maelstrom.results import stable_latencies
+from splitbrain.judging.measurements import measure
+from splitbrain.judging.programs import stable_latencies
 from splitbrain.maelstrom.topologies import TOPOLOGIES, neighbours
-from splitbrain.runner.measurements import measure
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.systems.contract import SECOND
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.agent.disks import device_problem
+from splitbrain.agent.disk.mounts import device_problem
 
 pytestmark = pytest.mark.cluster
 

@@ -12,13 +12,13 @@ from msgspec.structs import replace
 from splitbrain.maelstrom.system import WORKLOADS
 from splitbrain.replay.file import read_replay, write_replay
 from splitbrain.replay.replay import record, repeat
-from splitbrain.runner.record import read_record
-from splitbrain.runner.resolve import resolve
 from splitbrain.search.generate.cases import draw, survey
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.shrink.shrinker import shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.record import read_record
+from splitbrain.spec.resolve import resolve
 from splitbrain.store.directory import RunDirectory
 from splitbrain.support.child_process import call_pinned
 from splitbrain.testing import ViolationFound, replay

@@ -6,7 +6,7 @@ from records import RELEASES, recorded
 
 import splitbrain
 from splitbrain.compat.flags import current_words
-from splitbrain.compat.moved import MEMBERS, MODULES, NAMES
+from splitbrain.compat.moved import MEMBERS, MODULES, MOVED, NAMES
 from splitbrain.plugins import registry
 
 pytestmark = pytest.mark.filterwarnings("ignore::splitbrain.compat.forwarding.OldFormWarning")
@@ -116,3 +116,7 @@ def test_each_row_of_the_table_of_moves_leads_somewhere():
 )
 def test_a_signature_fits_if_it_takes_every_call_of_the_old_one(now, fits):
     assert interface.accepts(now, "a, b=, *, c=") is fits
+
+
+def test_the_table_of_moves_is_sorted():
+    assert list(MOVED) == sorted(MOVED)

@@ -8,13 +8,13 @@ from splitbrain import check
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.histories import build_history
+from splitbrain.judging.context import context_of
+from splitbrain.judging.signatures import signed
 from splitbrain.main import main
 from splitbrain.report.witness import text as witness_text
 from splitbrain.report.witness.graph import joined_steps
 from splitbrain.report.witness.labels import label_of
 from splitbrain.report.witness.view import witness_of
-from splitbrain.runner.context import context_of
-from splitbrain.runner.signatures import signed
 from splitbrain.store.directory import RunDirectory
 
 

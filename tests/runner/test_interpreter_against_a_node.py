@@ -9,9 +9,9 @@ from splitbrain import generators as gen
 from splitbrain.backends.events import ClientMessage
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.histories import Journal, read_history
+from splitbrain.judging.measurements import measure
 from splitbrain.plugins import registry
 from splitbrain.runner.interpreter import Interpreter, SendRequest
-from splitbrain.runner.measurements import measure
 from splitbrain.systems.contract import MILLISECOND, SECOND, Now, Persist, Persisted, Received, Reply, Started
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode

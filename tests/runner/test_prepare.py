@@ -12,8 +12,8 @@ from splitbrain.errors import UsageError
 from splitbrain.faults.base import check_usable
 from splitbrain.main import main
 from splitbrain.plugins.registry import find, names
-from splitbrain.runner.members import read_sizes
 from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.spec.members import read_sizes
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.topology import Role

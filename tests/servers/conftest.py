@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.agent.disks import device_problem
+from splitbrain.agent.disk.mounts import device_problem
 from splitbrain.backends.events import ActionDone, ClientMessage
 from splitbrain.runner.deployment import cluster_for
 from splitbrain.runner.prepare import RunOptions, prepare

@@ -10,9 +10,9 @@ from splitbrain.campaign.plan import read_plan
 from splitbrain.errors import UsageError
 from splitbrain.plugins import allowed_code
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
-from splitbrain.runner.record import read_record
 from splitbrain.runner.run import begin_record
-from splitbrain.runner.run_code import MAX_PROGRAM_BYTES, find_code
+from splitbrain.spec.record import read_record
+from splitbrain.spec.run_code import MAX_PROGRAM_BYTES, find_code
 
 TOML = """\
 port = 1

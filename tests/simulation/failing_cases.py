@@ -2,7 +2,7 @@
 
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
 from splitbrain.plugins import registry
-from splitbrain.runner.spec import Operation, RunSpec, places
+from splitbrain.spec.run_spec import Operation, RunSpec, places
 
 MILLISECOND = 1_000_000
 

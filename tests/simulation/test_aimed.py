@@ -11,14 +11,14 @@ from splitbrain.backends.sim.overrides import Address, Override
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.report.explore import extent_in_words
 from splitbrain.runner.prepare import RunOptions, prepare
-from splitbrain.runner.resolve import resolve
-from splitbrain.runner.spec import is_quick
 from splitbrain.search.extent import Extent
 from splitbrain.search.generate.cases import draw, surveyed
 from splitbrain.search.generate.kinds import CaseKind, kind_of
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
+from splitbrain.spec.run_spec import is_quick
 from splitbrain.support.typed_json import to_json
 
 

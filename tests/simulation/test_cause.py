@@ -12,9 +12,9 @@ from splitbrain.errors import UsageError
 from splitbrain.replay.file import read_replay
 from splitbrain.report.cause import cause_to_json, render_cause
 from splitbrain.report.cause_events import decisions
-from splitbrain.runner.resolve import resolve
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
 
 from .failing_cases import LOST_WRITE, STALE_READ
 

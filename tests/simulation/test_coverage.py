@@ -8,12 +8,12 @@ from msgspec import structs
 
 from splitbrain.backends.sim.environment import Environment
 from splitbrain.faults.plan import Plan, PlannedFault
-from splitbrain.runner.resolve import resolve
 from splitbrain.search.generate.cases import draw, surveyed
 from splitbrain.search.generate.space import Limits
 from splitbrain.search.task import reached
 from splitbrain.simulation.coverage import NO_FAULT, Coverage, Under, measure, merge, milestones_of, rules_of
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
 from splitbrain.systems.kv.bugs import AckBeforeSync
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.raft.node import RaftNode

@@ -5,11 +5,11 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.runner.resolve import resolve
 from splitbrain.search.crash_points import crash_everywhere, crash_points, scenario
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.search.verdict import verdict_of_crashes
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
 
 
 def small(*bugs):

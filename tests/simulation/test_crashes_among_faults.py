@@ -2,8 +2,8 @@
 
 from splitbrain.backends.sim.overrides import CrashPoint
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
-from splitbrain.runner.resolve import resolve
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
 
 from .failing_cases import spec
 

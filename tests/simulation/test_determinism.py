@@ -8,10 +8,10 @@ from msgspec.structs import replace
 from splitbrain.backends.sim.environment import Disk, Environment, Network
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.plugins import registry
-from splitbrain.runner.resolve import resolve
-from splitbrain.runner.spec import Operation
 from splitbrain.simulation.determinism import compare_traces
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
+from splitbrain.spec.run_spec import Operation
 
 from .failing_cases import spec
 

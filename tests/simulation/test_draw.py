@@ -8,10 +8,10 @@ from msgspec.structs import replace
 
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import validate_plan
-from splitbrain.runner.spec import RunSpec
 from splitbrain.search.generate.cases import draw, draw_case, surveyed
 from splitbrain.search.generate.distributions import PARTS, draws
 from splitbrain.search.generate.space import Limits, open_space
+from splitbrain.spec.run_spec import RunSpec
 from splitbrain.support.typed_json import from_json, to_json
 
 SEEDS = range(300)

@@ -5,8 +5,6 @@ from msgspec.structs import replace
 from splitbrain.backends.sim.environment import Environment
 from splitbrain.backends.sim.overrides import Address, CrashPoint, Override
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
-from splitbrain.runner.resolve import resolve
-from splitbrain.runner.spec import Operation
 from splitbrain.simulation.edits import (
     cut_off,
     incidents,
@@ -18,6 +16,8 @@ from splitbrain.simulation.edits import (
     without_nodes,
 )
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
+from splitbrain.spec.run_spec import Operation
 
 from .failing_cases import STALE_READ, spec
 

@@ -8,7 +8,6 @@ from typing import NamedTuple
 import pytest
 
 from splitbrain.faults.plan import validate_plan
-from splitbrain.runner.spec import RunSpec
 from splitbrain.search.explore import explore, plan_campaign
 from splitbrain.search.feedback.corpus import Corpus, Observation, Point
 from splitbrain.search.feedback.features import FeatureRecorder, Sighting
@@ -20,6 +19,7 @@ from splitbrain.search.generate.space import Limits
 from splitbrain.search.task import Task
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.run_spec import RunSpec
 from splitbrain.support.typed_json import from_json, to_json
 from splitbrain.systems.contract import SECOND
 

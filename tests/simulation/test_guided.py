@@ -5,14 +5,14 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from splitbrain.faults.plan import validate_plan
-from splitbrain.runner.resolve import resolve
-from splitbrain.runner.spec import RunSpec
 from splitbrain.search.explore import plan_campaign
 from splitbrain.search.generate.cases import surveyed
 from splitbrain.search.generate.space import Limits
 from splitbrain.search.guided import cases, explore, features
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
+from splitbrain.spec.run_spec import RunSpec
 from splitbrain.support.typed_json import from_json, to_json
 from splitbrain.systems.promise import NodeNote
 

@@ -11,8 +11,8 @@ from splitbrain.diagnosis.cause.spectrum import Spectrum
 from splitbrain.replay.detect import is_replay_file
 from splitbrain.replay.file import read_replay
 from splitbrain.report.source_lines import deciding
-from splitbrain.runner.resolve import resolve
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
 
 REPLAYS = Path(__file__).parents[1] / "replays"
 

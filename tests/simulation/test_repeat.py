@@ -9,8 +9,8 @@ from splitbrain.backends.sim.overrides import Address, CrashPoint, Override
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import PlannedFault, Trigger
 from splitbrain.replay.replay import check_case, record, repeat, verdict_of
-from splitbrain.runner.resolve import resolve
-from splitbrain.runner.spec import Operation, Place
+from splitbrain.spec.resolve import resolve
+from splitbrain.spec.run_spec import Operation, Place
 
 from .failing_cases import LOST_WRITE, STALE_READ
 

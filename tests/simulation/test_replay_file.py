@@ -17,7 +17,7 @@ from splitbrain.replay.file import (
     read_replay,
     write_replay,
 )
-from splitbrain.runner.spec import Operation
+from splitbrain.spec.run_spec import Operation
 from splitbrain.support.typed_json import to_json
 
 from .failing_cases import spec

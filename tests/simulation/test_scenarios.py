@@ -5,12 +5,12 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.faults.plan import validate_plan
-from splitbrain.runner.spec import is_quick
 from splitbrain.search.generate.cases import CROWD, TIMEOUTS, draw, surveyed
 from splitbrain.search.generate.scenarios import draw_scenario
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.run_spec import is_quick
 
 
 def space_of(system, bugs=(), faults=None, nodes=None):

@@ -6,10 +6,10 @@ from msgspec.structs import replace
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
 from splitbrain.replay.replay import check_case
-from splitbrain.runner.record import RunRecord, write_record
-from splitbrain.runner.resolve import resolve
 from splitbrain.search.reproduce_run import Tries, real_case, search, variation, violated
 from splitbrain.simulation.stored_run import USUAL
+from splitbrain.spec.record import RunRecord, write_record
+from splitbrain.spec.resolve import resolve
 from splitbrain.store.directory import RunDirectory
 
 from .failing_cases import LOST_WRITE, spec

@@ -9,13 +9,13 @@ from splitbrain.backends.sim.environment import EVEN, Disk, Environment, Network
 from splitbrain.backends.sim.overrides import Address, CrashPoint, Override
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, PlannedFault
-from splitbrain.runner.resolve import resolve
-from splitbrain.runner.spec import Operation, RunSpec
 from splitbrain.shrink.remove import conditions
 from splitbrain.shrink.shrinker import Pass, shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.edits import incidents
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
+from splitbrain.spec.run_spec import Operation, RunSpec
 from splitbrain.support.typed_json import from_json, to_json
 
 from .failing_cases import LOST_WRITE, MILLISECOND, STALE_READ, members

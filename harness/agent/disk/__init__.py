@@ -12,4 +12,7 @@ are logged, and a power cut undoes some of them. docs/faults.md states the crash
     syncfs.py           detects syncfs(2) and sync(2), which FUSE does not pass on
     crash_points.py     learns the calls that a server makes, and picks those to strike at
     faulty_disk.py      the process: holds, delays and fails calls on the agent's orders
+    mounts.py           the agent's side: mounts a disk over each node's data folder, and gives the orders
+    damage.py           damages a file of a server that is down
+    struck_folders.py   saves a data folder as a kill or a power cut left it
 """

@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Any, Protocol
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.program_protocol import Message, is_client
 
-from ..link_policy import Counts, Link, LinkPolicy, lift_all, total
-from ..links import Links
+from ..network.link_policy import Counts, Link, LinkPolicy, lift_all, total
+from ..network.links import Links
 from .services import new_services
 
 if TYPE_CHECKING:

@@ -28,9 +28,9 @@ from splitbrain.systems.runtime.triggers import Triggers
 from splitbrain.systems.runtime.wire import MAX_PEER_LINE_BYTES
 
 from ..json_pipe import JsonPipe
-from ..link_policy import MAX_QUEUED_BYTES
+from ..network.host_links import EVERYWHERE
+from ..network.link_policy import MAX_QUEUED_BYTES
 from ..node_process import Incarnation, NodeProcess, with_log
-from ..real_links import EVERYWHERE
 from .clients import Clients
 from .network import Network
 from .relay import Relay

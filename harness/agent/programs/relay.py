@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.runtime.streams import Stream, connect
 
-from ..link_policy import MAX_QUEUED_BYTES
-from ..real_links import EVERYWHERE
+from ..network.host_links import EVERYWHERE
+from ..network.link_policy import MAX_QUEUED_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping

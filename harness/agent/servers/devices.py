@@ -7,14 +7,14 @@ import shutil
 from typing import TYPE_CHECKING, Any
 
 from ..devices import NodeDevices
-from .damage import Damage, files_under
+from ..disk.damage import Damage, files_under
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-    from ..clocks import Clock
-    from ..disks import Disk
+    from ..clock.process_clocks import Clock
+    from ..disk.mounts import Disk
 
 
 class ServerDevices(NodeDevices):

@@ -24,7 +24,7 @@ from splitbrain.systems.runtime.notes_file import NOTES
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-    from ..clocks import Clock
+    from ..clock.process_clocks import Clock
     from ..event_loop import Loop
 
 ASSERTION, BAD_EVENT, SETUP_COMPLETE = "assertion", "bad-event", "setup-complete"

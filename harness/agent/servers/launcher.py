@@ -34,6 +34,7 @@ from typing import IO, TYPE_CHECKING, Any, NoReturn
 
 from .. import process_tree
 from ..bootstrap import MARK
+from ..clock.static_clocks import Tracer
 from ..event_loop import CHILD_POLL_INTERVAL_NS, Loop, changed_children
 from ..json_pipe import JsonPipe
 from .account import Account
@@ -41,7 +42,6 @@ from .backtrace import allow_core_dumps
 from .container import Container, Created
 from .events import variables
 from .sandbox import in_sandbox
-from .static_clocks import Tracer
 
 if TYPE_CHECKING:
     from collections.abc import Callable

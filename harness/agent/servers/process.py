@@ -20,19 +20,19 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from .. import process_tree
+from ..disk.damage import files_under
+from ..disk.struck_folders import STRUCK, StruckFolders
 from ..json_pipe import JsonPipe
 from ..launch import Launch, LaunchError, Site
 from ..leftovers import OUTSIDE, UNDO
+from ..network.server_links import ServerLinks
 from ..node_process import Incarnation, NodeProcess, describe_exit
 from .account import Account
 from .backtrace import backtrace
 from .builds import configure_builds, name_of
-from .damage import files_under
 from .devices import ServerDevices
 from .events import SETUP_COMPLETE, Events
 from .launcher import COMMAND_TIMEOUT_SECONDS
-from .links import ServerLinks
-from .struck_folders import STRUCK, StruckFolders
 
 if TYPE_CHECKING:
     import selectors

@@ -1,7 +1,7 @@
 """Moves the clocks of a cluster on this machine, step by step, as a discrete-event simulator would.
 
 A step is taken only when no thread can run and no timer is due. It goes to the earliest deadline that any
-thread has announced (`agent/clock_sleepers.c`). So timers fire in their order, and whatever one of them sets
+thread has announced (`agent/clock/sleepers.c`). So timers fire in their order, and whatever one of them sets
 off runs to its end before the next. Clocks that simply run fast would let leases lapse under a busy holder.
 """
 
@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
-from ...agent.clocks import Clocks, SkippedClock, clock_file
+from ...agent.clock.process_clocks import Clocks, SkippedClock, clock_file
 from ...errors import UsageError
 from ..base import CLIENTS
 from .threads import Threads, is_retransmitting, out_of_reach, parent_of

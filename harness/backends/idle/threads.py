@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ...agent.clocks import LIBRARY
+from ...agent.clock.process_clocks import LIBRARY
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

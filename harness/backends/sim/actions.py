@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
-from ...agent.strikes import evidence_of
+from ...agent.network.strikes import evidence_of
 from ...errors import HarnessError
 from ..events import ActionDone
 from .trace import PROBE

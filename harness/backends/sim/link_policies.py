@@ -1,15 +1,15 @@
 """The policies that faults apply to simulated links, and counters of their effects.
 
-Policies are stored per fault, and combined as for real processes (`agent/link_policy.py`). A cut also drops
-messages in flight.
+Policies are stored per fault, and combined as for real processes (`agent/network/link_policy.py`). A cut also
+drops messages in flight.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...agent.link_policy import combine
-from ...agent.strikes import Strikers
+from ...agent.network.link_policy import combine
+from ...agent.network.strikes import Strikers
 from ..base import CLIENTS, LinkPolicy
 
 if TYPE_CHECKING:

@@ -99,7 +99,7 @@ class Network:
         self._arrive(arrivals, receive, source, destination, body, number)
 
     def _is_struck(self, source: str, destination: str, body: Any) -> bool:
-        """Return whether a message is struck, as on real processes (`agent/link_policy.py`).
+        """Return whether a message is struck, as on real processes (`agent/network/link_policy.py`).
 
         Segments have their strikes in `tcp.py`, which would only send again what was lost here.
         """

@@ -85,7 +85,7 @@ class Tcp:
             self._enqueue(end, body)
 
     def _is_struck(self, end: _End, body: Any) -> bool:
-        """Lose a segment and its connection if a fault strikes, as `agent/servers/tcp_strikes.py` does."""
+        """Lose a segment and its connection if a fault strikes, as `agent/network/tcp_strikes.py` does."""
         queue, request_bytes = self._queue, end.request_bytes or None
         if request_bytes:
             end.request_bytes = 0

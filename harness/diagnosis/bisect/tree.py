@@ -27,8 +27,8 @@ from .suspects import Commit, Suspects
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ...runner.resolve import Resolved
-    from ...runner.spec import RunSpec
+    from ...spec.resolve import Resolved
+    from ...spec.run_spec import RunSpec
 
 MAX_COMMITS = 3_000
 """Maximum number of commits in a bisection."""

@@ -19,18 +19,18 @@ from ...backends.external_nodes import prepare_nodes
 from ...errors import HarnessError, UsageError
 from ...replay.neighbours import near
 from ...replay.replay import check_case, record
-from ...runner.resolve import resolve
 from ...search.generate.cases import draw, surveyed
 from ...search.generate.space import Limits, Space
 from ...simulation.check_case import assess
 from ...simulation.simulate import simulate
+from ...spec.resolve import resolve
 from ..cause.futures import natural
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ...replay.file import Replay
-    from ...runner.spec import RunSpec
+    from ...spec.run_spec import RunSpec
     from .tree import Tree
 
 EXTRA_SECONDS = 1.0

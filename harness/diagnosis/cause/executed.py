@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import BaseNode, Effect, Event, Now
 
     from ...backends.sim.cluster import SimulatedCluster
-    from ...runner.resolve import Resolved
-    from ...runner.spec import RunSpec
+    from ...spec.resolve import Resolved
+    from ...spec.run_spec import RunSpec
 
 FRAMEWORK = re.compile(r"splitbrain\.(?!systems\.(?!runtime\.|library\.|lockstep\.)\w+\.)")
 """The modules of splitbrain that belong to no reference system."""

@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
     from ...backends.sim.cluster import SimulatedCluster
     from ...backends.sim.environment import Environment
-    from ...runner.spec import RunSpec
     from ...simulation.simulate import Outcome
+    from ...spec.run_spec import RunSpec
 
 Continuation: TypeAlias = Literal["same", "good", "silence"]
 KINDS: tuple[Continuation, ...] = ("same", "good", "silence")

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...errors import HarnessError, UsageError
 from ...replay.neighbours import near
 from ...replay.replay import check_case
-from ...runner.resolve import Resolved, resolve
 from ...simulation.check_case import Assessment, assess
 from ...simulation.edits import incidents, with_incidents, with_operations, with_overrides
+from ...spec.resolve import Resolved, resolve
 from .executed import HandledEvent, execute
 from .search import completed_at, failing_case
 from .spectrum import Contrast, Spectrum
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from types import CodeType
 
-    from ...runner.spec import RunSpec
     from ...simulation.simulate import Outcome
+    from ...spec.run_spec import RunSpec
 
 MAX_NEIGHBOURS = 100
 SECONDS = 10.0

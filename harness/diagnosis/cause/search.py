@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import HarnessError, UsageError
 from ...replay.replay import check_case
-from ...runner.resolve import resolve
 from ...simulation.check_case import Assessment, assess
 from ...simulation.edits import cut_off, spelled_out
 from ...simulation.simulate import Outcome, simulate
+from ...spec.resolve import resolve
 from ...support.workers import cores, results
 from .curves import FUTURES_PER_BATCH, Curve
 from .executed import HandledEvent, execute
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import Violation
 
-    from ...runner.spec import RunSpec
+    from ...spec.run_spec import RunSpec
 
 STEPS = frozenset({"start", "receive", "timer", "synced"})
 """The entries of a trace with which a step of a node begins."""

@@ -1,7 +1,7 @@
 """Faults of single connections: a reply is lost although its request took effect, or a connection is reset.
 
 A partition seldom falls between a request and its reply. These faults strike there many times in one
-occurrence (`agent/strikes.py`), and so test what a program does when it can't know if it was heard.
+occurrence (`agent/network/strikes.py`), and so test what a program does when it can't know if it was heard.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 from msgspec import Meta
 
 from ...agent.commands import WHERE
-from ...agent.strikes import MOST_SKIPPED, Strikes
+from ...agent.network.strikes import MOST_SKIPPED, Strikes
 from ...backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
 from ...backends.capabilities import NAMESPACES, REMOTE, has
 from ...errors import UsageError

@@ -18,14 +18,14 @@ from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
 from ...findings.catalog import findings, runs_of
 from ...findings.fingerprint import nearest
-from ...runner.members import as_typed
+from ...judging.signatures import read_shrunk
 from ...runner.prepare import RunOptions
-from ...runner.record import RunRecord, read_record
-from ...runner.run_code import CODE
 from ...runner.saved_folders import START
-from ...runner.signatures import read_shrunk
 from ...search.real.runs import run_words, write_plan
 from ...servers.builds import COMPOSE
+from ...spec.members import as_typed
+from ...spec.record import RunRecord, read_record
+from ...spec.run_code import CODE
 from ...store.directory import RunDirectory, is_run
 from ...store.index import Index
 from ...support.log_lines import telling_lines

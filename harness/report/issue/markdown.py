@@ -24,7 +24,7 @@ from .steps import fault_steps, trial_steps
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ...runner.record import RunRecord
+    from ...spec.record import RunRecord
 
 MAX_TITLE_CHARACTERS = 140
 MAX_OPERATIONS = 12

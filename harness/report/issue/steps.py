@@ -9,7 +9,7 @@ from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
 
 from ...faults.trials import MESSAGE_FAULTS, Call, Trial
-from ...runner.strikes import point_of
+from ...judging.remarks.disk_faults import point_of
 from ..race import call_in_words
 
 if TYPE_CHECKING:

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ...backends.sim.trace import TraceEntry
-    from ...runner.spec import RunSpec
     from ...simulation.check_case import Assessment
     from ...simulation.simulate import Outcome
+    from ...spec.run_spec import RunSpec
 
 NODE_EVENTS = frozenset(
     {"start", "kill", "power-cut", "pause", "resume", "stop", "release", "raised", "clock", "disk"}

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
-from ...runner.members import as_typed
+from ...spec.members import as_typed
 from ...verdict import kind_in_words
 from ..text import DEFAULT_WIDTH, GAP, plural, printable, shorten, wrap
 from ..witness.view import POSITIONS, clearest_first
@@ -39,9 +39,9 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import Violation
 
-    from ...runner.spec import RunSpec
     from ...simulation.check_case import Assessment
     from ...simulation.simulate import Outcome
+    from ...spec.run_spec import RunSpec
 
 MAX_TIMELINE_LINES = 140
 MAX_UNCITED_LINES = 50

@@ -30,9 +30,9 @@ from .scale import Places, Scale
 from .select import Choice, choose
 
 if TYPE_CHECKING:
-    from ...runner.spec import RunSpec
     from ...simulation.check_case import Assessment
     from ...simulation.simulate import Outcome
+    from ...spec.run_spec import RunSpec
 
 STYLE = """
 svg { color-scheme: light dark; font: 11px ui-monospace, Menlo, Consolas, monospace; }

@@ -119,7 +119,7 @@ class Witness(NamedTuple):
 
 
 def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None = None) -> Witness:
-    """Return the view of a violation; `context` is that of its verdict (`runner/context.py`)."""
+    """Return the view of a violation; `context` is that of its verdict (`judging/context.py`)."""
     evidence, context = violation.get("evidence") or {}, context or {}
     summary = printable(str(violation.get("summary")))
     story = [printable(str(each)) for each in evidence.get("explanation", ())]

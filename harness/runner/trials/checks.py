@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.histories import build_history
 from splitbrain.systems.contract import SECOND
 
-from ..checks import RecordedRun, check_run
-from ..facts import history_of_workload
+from ...judging.checks import RecordedRun, check_run
+from ...judging.gather import history_of_workload
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from splitbrain.checkers.result import CheckResult
 
+    from ...spec.trial_log import TrialRecord
     from ...workloads.base import Workload
     from ..loop import Phases
     from ..prepare import Prepared
-    from .record import TrialRecord
     from .script import KeptHistory
 
     Lines = Sequence[Mapping[str, Any]]

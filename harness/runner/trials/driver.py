@@ -16,11 +16,11 @@ from splitbrain.systems.contract import SECOND
 
 from ...faults.trials import HOLDS, RIVAL_SECONDS, Call, Trial
 from ...generators import lift
+from ...spec.trial_log import Message, TrialLog, TrialRecord, write_trials
 from ..idle_time import MAX_LEG
 from .checks import TrialChecks
 from .idle import Polling, unasked_roles
 from .owners import NOBODY
-from .record import Message, TrialLog, TrialRecord, write_trials
 from .script import KeptHistory, Ordered, Script
 from .stage import Stage
 from .traffic import Stopped, Traffic

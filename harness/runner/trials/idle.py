@@ -13,7 +13,7 @@ from ...faults.trials import REPLY_HAS_DATA, Mark, MessagePoint
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from .record import Message
+    from ...spec.trial_log import Message
 
 
 class Polling:

@@ -14,8 +14,8 @@ from ...servers.launch import TIMEOUT_SHARE
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ..resolve import Resolved
-    from ..spec import RunSpec
+    from ...spec.resolve import Resolved
+    from ...spec.run_spec import RunSpec
 
 MIN_CLIENTS = 2
 """One for the operation, and one for its rival."""

@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...backends.base import CLIENTS
 from ...faults.trials import REPLY_HAS_DATA, REPLY_NAMES_KEY, REQUEST_NAMES_KEY, MessageFault
-from ...labels.connection import ConnectionReader
+from ...spec.trial_log import Message, Side, TrialRecord, UnreadLink
+from .labels.connection import ConnectionReader
 from .owners import Owners
-from .record import Message, Side, TrialRecord, UnreadLink
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -88,7 +88,7 @@ class Traffic:
         return [asked.message for connection in self._connections.values() for asked in connection.open]
 
     def heard(self, tapped: Mapping[str, Any]) -> None:
-        """Take a report of a tap (`agent/servers/tap.py`), and answer it unless a fault is due."""
+        """Take a report of a tap (`agent/network/tap.py`), and answer it unless a fault is due."""
         name = tapped["node"], tapped["connection"]
         if "data" not in tapped:
             self._connections.pop(name, None)

@@ -15,7 +15,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.sim.environment import Disk, Environment, Network
 from ...faults.plan import Plan
-from ...runner.spec import RunSpec, is_quick, places
+from ...spec.run_spec import RunSpec, is_quick, places
 from ..generate.aimed import smallest_settings, stale_messages, with_adversary
 from ..generate.cases import draw_rates, draw_settings, draw_workload_options
 from ..generate.space import LARGE, Space

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import Struct
 
-from ...runner.spec import RunSpec  # noqa: TC001  msgspec reads the annotation
+from ...spec.run_spec import RunSpec  # noqa: TC001  msgspec reads the annotation
 from ...support.typed_json import Count, Positive
 
 if TYPE_CHECKING:

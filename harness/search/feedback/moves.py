@@ -22,7 +22,7 @@ from splitbrain.systems.contract import SECOND
 from ...backends.base import CLIENTS
 from ...faults.plan import PlannedFault, Target
 from ...faults.targets import Cluster
-from ...runner.spec import Burst
+from ...spec.run_spec import Burst
 from ..generate.faults import possible, room_of
 from .style import CRASHES, Move, Style
 

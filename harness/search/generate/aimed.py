@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from ...faults.plan import PlannedFault
     from ...faults.targets import Cluster
-    from ...runner.spec import RunSpec
+    from ...spec.run_spec import RunSpec
     from .distributions import Draws, Seed
     from .kinds import CaseKind
     from .space import Space

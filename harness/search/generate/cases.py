@@ -25,9 +25,9 @@ from splitbrain.systems.contract import SECOND
 from ...backends.sim.environment import Disk, Environment, Network
 from ...backends.sim.overrides import Address, CrashPoint, Override
 from ...faults.targets import Cluster
-from ...judging.thresholds import PATIENCE_FACTOR
-from ...runner.spec import RunSpec, is_quick, places
+from ...judging.rules.thresholds import PATIENCE_FACTOR
 from ...simulation.simulate import simulate
+from ...spec.run_spec import RunSpec, is_quick, places
 from .aimed import aim
 from .distributions import CROWD, RUN, TIMEOUTS, Draws, Seed, draws
 from .faults import draw_plan, with_aims

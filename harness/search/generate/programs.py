@@ -22,14 +22,14 @@ from ...backends.sim.environment import EVEN
 from ...errors import UndecidedError
 from ...faults.plan import Plan
 from ...maelstrom.workloads import Converging
-from ...runner.resolve import TIME_SCALE, scaled_recovery
 from ...simulation.simulate import simulate
+from ...spec.resolve import TIME_SCALE, scaled_recovery
 from .distributions import draws
 
 if TYPE_CHECKING:
     from ...backends.sim.environment import Environment
-    from ...runner.spec import RunSpec
     from ...simulation.simulate import Outcome
+    from ...spec.run_spec import RunSpec
     from .space import Space
 
 USUAL_START_SECONDS, USUAL_TIMER_SECONDS = 0.75, 0.5

@@ -22,11 +22,11 @@ from ...faults.aimed import aimed
 from ...faults.base import check_usable
 from ...faults.targets import split_aim
 from ...plugins import registry
-from ...runner.members import read_members, read_settings, read_sizes
 from ...runner.prepare import named_bugs, plan_of
-from ...runner.resolve import Resolved, at_time_scale, resolve_parts
 from ...servers.checks import check_simulable
 from ...simulation.programs import check_simulable_programs, has_python_programs
+from ...spec.members import read_members, read_settings, read_sizes
+from ...spec.resolve import Resolved, at_time_scale, resolve_parts
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -35,8 +35,8 @@ if TYPE_CHECKING:
 
     from ...backends.sim.trace import TraceEntry
     from ...faults.base import Fault
-    from ...runner.spec import RunSpec
     from ...simulation.simulate import Outcome
+    from ...spec.run_spec import RunSpec
     from ...workloads.base import Workload
 
 MOST_VALUES = 4

@@ -22,7 +22,7 @@ from ...faults.crash_points import as_series
 from ...faults.plan import Plan, PlannedFault
 from ...faults.random_plan import PACED_GAP, QUIET_START_SECONDS, SLACK_GAP
 from ...faults.targets import split_aim
-from ...runner.members import as_typed
+from ...spec.members import as_typed
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

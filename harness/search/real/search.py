@@ -17,11 +17,11 @@ from splitbrain.systems.contract import SECOND
 
 from ...errors import HarnessError, UndecidedError, UsageError, writing
 from ...findings.fingerprint import Fingerprint, fingerprints
-from ...judging.thresholds import real_patience
+from ...judging.judge import judge_and_keep
+from ...judging.rules.thresholds import real_patience
+from ...judging.signatures import HEADLINE, hidden_shape
 from ...plugins.revisions import revision_of
-from ...runner.judge import judge_and_keep
 from ...runner.run import FAILED_START
-from ...runner.signatures import HEADLINE, hidden_shape
 from ...store.directory import RunDirectory, move_run
 from ...store.run_journals import Run, record_runs
 from ...support.subcommand import Subcommand

@@ -20,8 +20,8 @@ from ...faults.kinds.disk import DiskError
 from ...faults.kinds.process import Blackout, Kill, PowerCut
 from ...faults.plan import Plan, PlannedFault, Trigger
 from ...faults.targets import TRIGGERED, split_aim
-from ...runner.record import read_record
-from ...runner.strikes import describe_point, point_of
+from ...judging.remarks.disk_faults import describe_point, point_of
+from ...spec.record import read_record
 from .grid import Crash, Experiment
 from .steps import Observed, Steps
 

@@ -15,12 +15,12 @@ from ...errors import UsageError, meant
 from ...faults import trials
 from ...faults.plan import Plan
 from ...faults.trials import HOLDS, MESSAGE_FAULTS, FaultName, MessageFault, MessagePoint
-from ...labels.connection import PROTOCOLS
+from ...judging.trials import TRIALS_RAN
 from ...runner.trials.idle import Polling, unasked_roles
-from ...runner.trials.record import TrialLog, TrialRecord, read_trials
-from ...runner.trials.verdict import TRIALS_RAN
+from ...runner.trials.labels.connection import PROTOCOLS
 from ...servers.adapter import Servers
 from ...servers.roles import roles_of
+from ...spec.trial_log import TrialLog, TrialRecord, read_trials
 from ...verdict import Cause
 from .calls import calls_of
 from .grid import Experiment, Script

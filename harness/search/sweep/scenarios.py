@@ -12,15 +12,15 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...errors import UsageError, meant
-from ...labels.base import ANYTHING
 from ...runner.trials.idle import Polling, unasked_roles
+from ...runner.trials.labels.base import ANYTHING
 from .grid import Script
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ...faults.trials import MessagePoint
-    from ...runner.trials.record import Message, TrialLog, TrialRecord
+    from ...spec.trial_log import Message, TrialLog, TrialRecord
     from .calls import Calls
 
 REPEATS = 3

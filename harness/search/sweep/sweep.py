@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
-from ...runner.context import first_seen
+from ...judging.context import first_seen
 from ...store.directory import RunDirectory
 from ..real.cases import Case
 from .grid import Experiment, Found, Grid, Result

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.agent.disks import Disk, device_problem
+from splitbrain.agent.disk.mounts import Disk, device_problem
 
 MAIN = "from splitbrain.agent.disk.faulty_disk import main; main()"
 NO_WRITEBACK = "import mmap; mmap.mmap = lambda *_: bytearray(1); "

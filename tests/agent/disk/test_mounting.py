@@ -9,7 +9,7 @@ from tempfile import TemporaryDirectory
 import pytest
 
 from splitbrain.agent.archive import build_archive
-from splitbrain.agent.disks import Disk
+from splitbrain.agent.disk.mounts import Disk
 
 COMMAND = [sys.executable, "-c", "from splitbrain.agent.disk.faulty_disk import main; main()", "disk"]
 
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.usefixtures("mounts")
 UNPRIVILEGED = """
 import sys; from pathlib import Path
 folder = Path(sys.argv[1]); archive = str(folder / "agent.pyz"); sys.path.insert(0, archive)
-from splitbrain.agent.disks import Disk, enter_mount_namespace
+from splitbrain.agent.disk.mounts import Disk, enter_mount_namespace
 enter_mount_namespace(allow_user_namespace=True)
 disk = Disk(folder / "disk", [sys.executable, "-I", "-S", archive, "disk"])
 disk.wait()
@@ -85,7 +85,7 @@ def test_an_order_to_a_disk_that_has_ended_is_an_error(disk):
 
 def test_a_disk_ends_with_the_agent_that_mounted_it(tmp_path, wait_until):
     code = (
-        "import os, signal, sys; from pathlib import Path; from splitbrain.agent.disks import *\n"
+        "import os, signal, sys; from pathlib import Path; from splitbrain.agent.disk.mounts import *\n"
         "enter_mount_namespace(allow_user_namespace=False)\n"
         f"disk = Disk(Path({str(tmp_path / 'disk')!r}), {COMMAND!r})\n"
         "disk.wait(); print(disk.pid, flush=True); os.kill(os.getpid(), signal.SIGKILL)\n"

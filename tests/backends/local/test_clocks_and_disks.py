@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.agent.disks import device_problem
+from splitbrain.agent.disk.mounts import device_problem
 from splitbrain.backends.base import Kill, PowerCut, Request, Restart, SetClock, SetDisk, SpoilDisk
 from splitbrain.backends.events import ActionDone, NodeExited
 from splitbrain.backends.local.placement import Local

@@ -6,14 +6,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from splitbrain.agent.strikes import Strikers, Strikes, evidence_of
+from splitbrain.agent.network.strikes import Strikers, Strikes, evidence_of
 from splitbrain.errors import UsageError
 from splitbrain.faults.base import not_promised
 from splitbrain.faults.kinds.connections import LostReply
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.faults.targets import Cluster, ClusterView
-from splitbrain.runner.lost_replies import aimed_strikes, suspect_strikes
+from splitbrain.judging.remarks.lost_replies import aimed_strikes, suspect_strikes
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.raft import RaftSystem
 from splitbrain.testing import Inconclusive, ViolationFound, deploy, simulate

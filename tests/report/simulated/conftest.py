@@ -10,10 +10,10 @@ from splitbrain.checkers.models.register import CasRegister
 from splitbrain.faults.kinds.partition import Partition
 from splitbrain.faults.kinds.process import Kill, Pause
 from splitbrain.faults.plan import Plan
-from splitbrain.runner.resolve import Resolved
-from splitbrain.runner.spec import Operation, Place, RunSpec
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import Resolved
+from splitbrain.spec.run_spec import Operation, Place, RunSpec
 from splitbrain.support.typed_json import from_json
 from splitbrain.systems.contract import MILLISECOND, Json
 from splitbrain.systems.key_value import KeyValueMachine

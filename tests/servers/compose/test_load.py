@@ -8,7 +8,7 @@ import pytest
 
 import splitbrain as api
 from splitbrain.errors import UsageError
-from splitbrain.runner.record import read_record
+from splitbrain.spec.record import read_record
 from splitbrain.store.directory import RunDirectory
 
 from ..test_runs import splitbrain

@@ -12,9 +12,9 @@ from splitbrain.errors import UsageError
 from splitbrain.faults.trials import MessageFault, MessagePoint
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.runner.trials.idle import Polling
-from splitbrain.runner.trials.record import TrialRecord
 from splitbrain.runner.trials.traffic import Traffic
 from splitbrain.search.sweep.scenarios import read_declared
+from splitbrain.spec.trial_log import TrialRecord
 
 TOY = f"{Path(__file__).parents[1]}/toy.py:Toy"
 NIL = b"*-1\r\n"

@@ -1,10 +1,10 @@
 """Access lists in a whole cluster."""
 
 from splitbrain.faults.plan import Plan
-from splitbrain.runner.spec import RunSpec, places
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.run_spec import RunSpec, places
 from splitbrain.systems.lock_service import LockService
 
 

@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from splitbrain.agent.strikes import Strikes
+from splitbrain.agent.network.strikes import Strikes
 from splitbrain.backends.base import CLIENTS, ClearLinks, Kill, LinkPolicy, Pause, PowerCut, Resume, SetLinks
 from splitbrain.errors import UsageError
 from splitbrain.systems.errors import CRASH, TEMPORARILY_UNAVAILABLE

@@ -12,13 +12,13 @@ from splitbrain.backends.sim.overrides import Address, Override
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.main import main
-from splitbrain.runner.spec import Operation
 from splitbrain.search.generate.cases import draw, survey
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.shrink.shrinker import shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.coverage import measure
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.run_spec import Operation
 from splitbrain.systems.contract import SECOND
 from splitbrain.testing import simulate as search
 

@@ -1,0 +1,293 @@
+"""Writes all of a run's firewall rules on a host, with nftables or iptables.
+
+Between nodes, packets are dropped on arrival, before any other rule sees them, so the sender notices nothing,
+as in a real network. (Dropping on the sender's host would make `sendto` fail.)
+
+All rules are in our own table (nftables) or chains (iptables), which each change replaces as a whole. Other
+rules are never read, moved or flushed. `drop` is final in both, whatever other rules accept.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import re
+import socket
+from abc import ABC, abstractmethod
+from collections import Counter
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+
+from ..commands import UndoJournal, run
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from pathlib import Path
+
+
+PRIORITY = -450
+"""The priority of our chains: before the kernel's defragmentation (-400)."""
+
+RULES = "firewall rules"
+
+MILLION = 1_000_000
+IP_HEADER_BYTES = 20
+
+
+class Rule(NamedTuple):
+    """What happens to packets between a peer's address and a port of this host, each with a probability.
+
+    None matches any address or port. The first rule that drops, accepts or queues a packet decides on it.
+    """
+
+    peer: str | None
+    port: int | None = None
+    loss: float = 1.0
+    action: Literal["drop", "accept", "count", "queue"] = "drop"
+    counter: str | None = None
+    """By default, drops count as "dropped", or as "lost" if by chance. "" counts nothing."""
+    leaving: bool = False
+    protocol: Literal["tcp", "udp"] = "tcp"
+    """That of `port`."""
+    header_words: int | None = None
+    """Match only TCP segments without data whose header has this length."""
+
+    @property
+    def ipv6(self) -> bool:
+        return ":" in (self.peer or "")
+
+    @property
+    def counted_as(self) -> str:
+        usual = "" if self.action != "drop" else "lost" if self.loss < 1 else "dropped"
+        return usual if self.counter is None else self.counter
+
+
+class Firewall(ABC):
+    """The rules of one run on this host. `name` names the table or chains, in at most 24 characters.
+
+    The run's undo journal removes them.
+    """
+
+    def __init__(self, name: str, journal: UndoJournal) -> None:
+        self._name = name
+        self._journal = journal
+        self.on_loss: Callable[[str], None] = lambda _rules: None
+        """Called when `replace` finds that something else has removed some of the former rules."""
+
+    @abstractmethod
+    def check(self) -> None:
+        """Have the kernel validate sample rules without installing them. Raises OSError if unsupported."""
+
+    @abstractmethod
+    def replace(self, rules: Sequence[Rule]) -> None:
+        """Replace all our rules. Raises OSError, and changes nothing, if the firewall refuses."""
+
+    @abstractmethod
+    def counts(self) -> Counter[str]:
+        """Return the packets of each counter since the run began."""
+
+
+class Nftables(Firewall):
+    """Our own nftables table. Each change is one transaction, and the counters survive it."""
+
+    _there = False
+    _rule_count = 0
+
+    def check(self) -> None:
+        run(["nft", "-c", "-f", "-"], self._script(SAMPLE))
+
+    def replace(self, rules: Sequence[Rule]) -> None:
+        self._journal.add(["nft", "delete", "table", "inet", self._name])
+        if self._rule_count and len(self._listed("rule")) != self._rule_count:
+            self.on_loss(RULES)
+        run(["nft", "-f", "-"], self._script(rules))
+        self._there, self._rule_count = True, len(rules)
+
+    def _listed(self, kind: str) -> list[dict[str, Any]]:
+        """Return each "rule" or "counter" of our table, or nothing if the table is gone."""
+        try:
+            listing = run(["nft", "-j", "list", "table", "inet", self._name])
+        except OSError:
+            if self._name in run(["nft", "list", "tables"]):
+                raise
+            return []
+        return [entry[kind] for entry in json.loads(listing)["nftables"] if kind in entry]
+
+    def _script(self, rules: Sequence[Rule]) -> str:
+        table = f"inet {self._name}"
+        lines = [f"add table {table}"]
+        lines += [f"add counter {table} {name}" for name in {rule.counted_as for rule in rules} if name]
+        for chain, hook in (("arriving", "prerouting"), ("leaving", "postrouting")):
+            lines.append(f"add chain {table} {chain} {{ type filter hook {hook} priority {PRIORITY}; }}")
+            lines.append(f"flush chain {table} {chain}")
+        lines += [f"add rule {table} {self._words(rule)}" for rule in rules]
+        return "\n".join(lines) + "\n"
+
+    @staticmethod
+    def _words(rule: Rule) -> str:
+        chain, address, port = (
+            ("leaving", "daddr", "sport") if rule.leaving else ("arriving", "saddr", "dport")
+        )
+        words = [chain]
+        if rule.peer is not None:
+            words.append(f"{'ip6' if rule.ipv6 else 'ip'} {address} {rule.peer}")
+        if rule.port is not None:
+            words.append(f"{rule.protocol} {port} {rule.port}")
+        if rule.header_words is not None:
+            words.append(f"tcp doff {rule.header_words} ip length {IP_HEADER_BYTES + 4 * rule.header_words}")
+        if rule.loss < 1:
+            words.append(f"numgen random mod {MILLION} < {round(rule.loss * MILLION)}")
+        if rule.counted_as:
+            words.append(f"counter name {rule.counted_as}")
+        return " ".join(words if rule.action == "count" else [*words, rule.action])
+
+    def counts(self) -> Counter[str]:
+        if not self._there:
+            return Counter()
+        return Counter({counter["name"]: counter["packets"] for counter in self._listed("counter")})
+
+
+class Iptables(Firewall):
+    """Our own iptables chains, jumped to before all other rules, in the table that is consulted first.
+
+    Only these can fill a packet `queue`: some kernels have the target NFQUEUE, but not nftables' statement.
+    Such chains are in the next table, so that they get what the first has not dropped.
+    """
+
+    def __init__(self, name: str, journal: UndoJournal, queue: int | None = None) -> None:
+        super().__init__(name, journal)
+        self._queue = queue
+        self._table = "raw" if queue is None else "mangle"
+        self._before: Counter[str] = Counter()
+        """The totals of rules that have been replaced."""
+        self._installed: dict[str, dict[bool, list[Rule]]] = {}
+        """For `iptables` and `ip6tables`, the rules of each chain that they have, by `Rule.leaving`."""
+
+    def check(self) -> None:
+        run(["iptables-restore", "-w", "--noflush", "--test"], self._script({False: list(SAMPLE)}, [False]))
+
+    def replace(self, rules: Sequence[Rule]) -> None:
+        saved = self._saved()
+        before = self._counts_in(saved)
+        for command, ipv6 in (("iptables", False), ("ip6tables", True)):
+            had = self._installed.get(command, {})
+            hooked = {leaving for leaving in had if self._is_hooked(leaving, saved[command])}
+            for leaving, former in had.items():
+                is_whole = leaving in hooked and len(self._packets(leaving, saved[command])) == len(former)
+                if former and not is_whole:
+                    self.on_loss(RULES)
+            chains: dict[bool, list[Rule]] = {leaving: [] for leaving in had}
+            for rule in rules:
+                if rule.ipv6 == ipv6:
+                    chains.setdefault(rule.leaving, []).append(rule)
+            for hook, chain in map(self._chain, chains):
+                # Undone in reverse order: a chain can be deleted only when it is unreferenced and empty.
+                for undo in (["-X", chain], ["-F", chain], ["-D", hook, "-j", chain]):
+                    self._journal.add([command, "-w", "-t", self._table, *undo])
+            if chains:
+                run([f"{command}-restore", "-w", "--noflush"], self._script(chains, chains.keys() - hooked))
+                self._installed[command] = chains
+        self._before = before
+
+    def _chain(self, leaving: bool) -> tuple[str, str]:  # noqa: FBT001  a key
+        """Return the hook and the name of our chain for one direction."""
+        arriving = "PREROUTING" if self._queue is None else "INPUT"
+        return ("OUTPUT", f"{self._name}-out") if leaving else (arriving, self._name)
+
+    def _script(self, chains: Mapping[bool, list[Rule]], new: Iterable[bool]) -> str:
+        lines = [f"*{self._table}", *(f":{chain} - [0:0]" for _, chain in map(self._chain, chains))]
+        lines += [f"-I {hook} 1 -j {chain}" for hook, chain in map(self._chain, new)]
+        lines += [self._words(rule) for rules in chains.values() for rule in rules]
+        return "\n".join([*lines, "COMMIT", ""])
+
+    def _words(self, rule: Rule) -> str:
+        address, port = ("-d", "--sport") if rule.leaving else ("-s", "--dport")
+        words = [f"-A {self._chain(rule.leaving)[1]}"]
+        if rule.peer is not None:
+            words.append(f"{address} {rule.peer}")
+        if rule.port is not None:
+            words.append(f"-p {rule.protocol} {port} {rule.port}")
+        if rule.header_words is not None:
+            words.append(f"-p tcp -m length --length {IP_HEADER_BYTES + 4 * rule.header_words}")
+            words.append(f"-m u32 --u32 {IP_HEADER_BYTES + 12}>>28={rule.header_words}")
+        if rule.loss < 1:
+            words.append(f"-m statistic --mode random --probability {rule.loss:.6f}")
+        # With bypass, a rule that outlives the queue's process lets everything through.
+        queue = f"-j NFQUEUE --queue-num {self._queue} --queue-bypass"
+        targets = {"drop": "-j DROP", "accept": "-j RETURN", "count": "", "queue": queue}
+        return " ".join([*words, targets[rule.action]])
+
+    def counts(self) -> Counter[str]:
+        return self._counts_in(self._saved())
+
+    def _saved(self) -> dict[str, str]:
+        """Return the listing of our table, for each command that has rules of ours."""
+        return {command: run([f"{command}-save", "-c", "-t", self._table]) for command in self._installed}
+
+    def _is_hooked(self, leaving: bool, saved: str) -> bool:  # noqa: FBT001  a key
+        hook, chain = self._chain(leaving)
+        return f"-A {hook} -j {chain}\n" in saved
+
+    def _packets(self, leaving: bool, saved: str) -> list[str]:  # noqa: FBT001  a key
+        """Return the count of each rule of a chain. Rules have no names, but are listed in their order."""
+        return re.findall(rf"^\[(\d+):\d+\] -A {self._chain(leaving)[1]} ", saved, re.MULTILINE)
+
+    def _counts_in(self, saved: Mapping[str, str]) -> Counter[str]:
+        counts = Counter(self._before)
+        for command, chains in self._installed.items():
+            for leaving, rules in chains.items():
+                for rule, count in zip(rules, self._packets(leaving, saved[command]), strict=False):
+                    if rule.counted_as:
+                        counts[rule.counted_as] += int(count)
+        return counts
+
+
+SAMPLE = (Rule("192.0.2.1", 1, 0.5),)
+"""A rule that loses packets by chance, for an address reserved for documentation."""
+
+
+def name_for(folder: Path) -> str:
+    """Return the name of the table or chains of the run that has this folder."""
+    return f"splitbrain-{hashlib.sha256(str(folder).encode()).hexdigest()[:12]}"
+
+
+def check_source_address(own: str, peers: Iterable[str]) -> None:
+    """Raise OSError if this host sends from another of its addresses than `own`, which peers' rules match."""
+    if own.startswith("127.") or not _is_local(own):  # behind NAT, only the peers see the address
+        return
+    for peer in sorted(set(peers) - {own}):
+        source = own
+        with socket.socket(type=socket.SOCK_DGRAM) as route, suppress(OSError):
+            route.connect((peer, 1))  # sends nothing
+            source = route.getsockname()[0]
+        if source != own:
+            raise OSError(
+                f"Links can't be cut here: packets to {peer} have the source address {source}, not {own}. "
+                f"Set address={source}, or give that route `src {own}`."
+            )
+
+
+def _is_local(address: str) -> bool:
+    with socket.socket(type=socket.SOCK_DGRAM) as trial:
+        try:
+            trial.bind((address, 0))
+        except OSError:
+            return False
+    return True
+
+
+def find_firewall(name: str, journal: UndoJournal) -> Firewall:
+    """Return the firewall that this host has.
+
+    Raises:
+        OSError: none works. The message has each tool's error.
+    """
+    problems = []
+    for firewall in (Nftables(name, journal), Iptables(name, journal)):
+        try:
+            firewall.check()
+        except OSError as error:
+            problems.append(str(error))
+        else:
+            return firewall
+    raise OSError(f"Links can't be cut here. {' '.join(problems)}")

@@ -1,0 +1,136 @@
+"""Gathers the facts by which a run is judged from its files. `runner/fact_recorder.py` does so meanwhile."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.protocols.background_jobs import END, READY
+from splitbrain.histories.errors import Convention
+from splitbrain.systems.contract import SECOND
+
+from ..backends.capabilities import OWN_CLIENT, can
+from ..compat.verdicts import was_adapters_mistake
+from ..maelstrom.workloads import Converging
+from ..servers.adapter import ADAPTERS_MISTAKE
+from .context import entries_at, injection_times
+from .rules.attempts import FOREVER, Attempt, Attempts
+from .rules.facts import Facts
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.histories import History
+    from splitbrain.histories.history import Operation
+    from splitbrain.systems.promise import NodeNote
+
+    from ..spec.record import Outcome
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
+    from ..workloads.base import Workload
+
+
+def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
+    """Return the fields of `Facts` that follow from what was run."""
+    workload, members = resolved.workload, resolved.members(spec)
+    claims: dict[str, Any] = {"system": resolved.system, "members": members, "functions": workload.functions}
+    claims["skip_idle"] = spec.skip_idle
+    claims["strikes_messages"] = bool(spec.plan.trials)
+    if END in workload.awaited_notes:
+        options = {**workload.options, **spec.workload_options}
+        claims["job_patience"] = round(options.get("patience", 0) * SECOND)
+    if issubclass(workload, Converging):
+        claims["must_converge"] = resolved.system.served_by(members)
+    return claims
+
+
+class Homes:
+    """Tells through which node an operation was tried.
+
+    An adapter's session stays with one node, which its history line names. Our own clients may follow a
+    redirection, so their operations count for the node that they were given, whoever answered.
+    """
+
+    def __init__(self, spec: RunSpec, resolved: Resolved, moves: Sequence[int]) -> None:
+        self.are_named = can(resolved.system, OWN_CLIENT)
+        self._nodes = resolved.system.served_by(resolved.members(spec))
+        self._threads, self._moves = spec.concurrency, moves
+
+    def of(self, process: int, invoked: int, completion: Mapping[str, Any]) -> str:
+        if self.are_named and "node" in completion:
+            return str(completion["node"])
+        place = process % self._threads + self._threads * bisect_right(self._moves, invoked)
+        return self._nodes[place % len(self._nodes)]
+
+
+def only_reads(f: str, steps: Any) -> bool:
+    if f != "txn" or not isinstance(steps, list | tuple):
+        return False
+    return all(isinstance(step, list | tuple) and "r" in step[:1] for step in steps)
+
+
+def is_end_of_job(kind: str, fields: Mapping[str, Any]) -> bool:
+    return kind == END and fields.get("job") != READY
+
+
+def history_of_workload(history: History, workload: type[Workload]) -> History:
+    """Undo the reader's conventions unless a model judges the workload: its `put` may mean anything."""
+    if not workload.model and any(isinstance(note, Convention) for note in history.notes):
+        return history.as_written()
+    return history
+
+
+def stored_facts(
+    spec: RunSpec,
+    resolved: Resolved,
+    outcome: Outcome,
+    history: History,
+    notes: Mapping[str, Sequence[NodeNote]],
+) -> Facts:
+    """Return the facts of a run that is over."""
+    jobs: dict[str, list[int]] = defaultdict(list)
+    if outcome.nodes and END in resolved.workload.awaited_notes:
+        for node, own in notes.items():
+            for time in sorted(note.time for note in own if is_end_of_job(note.kind, note.fields)):
+                jobs[node].append(time)
+    homes = Homes(spec, resolved, outcome.ending.moves if outcome.ending else ())
+    return Facts(
+        **claims_of(spec, resolved),
+        attempts=Attempts(_stored_attempts(history, homes, is_old=not outcome.nodes)),
+        now=outcome.ended,
+        faults=outcome.faults,
+        injected=injection_times(outcome.faults, history),
+        nodes={node.name: node for node in outcome.nodes},
+        ending=outcome.ending,
+        jobs=dict(jobs),
+        errors=[*outcome.remarks, *history.notes],
+    )
+
+
+def _stored_attempts(history: History, homes: Homes, *, is_old: bool) -> Iterator[Attempt]:
+    completions = [position for position in history.complete if position >= 0] if homes.are_named else []
+    lines = entries_at(history, completions, only=("node", ADAPTERS_MISTAKE))
+    for operation in history:
+        line = lines.get(operation.complete or -1, {})
+        is_mistake = ADAPTERS_MISTAKE in line or (is_old and was_adapters_mistake(operation.error))
+        node = homes.of(operation.process, operation.time or 0, line)
+        yield attempt_of(operation, node, is_adapters_mistake=is_mistake)
+
+
+def attempt_of(operation: Operation, node: str, *, is_adapters_mistake: bool = False) -> Attempt:
+    """Return an operation of a history as the judge sees it."""
+    return Attempt(
+        node=node,
+        f=operation.f,
+        key=operation.key,
+        invoked=operation.time or 0,
+        ended=FOREVER if operation.end_time is None else operation.end_time,
+        status=operation.status,
+        error=operation.error,
+        position=operation.invoke,
+        completion=-1 if operation.complete is None else operation.complete,
+        only_reads=only_reads(operation.f, operation.value),
+        applied=operation.applied,
+        is_adapters_mistake=is_adapters_mistake,
+    )

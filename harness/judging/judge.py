@@ -1,0 +1,256 @@
+"""Computes the verdict of a run directory: checks, sanity checks and measurements.
+
+It reads only files, so the same function judges a run that just ended, one that was interrupted, and an old
+one from another machine. The package's heading lists its steps.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections import Counter
+from contextlib import suppress
+from dataclasses import replace
+from itertools import chain
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.models import ModelError, ModelMismatch
+from splitbrain.checkers.protocols.assertions import coverage_of
+from splitbrain.checkers.protocols.notes import load_notes
+from splitbrain.checkers.protocols.reading import UnreadableError, readable
+from splitbrain.checkers.sensitivity.score import measure_sensitivity
+from splitbrain.histories import History, HistoryError, read_history
+from splitbrain.histories.errors import MemoryLimitError
+from splitbrain.systems.contract import SECOND
+
+from ..backends.capabilities import FOREIGN, can
+from ..compat.certificates import versioned
+from ..compat.runs import current_notes
+from ..errors import UsageError
+from ..faults.base import not_promised
+from ..faults.lookup import beyond_roles
+from ..plugins import registry
+from ..spec.record import Outcome, RunRecord, altered, damage, read_record
+from ..spec.resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
+from ..spec.run_code import find_code
+from ..spec.run_spec import is_quick, settled_at
+from ..support.log_lines import telling_lines
+from ..support.typed_json import to_json
+from ..verdict import Requirement, Verdict, conclude
+from .checks import RecordedRun, as_run, check_run
+from .context import context_of
+from .gather import history_of_workload, stored_facts
+from .measurements import measure, parse_requirements
+from .programs import measure_programs, replies
+from .remarks.disk_faults import last_strike, remarks_on_exits, remarks_on_strikes
+from .remarks.hints import hints_for_the_author, remarks_on_errors
+from .remarks.idle_time import remarks_on_idle_time
+from .remarks.lost_replies import remarks_on_lost_replies
+from .remarks.node_events import remarks_on_events
+from .rules.exits import crashes
+from .rules.judgement import judge_facts
+from .rules.timeline import disturbances
+from .signatures import first_in_time, signed
+from .soundness import gates_of_run, why_cut_short
+from .trials import context_of_trials, gates_for_trials
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from splitbrain.checkers.result import CheckResult
+
+    from ..store.directory import RunDirectory
+
+DEFAULT_TIMEOUT = 120.0
+"""Seconds that deciding one run's history may take."""
+
+LOG_LINES, LOG_LEAD_SECONDS = 6, 2.0
+
+
+def judge(
+    directory: RunDirectory, *, timeout: float | None = None, max_memory_mb: int | None = None
+) -> Verdict:
+    """Judge a run from its files.
+
+    Raises:
+        UsageError: the directory is not of a run, or its files can't be read.
+        MemoryLimitError: its history does not fit into `max_memory_mb`.
+    """
+    record = read_record(directory)
+    spec = find_code(record.spec, record.code, directory.path, as_it_was=True)
+    try:
+        resolved = resolve(spec)
+    except UsageError as error:
+        return _stored_verdict(directory, record, error)
+    members = resolved.members(spec)
+    history = history_of_workload(_history(directory, max_memory_mb), resolved.workload)
+    outcome = record.outcome or Outcome(ended=max([0, *history.time, *history.end_time]), interrupted=True)
+    try:
+        notes = load_notes(directory.path, outcome.clock, outcome.origins)
+        notes = current_notes(directory.path, spec.system, notes)
+        edited = altered(directory, record)
+    except OSError as error:
+        raise UsageError(f"{error.filename} can't be read: {error.strerror}.") from error
+    facts = stored_facts(spec, resolved, outcome, history, notes)
+    recorded = RecordedRun(
+        history=history,
+        members=members,
+        notes={each.name: notes.get(each.name, []) for each in members},
+        records=outcome.faults,
+        exits=outcome.exits or crashes(facts),
+        excused=outcome.excused,
+        ended=outcome.ended,
+        reach=disturbances(outcome.faults) if outcome.reach is None else outcome.reach,
+        certain=outcome.reach is not None and not outcome.interrupted,
+        waits=outcome.waits,
+        epoch=outcome.epoch,
+        margins=outcome.margins,
+        quick=is_quick(spec),
+        settled=settled_at(spec),
+    )
+    timeout = DEFAULT_TIMEOUT if timeout is None else timeout
+    checked = check_run(resolved, recorded, timeout=timeout, max_memory_mb=max_memory_mb)
+    judgement = judge_facts(facts, checked, recorded.notes, interrupted=outcome.interrupted)
+    results = [_with_logs(result, directory, outcome) for result in judgement.checks]
+    if outcome.ending is not None and can(resolved.system, FOREIGN):  # older runs keep their findings' IDs
+        results = first_in_time([signed(result, history, outcome.faults, directory) for result in results])
+    if edited:
+        results = [_void(each, edited) for each in results]
+    windows = [(each.began, each.ended) for each in outcome.faults if each.began is not None]
+    measurements = {**measure(history, windows), **measure_programs(history, notes, resolved.workload)}
+    ended = why_cut_short(directory, record, results)
+    gates = [
+        *judgement.gates,
+        *replies(history, resolved.workload),
+        *gates_of_run(directory, record, outcome, results, ended),
+    ]
+    gates = gates_for_trials(gates, spec.plan, directory)
+    points = to_json(outcome.crash_points)
+    violations = [each for result in results for each in result.violations]
+    strike = last_strike(outcome.faults, violations, history) if outcome.ending else None
+    context = context_of(violations, history, notes=notes, faults=outcome.faults, crashes=outcome.crashes)
+    return conclude(
+        results,
+        gates=[each for each in gates if each.gate not in resolved.system.skipped_gates],
+        requirements=[
+            Requirement(
+                bound.text, bound.held(measurements), measurements.get(bound.measurement.replace("-", "_"))
+            )
+            for bound in parse_requirements(record.require)
+        ],
+        cut_short=ended,
+        not_promised=not_promised(resolved.system, spec.faults)
+        or beyond_roles(resolved.system, outcome.faults, members),
+        run=str(directory.path),
+        model=record.model or None,
+        operations=len(history),
+        certificates={
+            each.checker: f"certificates/{each.checker}.json"
+            for each in results
+            if each.certificate is not None
+        },
+        measurements={**measurements, **_measured(resolved, recorded)},
+        sensitivity=_sensitivity(history, resolved, results, spec.seed),
+        coverage={"notes": dict(sorted(Counter(note.kind for note in chain(*notes.values())).items()))}
+        | ({"crash_points": points} if points else {})
+        | ({"assertions": covered} if (covered := coverage_of(notes)) else {}),
+        remarks=[
+            *facts.errors,
+            *remarks_on_idle_time(spec, outcome, results),
+            *remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
+            *(strike["lost"] if strike else ()),
+            *remarks_on_lost_replies(outcome.faults, violations, history),
+            *remarks_on_events(notes),
+            *remarks_on_exits(outcome.excused),
+            *hints_for_the_author(history, notes),
+            *judgement.remarks,
+            *remarks_on_errors(history, resolved, gates, violations),
+        ],
+        context=context | context_of_trials(spec.plan, directory) | ({"strike": strike} if strike else {}),
+        trace=outcome.trace,
+        replay=f"splitbrain replay {shlex.quote(str(directory.path))}",
+    )
+
+
+def judge_and_keep(directory: RunDirectory) -> Verdict:
+    """Judge a run and write verdict and certificates into its directory; return the verdict.
+
+    Raises:
+        UsageError: the directory is not of a run, or its files can't be read.
+    """
+    verdict = judge(directory)
+    for check in verdict.checks:
+        if check.certificate is not None:
+            directory.write(verdict.certificates[check.checker], versioned(check.certificate))
+    directory.write("verdict.json", verdict.to_json())
+    return verdict
+
+
+def _history(directory: RunDirectory, max_memory_mb: int | None) -> History:
+    try:
+        return read_history(
+            directory.history, format="jsonl", tolerate_torn=True, max_memory_mb=max_memory_mb
+        )
+    except MemoryLimitError:
+        raise
+    except HistoryError as error:
+        raise UsageError(str(error)) from error
+
+
+def _sensitivity(
+    history: History, resolved: Resolved, results: Sequence[CheckResult], seed: int
+) -> dict[str, Any] | None:
+    """Measure how many simulated bugs a valid history would have caught."""
+    result, model = results[0], resolved.model
+    if model is None or result.checker not in LINEARIZABLE:
+        return None
+    if result.valid is not True or result.certificate is None:
+        return None
+    try:
+        with registry.answering_for(type(model)):
+            return measure_sensitivity(history, model, result.certificate, Random(seed)).to_json()
+    except (UsageError, ModelError, ModelMismatch):
+        # A custom model may raise on answers that it has never seen. The verdict does not depend on this.
+        return None
+
+
+def _measured(resolved: Resolved, recorded: RecordedRun) -> dict[str, float]:
+    run = as_run(recorded)
+    measured: dict[str, float] = {}
+    for promise in resolved.promises:
+        # If it raises, its check has failed too, and reports the error.
+        with suppress(UsageError, UnreadableError), registry.answering_for(type(promise)):
+            measured.update(promise.measure(readable(promise, run)))
+    return measured
+
+
+def _void(result: CheckResult, edited: str) -> CheckResult:
+    """Void a violation whose evidence is in an edited file."""
+    if result.valid is not False:
+        return result
+    reason = f"{edited} was changed after the run, so it can't be used as evidence."
+    return replace(result, valid="unknown", reason=reason, violations=(), certificate=None)
+
+
+def _with_logs(result: CheckResult, directory: RunDirectory, outcome: Outcome) -> CheckResult:
+    """Add to each violation that consists of errors what the nodes logged when those began."""
+    violations = []
+    for violation in result.violations:
+        evidence = dict(violation.evidence)
+        if evidence.keys() >= {"errors", "time"}:
+            since = evidence["time"] / SECOND - LOG_LEAD_SECONDS
+            for log in sorted(directory.nodes.glob("*/node.log")):
+                if lines := telling_lines(log, outcome.wall_clock or 0.0, since, LOG_LINES):
+                    evidence[f"log of {log.parent.name}"] = "\n".join(lines)
+        violations.append(replace(violation, evidence=evidence))
+    return replace(result, violations=violations) if violations else result
+
+
+def _stored_verdict(directory: RunDirectory, record: RunRecord, error: UsageError) -> Verdict:
+    """Return the verdict that a run has, where it can't be judged again because a library is missing."""
+    stored = directory.path / "verdict.json"
+    if not needs_a_library(error) or damage(directory, record) or not stored.exists():
+        raise error
+    verdict = Verdict.from_json(directory.read("verdict.json"))
+    remark = f"This is the run's stored verdict. It can't be checked again here: {error}"
+    return replace(verdict, run=str(directory.path), remarks=[*verdict.remarks, remark])

@@ -1,0 +1,208 @@
+"""Checks a real run in a separate process while it is running: for `--fail-fast`, or to end a long wait.
+
+The controller's thread is busy sending requests, so a `LiveCheckProcess` follows the files that the run
+writes anyway: the history and the nodes' notes. After each check it waits three times as long as the check
+took, so it uses at most a quarter of a core.
+
+A violation in a prefix is a violation in the whole history (`splitbrain.checkers.linearizability.online`, and
+`Promise.check_so_far`). The run can therefore be stopped at the first one, and the regular checks reach the
+same verdict on the recorded part.
+
+If the process fails or is killed, the run continues and is judged at its end as usual.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import subprocess
+import sys
+from multiprocessing.connection import Connection, Pipe
+from time import monotonic
+from typing import TYPE_CHECKING, Any, Self
+
+import orjson
+
+from splitbrain.checkers.decide import check_history
+from splitbrain.checkers.linearizability.online import Stream
+from splitbrain.checkers.protocols.notes import load_notes
+from splitbrain.checkers.protocols.reading import UnreadableError, readable
+from splitbrain.histories import build_history
+from splitbrain.systems.contract import SECOND
+from splitbrain.systems.promise import NodeNote, Promise, Run
+
+from ..errors import UsageError
+from ..plugins import registry
+from ..spec.record import read_record
+from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
+from ..store.directory import RunDirectory
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    from splitbrain.systems.contract import Member
+
+    from ..backends.events import HostClock
+
+MIN_WAIT_SECONDS = 0.25
+"""The minimum time between two checks, in seconds."""
+
+WAIT_FACTOR = 3
+"""The wait after a check, as a multiple of its duration."""
+
+CHECK_TIMEOUT_SECONDS = 5.0
+"""Seconds that deciding one object may take; one that takes longer is left to the check afterwards."""
+
+MAX_DRIFT_NS_PER_SECOND = 500_000
+"""The maximum drift of a host's clock in nanoseconds per second, which is NTP's slew limit."""
+
+
+class LiveCheckProcess:
+    """A process that watches a run directory. `violation` returns what it found, if anything.
+
+    Args:
+        directory: where the run writes.
+        origin: this machine's monotonic time when the run began.
+        clocks: the clocks of other hosts at that time.
+    """
+
+    def __init__(self, directory: RunDirectory, origin: int, clocks: Sequence[HostClock]) -> None:
+        self._pipe, there = Pipe()
+        self._pipe.send((directory.path, origin, clocks))
+        # A process of `multiprocessing` would import the user's script, and so start their test again.
+        with there:
+            self._process = subprocess.Popen(  # noqa: S603  this module
+                [sys.executable, "-P", "-m", __name__, str(there.fileno())],
+                stdin=subprocess.DEVNULL,
+                pass_fds=[there.fileno()],
+                env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
+                start_new_session=True,  # the parent handles interrupts
+            )
+        self._found: str | None = None
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_exception: object) -> None:
+        self._process.kill()
+        self._process.wait()
+        self._pipe.close()
+
+    def violation(self) -> str | None:
+        """Return the summary of the first violation that was found so far."""
+        if self._found is None:
+            with contextlib.suppress(EOFError, OSError):
+                if self._pipe.poll():
+                    self._found = self._pipe.recv()
+        return self._found
+
+
+def _watch(pipe: Connection) -> None:
+    """Keep checking until a violation is found or the parent is gone."""
+    look = watcher(*pipe.recv())
+    wait = MIN_WAIT_SECONDS
+    with contextlib.suppress(BrokenPipeError, ConnectionResetError):
+        # The parent sends nothing more: the pipe is ready only when it was closed.
+        while not pipe.poll(wait):
+            began = monotonic()
+            found = look()
+            if found is not None:
+                pipe.send(found)
+                return
+            wait = max(MIN_WAIT_SECONDS, WAIT_FACTOR * (monotonic() - began))
+
+
+def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callable[[], str | None]:
+    """Return a function that reads the newly appended lines and returns the first violation."""
+    spec = read_record(RunDirectory(directory)).spec
+    resolved, began = resolve(spec), origin / SECOND
+    checker = LiveChecker(resolved, resolved.members(spec), timeout=CHECK_TIMEOUT_SECONDS)
+    origins = {node: host.origin for host in clocks for node in host.nodes}
+    lines = _appended(directory / "history.jsonl")
+
+    def look() -> str | None:
+        checker.add(next(lines))
+        strayed = round(MAX_DRIFT_NS_PER_SECOND * (monotonic() - began))
+        margins = {node: host.margin + strayed for host in clocks for node in host.nodes}
+        return checker.look(lambda: load_notes(directory, origin, origins), margins)
+
+    return look
+
+
+def _appended(path: Path) -> Iterator[Sequence[dict[str, Any]]]:
+    """Repeatedly yield the complete lines appended to a file since the previous yield."""
+    rest = b""
+    with path.open("rb") as file:
+        while True:
+            *whole, rest = (rest + file.read()).split(b"\n")
+            yield [orjson.loads(line) for line in whole]
+
+
+class LiveChecker:
+    """Checks a growing history and the nodes' notes.
+
+    Args:
+        resolved: the run's data type and properties.
+        members: its nodes.
+        timeout: seconds that deciding one object may take; one that takes longer is left to the check
+            afterwards.
+    """
+
+    def __init__(self, resolved: Resolved, members: Sequence[Member], *, timeout: float) -> None:
+        initial = resolved.workload.initial
+        self._stream: Stream | None = None
+        if resolved.model is not None and set(resolved.of_history) & set(LINEARIZABLE):
+            self._stream = Stream(resolved.model, **({} if initial is None else {"initial": initial}))
+        # Isolation levels have no incremental check, so the whole prefix is checked each time.
+        weaker = self._stream is None and resolved.model is not None and resolved.model.dependencies
+        self._levels = [each for each in resolved.of_history if weaker and each in CONSISTENCY]
+        self._model = resolved.model
+        self._promises = [
+            each for each in resolved.promises if type(each).check_so_far is not Promise.check_so_far
+        ]
+        self._lines: list[Mapping[str, Any]] = []
+        self._members, self._timeout = members, timeout
+
+    def add(self, lines: Sequence[Mapping[str, Any]]) -> None:
+        """Append new history lines."""
+        if self._promises or self._levels:
+            self._lines += lines
+        if self._stream is not None:
+            for line in lines:
+                self._stream.add(line)
+
+    def look(
+        self, notes: Callable[[], Mapping[str, Sequence[NodeNote]]], margins: Mapping[str, int] | None = None
+    ) -> str | None:
+        """Return the summary of the first violation, if any; notes count where the history has none."""
+        violation = self._stream.look(timeout=self._timeout) if self._stream is not None else None
+        if violation is not None:
+            return violation.summary
+        for level in self._levels:
+            assert self._model is not None
+            history = build_history(self._lines)
+            result = check_history(history, self._model, consistency=level, timeout=self._timeout)
+            if result.violations:
+                return result.violations[0].summary
+        if not self._promises:
+            return None
+        return self._broken_promise(
+            Run(self._members, build_history(self._lines), notes(), margins=margins or {})
+        )
+
+    def _broken_promise(self, run: Run) -> str | None:
+        for promise in self._promises:
+            try:
+                with registry.answering_for(type(promise)):
+                    for broken in promise.check_so_far(readable(promise, run)) or ():
+                        return broken.sentence
+            except UnreadableError:
+                continue  # left to the verdict: later notes may show that another protocol wrote this
+            except UsageError as error:  # in a custom property; the verdict reports it
+                return str(error)
+        return None
+
+
+if __name__ == "__main__":
+    _watch(Connection(int(sys.argv[1])))

@@ -1,0 +1,1 @@
+"""The sentences below a verdict. They explain it, and never change it."""

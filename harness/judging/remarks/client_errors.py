@@ -1,0 +1,75 @@
+"""Remarks on the errors that clients got. They explain most unknown runs, and may point to a bug."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
+from ..rules.attempts import commonest_errors, was_served
+
+if TYPE_CHECKING:
+    from splitbrain.histories import History
+    from splitbrain.histories.history import Operation
+
+MANY_ERRORS, MANY_SHARE = 20, 0.05
+MAX_ERROR_CHARACTERS = 160
+
+
+def many_errors(history: History) -> list[str]:
+    """Return a remark with the commonest errors, if there were many."""
+    if len(history.errors) < MANY_ERRORS:
+        return []
+    failed = [op for op in history if op.error is not None and not was_served(op.status, op.error)]
+    if len(failed) < max(MANY_ERRORS, MANY_SHARE * len(history)) or len(failed) == len(history):
+        return []
+    kinds = "; ".join(
+        f"{count:,} time{'s' * (count > 1)} {_short(error)}"
+        for error, count in commonest_errors(op.error for op in failed)
+    )
+    return [f"{len(failed):,} of {len(history):,} operations ended with an error: {kinds}."]
+
+
+def _short(error: str) -> str:
+    return error if len(error) <= MAX_ERROR_CHARACTERS else f"{error[:MAX_ERROR_CHARACTERS]}…"
+
+
+def nothing_succeeded(history: History) -> list[str]:
+    """Return a remark with the commonest error, if no operation succeeded."""
+    if not history.errors or any(op.status == "ok" for op in history):
+        return []
+    error, count = commonest_errors(op.error for op in history)[0]
+    return [f"No operation succeeded. The most frequent error, {count:,} times: {error}."]
+
+
+def stopped_serving(history: History) -> list[str]:
+    """Return a remark on when the last operation succeeded, if service never resumed."""
+    last = max((op.end_time or 0 for op in history if op.status == "ok"), default=None)
+    later = [op for op in history if last is not None and (op.time or 0) > last]
+    if last is None or not later or (later[-1].time or 0) - last < SECOND:
+        return []
+    error = next((error for error, _ in commonest_errors(op.error for op in later)), "none")
+    after = f"None of the {len(later):,} later operations succeeded; the most frequent error: {error}."
+    return [f"The system stopped serving at {last / SECOND:.1f} s. {after}"]
+
+
+def seldom_succeeded(history: History) -> list[str]:
+    """Explain why one kind of operation never or seldom succeeded, although others did."""
+    failed: dict[str, list[Operation]] = defaultdict(list)
+    ended = Counter((op.f, op.status) for op in history)
+    for op in history:
+        if op.status != "ok" and op.error is not None:
+            failed[op.f].append(op)
+    if not any(status == "ok" for _, status in ended):
+        return []
+    problems = {
+        f: f"More {f} calls had an unknown outcome than succeeded" if ended[f, "ok"] else f"No {f} succeeded"
+        for f in sorted(failed)
+        if not ended[f, "ok"] or ended[f, "info"] > ended[f, "ok"]
+    }
+    return [
+        f"{problem}. The most frequent error, {count:,} times: {error}."
+        for f, problem in problems.items()
+        for error, count in commonest_errors(op.error for op in failed[f])[:1]
+    ]

@@ -1,0 +1,194 @@
+"""Remarks on disk faults for a verdict: crash points hit, what was lost before a failure, and excused exits.
+
+What is near a failure in time need not have caused it. So these remarks state facts and list candidates, and
+`suspects` only decides what `shrink` tries first.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from math import inf
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.contract import SECOND
+
+from ...backends.events import DiskPoint, NodeGaveUp
+from ...findings.fingerprint import SIGNATURE
+from ..context import injection_times
+from .lost_files import by_pattern, losses_in_words, lost_files
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from splitbrain.checkers.result import Violation
+    from splitbrain.histories import History
+
+    from ...faults.occurrence import FaultRecord
+
+REASON_CHARACTERS = 200
+MAX_CANDIDATES = 3
+
+
+def with_hits(seen: Iterable[DiskPoint], records: Iterable[FaultRecord]) -> tuple[DiskPoint, ...]:
+    """Add up the points of all nodes, and count the faults that struck at each."""
+    alike: dict[tuple[str, str], list[DiskPoint]] = {}
+    for point in seen:
+        alike.setdefault((point.effect, point.follows), []).append(point)
+    hits = Counter((by["effect"], by["where"]["follows"]) for each in records if (by := point_of(each)))
+    return tuple(
+        DiskPoint(
+            *key,
+            seen=sum(point.seen for point in points),
+            hit=hits[key],
+            serving=sum(point.serving for point in points),
+            recovering=sum(point.recovering for point in points),
+        )
+        for key, points in sorted(alike.items())
+    )
+
+
+def point_of(record: FaultRecord) -> Mapping[str, Any] | None:
+    """Return the `node`, `effect` and `where` of the crash point at which a fault struck, if it did."""
+    return record.triggered_by if record.triggered_by and record.triggered_by.get("where") else None
+
+
+def describe_point(effect: str, where: Mapping[str, Any]) -> str:
+    """Return a crash point in words, such as "before `fsync log` (following `write`)"."""
+    follows = f" (following `{where['follows']}`)" if where.get("follows") else ""
+    recovery = ", during recovery" if where.get("recovery") else ""
+    return f"{where.get('phase', 'before')} `{effect}`{follows}{recovery}"
+
+
+def suspects(
+    records: Sequence[FaultRecord], evidence: Mapping[str, Any], history: History
+) -> list[FaultRecord]:
+    """Order the faults that began by how likely each caused a violation with this evidence.
+
+    A crash lost what the witness's operations had just written, so the fault that follows one of them most
+    closely comes first. Without operations it is the one after which a node did not start, or the latest.
+    """
+    positions = {
+        op.get("position") for name in ("operations", "cited_operations") for op in evidence.get(name) or ()
+    }
+    if isinstance(evidence.get("lost"), list) and "stuck" in evidence:
+        # Of many lost elements the witness shows the first. The fault that lost them came after the last.
+        lost = set(map(repr, evidence["lost"]))
+        adds = [op.invoke for op in history if op.f in ("add", "enqueue") and repr(op.value) in lost]
+        positions = {*adds[-1:], evidence["stuck"]} if adds else positions
+    times = [each.time for each in history if each.invoke in positions and each.time is not None]
+    # A property may cite only the start of the story, such as the submission of a job that gets lost.
+    is_start = len(times) == 1 and not evidence.get("operations")
+    seen = inf if is_start else max(times, default=evidence.get("time") or inf)
+    last = max((each.began or 0 for each in records), default=0)
+
+    def distance(record: FaultRecord) -> tuple[float, ...]:
+        began = record.began or 0
+        # The last answer comes just before a kill, or some time after another fault.
+        if "refused" in evidence:
+            return not (record.silent or record.impaired), abs(seen - began)
+        gaps = [began - time for time in times if time <= began <= seen]
+        if is_start and began < times[0] < (record.ended or inf) and not _strikes(record):
+            gaps.append(0)  # unlike a kill, it does its harm for as long as it is on
+        return min(gaps, default=inf), record.error is None, began > seen, abs(min(seen, last) - began)
+
+    return sorted((each for each in records if each.began is not None), key=distance)
+
+
+def remarks_on_strikes(
+    records: Sequence[FaultRecord],
+    points: Sequence[DiskPoint],
+    violations: Sequence[Violation],
+    history: History,
+) -> list[str]:
+    """Return sentences on the crash points of a run, and on the strikes before its first violation."""
+    strikes = [each for each in records if each.began is not None and (each.series or point_of(each))]
+    if not strikes:
+        return []
+    times = "once" if len(strikes) == 1 else f"{len(strikes):,} times"
+    hit = sum(point.hit > 0 for point in points)
+    remarks = [f"Faults struck {times}, and hit {hit:,} of the {len(points):,} crash points that were seen."]
+    if not violations:
+        return remarks
+    evidence = violations[0].evidence
+    candidates = suspects(faults_before(strikes, evidence, history), evidence, history)
+    times_by_id = injection_times(candidates, history)
+    named = [_describe_strike(strike, times_by_id[strike.id]) for strike in candidates[:MAX_CANDIDATES]]
+    if len(candidates) > len(named):
+        named.append(f"and {len(candidates) - len(named):,} more")
+    if named:
+        remarks.append(f"These came before the violation, and any may have caused it: {'; '.join(named)}.")
+    return remarks
+
+
+def faults_before(
+    records: Sequence[FaultRecord], evidence: Mapping[str, Any], history: History
+) -> list[FaultRecord]:
+    """Return the faults that began before a violation was there, in the order of time."""
+    seen = evidence.get(SIGNATURE, {}).get("seen", inf)
+    # A property may cite only the start of the story, and an outage is dated by the last answer before it.
+    if "notes" in evidence or "errors" in evidence:
+        seen = inf
+    began = injection_times(records, history)
+    earlier = [record for record in records if record.id in began and began[record.id] <= seen]
+    return sorted(earlier, key=lambda record: began[record.id])
+
+
+def last_strike(
+    records: Sequence[FaultRecord], violations: Sequence[Violation], history: History
+) -> dict[str, Any] | None:
+    """Describe the state in which kills and power cuts had left the disks when the first violation showed.
+
+    `id` is the last of them, `folders` has the data folders as that left them, and `lost` has sentences on
+    what all of them lost.
+    """
+    if not violations:
+        return None
+    evidence = violations[0].evidence
+    crashes = [record for record in faults_before(records, evidence, history) if _strikes(record)]
+    if not crashes:
+        return None
+    of_the_node = [record for record in crashes if evidence.get("node") in record.nodes]
+    last = (of_the_node or crashes)[-1]
+    return {
+        "id": last.id,
+        "lost": _what_was_lost(crashes, evidence),
+        "folders": {
+            seen["node"]: f"nodes/{seen['node']}/{seen['outcome']['saved']}"
+            for seen in _strikes(last)
+            if "saved" in seen["outcome"]
+        },
+    }
+
+
+def _what_was_lost(crashes: Sequence[FaultRecord], evidence: Mapping[str, Any]) -> list[str]:
+    groups = by_pattern(lost_files(crashes), evidence)
+    harmful = evidence.get(SIGNATURE, {}).get("files")
+    if harmful is not None:
+        return losses_in_words({pattern: groups[pattern] for pattern in harmful if pattern in groups})
+    if not groups:
+        return []
+    return [*losses_in_words(groups), "No trial has shown yet whether a loss caused the violation."]
+
+
+def _strikes(record: FaultRecord) -> list[Mapping[str, Any]]:
+    return [seen for seen in record.evidence if seen["action"] in ("Kill", "PowerCut")]
+
+
+def _describe_strike(record: FaultRecord, time: int) -> str:
+    by = point_of(record)
+    place = f"{by['node']} {describe_point(by['effect'], by['where'])}" if by else "at no crash point"
+    return f"the {record.fault} at {time / SECOND:.3f} s, which struck {place}"
+
+
+def remarks_on_exits(excused: Sequence[NodeGaveUp]) -> list[str]:
+    """Return a sentence for each node and kind of bad disk on which it stopped, with the last reason."""
+    counts = Counter((each.node, each.disk) for each in excused)
+    remarks = []
+    for key, last in {(each.node, each.disk): each for each in excused}.items():
+        times = f" {counts[key]:,} times" if counts[key] > 1 else ""
+        said = f": {last.reason[:REASON_CHARACTERS].removesuffix('.')}" if last.reason else ""
+        remarks.append(
+            f"{last.node} stopped{times} on its {last.disk} disk, which is not a violation "
+            f"({last.status}){said}."
+        )
+    return remarks

@@ -1,0 +1,67 @@
+"""Hints for the author of a system: dropped messages, restarts, and the errors of clients."""
+
+from __future__ import annotations
+
+from itertools import chain
+from typing import TYPE_CHECKING
+
+from ...backends.capabilities import OWN_CLIENT, can
+from ...backends.events import RESTARTED
+from ...servers.adapter import GAVE_UP, LEFT
+from .client_errors import many_errors, nothing_succeeded, seldom_succeeded, stopped_serving
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.checkers.result import Violation
+    from splitbrain.histories import History
+    from splitbrain.systems.promise import NodeNote
+
+    from ...spec.resolve import Resolved
+    from ...verdict import Gate
+
+MAX_HINTS = 8
+
+
+def hints_for_the_author(history: History, notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
+    """Return hints for the system's author: unhandled messages, and why no operation succeeded."""
+    every = list(chain(*notes.values()))
+    hints = [
+        f"{note.node} dropped {note.fields['message']!r} from {note.fields['src']}: {note.fields['why']}."
+        for note in every
+        if note.kind == "dropped" and note.fields.keys() >= {"message", "src", "why"}  # not a server's event
+    ]
+    for kind, hint in (
+        (GAVE_UP, "{} refused to run on its damaged disk ({}) and stayed down."),
+        (LEFT, "{} exited after its removal from the cluster ({}); this is not a violation."),
+    ):
+        hints += [hint.format(note.node, note.fields.get("status")) for note in every if note.kind == kind]
+    hints += _restarts(notes)
+    hints += nothing_succeeded(history)
+    return list(dict.fromkeys(hints))[:MAX_HINTS]
+
+
+def _restarts(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
+    """Count the exits that restart policies covered."""
+    exits = {node: [note.fields for note in own if note.kind == RESTARTED] for node, own in notes.items()}
+    return [
+        f"{node} exited by itself {'once' if len(own) == 1 else f'{len(own):,} times'}, and its restart "
+        f"policy started it again. The last exit: "
+        f"{': '.join(filter(None, map(str, own[-1].values()))).rstrip('.')}."
+        for node, own in exits.items()
+        if own
+    ]
+
+
+def remarks_on_errors(
+    history: History, resolved: Resolved, gates: Sequence[Gate], violations: Sequence[Violation]
+) -> list[str]:
+    """Return remarks on the clients' errors, unless a violation shows them."""
+    if any("errors" in violation.evidence for violation in violations[:1]):
+        return []
+    unserved = any(not gate.held for gate in gates if gate.gate.startswith("served-"))
+    specific = [
+        *(stopped_serving(history) if unserved else ()),
+        *(seldom_succeeded(history) if can(resolved.system, OWN_CLIENT) else ()),
+    ]
+    return specific or many_errors(history)

@@ -1,0 +1,113 @@
+"""What power cuts did to a server's files. Which loss matters is for `shrink/files.py` to show."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.checkers.values import listed
+
+from ...agent.disk.crash_points import without_numbers
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from ...faults.occurrence import FaultRecord
+
+MAX_DESCRIBED = 3
+"""Further kinds of files are only named."""
+_UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+"""A UUID, of which a part may have no digit."""
+EXT4_KEEPS = {
+    "auto_da_alloc": "it writes a file that replaces another first (auto_da_alloc)",
+    "writeback": "it writes data back after about 30 s",
+}
+
+
+class LostFile(NamedTuple):
+    """A file that lost bytes or its name. `loss` is as the faulty disk reported it."""
+
+    fault: FaultRecord
+    node: str
+    loss: Mapping[str, Any]
+
+    @property
+    def path(self) -> str:
+        """Its path in the node's data folder."""
+        return str(self.loss["file"])
+
+    @property
+    def pattern(self) -> str:
+        """Its path as a pattern that also matches in another run, where its numbers differ."""
+        return "/".join(map(without_numbers, _UUID.sub("0", self.path).split("/"))).replace(",", "?")
+
+    @property
+    def is_whole(self) -> bool:
+        """Whether nothing is left of it. Servers expect a torn tail, but seldom that."""
+        return self.loss.get("left") == 0 or "undone" in self.loss
+
+    def is_named_in(self, text: str) -> bool:
+        """Return whether a text, such as a server's complaint, has the file's name as a word."""
+        name = posixpath.basename(self.path)
+        # A name such as `log` or `data` is also a plain word, and then counts only in a path or in quotes.
+        before = r"(?<![\w.-])" if re.search(r"[\W\d_A-Z]", name) else r"""(?<=[/'"`])"""
+        return bool(re.search(rf"{before}{re.escape(name)}(?![\w-]|\.\w)", text))
+
+    def in_words(self) -> str:
+        """Say what happened to it."""
+        age = f"{self.loss['age']:.3f} s"
+        if "undone" in self.loss:
+            return f"`{self.loss['undone']}` was undone, {age} after it was made without a sync of its folder"
+        size = self.loss["bytes"]
+        lost = {0: "lost a change of its size", 1: "lost 1 byte"}.get(size, f"lost {size:,} bytes")
+        left = f" and was left {self.loss['left']:,} bytes long"
+        if self.is_whole:
+            left = " and was left empty"
+        return f"`{self.path}` {lost}{left}; the data was {age} old and not synced"
+
+    def on_ext4(self) -> str:
+        """Say whether a common file system can do the same."""
+        if why := EXT4_KEEPS.get(self.loss.get("ext4", "")):
+            return f"With its default options, ext4 would have kept that: {why}"
+        return "With its default options, ext4 can lose that too"
+
+
+def lost_files(records: Iterable[FaultRecord]) -> Iterator[LostFile]:
+    """Yield every loss of a run's power cuts."""
+    for record in records:
+        for seen in record.evidence:
+            for loss in seen.get("outcome", {}).get("lost", ()) if seen.get("action") == "PowerCut" else ():
+                yield LostFile(record, str(seen["node"]), loss)
+
+
+def by_pattern(losses: Iterable[LostFile], evidence: Mapping[str, Any]) -> dict[str, list[LostFile]]:
+    """Group losses by their files' pattern, in the order in which they are worth looking at.
+
+    Files that a violation's errors or logs mention come first, then those of which nothing is left, then rare
+    ones. That is no claim about the cause.
+    """
+    said = "\n".join(str(text) for name, text in evidence.items() if name.startswith(("errors", "log")))
+    groups: dict[str, list[LostFile]] = {}
+    for loss in losses:
+        groups.setdefault(loss.pattern, []).append(loss)
+
+    def interest(pattern: str) -> tuple[bool, bool, int]:
+        own = groups[pattern]
+        return any(loss.is_named_in(said) for loss in own), any(loss.is_whole for loss in own), -len(own)
+
+    return {pattern: groups[pattern] for pattern in sorted(groups, key=interest, reverse=True)}
+
+
+def losses_in_words(groups: Mapping[str, Sequence[LostFile]]) -> list[str]:
+    """Describe the last loss of the first few patterns, and name all other patterns."""
+    sentences = []
+    for pattern, losses in list(groups.items())[:MAX_DESCRIBED]:
+        last = losses[-1]
+        sentence = f"On {last.node}, in {last.fault.id}, {last.in_words()}. {last.on_ext4()}."
+        if len(losses) > 1:
+            sentence += f" That was the last of {len(losses):,} losses in `{pattern}`."
+        sentences.append(sentence)
+    if others := [f"`{pattern}`" for pattern in list(groups)[MAX_DESCRIBED:]]:
+        sentences.append(f"Unsynced data was also lost in {listed(others)}.")
+    return sentences

@@ -1,0 +1,148 @@
+"""The strikes of `lost-reply` and `connection-reset` in a run: which may matter, and how to repeat one."""
+
+from __future__ import annotations
+
+from collections import Counter
+from math import inf
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from msgspec.structs import replace
+
+from splitbrain.systems.contract import SECOND
+
+from ...backends.base import CLIENTS
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.checkers.result import Violation
+    from splitbrain.histories import History
+
+    from ...faults.occurrence import FaultRecord
+    from ...faults.plan import Plan, PlannedFault
+
+MOST_WITNESSES = 20
+MOST_NAMED = 2
+MOST_AIMS = 8
+"""How many kinds of strike a shrinker tries alone."""
+
+AIMED_STRIKES, AIMED_SECONDS = (1, 3), 2.0
+"""How often a fault that is aimed at one kind of strike may strike, and how long it waits for them."""
+
+
+class Strike(NamedTuple):
+    """One lost message. `fault` is the id of its occurrence, and `time` is in nanoseconds of the run."""
+
+    fault: str
+    time: int
+    link: Sequence[str]
+    is_reply: bool
+    port: int | None = None
+    request_bytes: int | None = None
+
+    @property
+    def kind(self) -> object:
+        """What tells it from other strikes. Replicas get the same requests, so the link counts last."""
+        return self.port, self.request_bytes or tuple(self.link)
+
+    def describe(self) -> str:
+        source, destination = ("a client" if end == CLIENTS else end for end in self.link)
+        what = f"{'a reply' if self.is_reply else 'a message'} from {source} to {destination}"
+        port = f" on port {self.port}" if self.port else ""
+        request = f", after a request of {self.request_bytes:,} bytes" if self.request_bytes else ""
+        return f"{what}{port}{request}, at {self.time / SECOND:.3f} s ({self.fault})"
+
+
+def strikes_of(records: Sequence[FaultRecord]) -> list[Strike]:
+    """Return the strikes that the evidence of these faults lists."""
+    return [
+        Strike(record.id, **strike)
+        for record in records
+        for seen in record.evidence
+        for strike in seen["outcome"].get("struck", ())
+    ]
+
+
+def suspect_strikes(
+    records: Sequence[FaultRecord], witnesses: Sequence[Mapping[str, Any]], history: History
+) -> list[Strike]:
+    """Return the strikes near the first of some violations, given their evidence; the likeliest first.
+
+    A lost reply does its harm through the operation that waited for it, so a strike is suspect if an
+    operation of the witness was open. Replies go before requests, and a kind of strike that several witnesses
+    have in common before others. Then comes the nearest to the end of the witness.
+    """
+    strikes = strikes_of(records)
+    if not strikes or not witnesses:
+        return []
+    spans = [_spans(witness, history) for witness in witnesses[:MOST_WITNESSES]]
+    suspects = [
+        [strike for strike in strikes if any(start <= strike.time <= end for start, end in own)]
+        for own in spans
+    ]
+    shared = Counter(kind for own in suspects for kind in {strike.kind for strike in own})
+    moment = _moment(witnesses[0], history)
+    # What a property cites may be the start of the story, such as the submission of a job that gets lost.
+    if moment is not None and "cited_operations" not in witnesses[0]:
+        first, last = 0, float(moment)
+    else:
+        first, last = min((start for start, _ in spans[0]), default=0), inf
+    near = suspects[0] or [strike for strike in strikes if first <= strike.time <= last]
+    return sorted(
+        near, key=lambda strike: (not strike.is_reply, -shared[strike.kind], abs(strike.time - (moment or 0)))
+    )
+
+
+def _moment(witness: Mapping[str, Any], history: History) -> int | None:
+    return witness.get("time") or max((end for _, end in _spans(witness, history)), default=None)
+
+
+def _spans(witness: Mapping[str, Any], history: History) -> list[tuple[int, int]]:
+    shown = (*witness.get("operations", ()), *witness.get("cited_operations", ()))
+    positions = {operation.get("position") for operation in shown}
+    return [
+        (operation.time, operation.end_time or operation.time)
+        for operation in history
+        if operation.invoke in positions and operation.time is not None
+    ]
+
+
+def remarks_on_lost_replies(
+    records: Sequence[FaultRecord], violations: Sequence[Violation], history: History
+) -> list[str]:
+    """Return a sentence that counts the strikes, and names those that may have caused the first violation."""
+    count = sum(seen["outcome"].get("strikes", 0) for record in records for seen in record.evidence)
+    if not count:
+        return []
+    counted = f"Connections were struck {'once' if count == 1 else f'{count:,} times'}."
+    suspects = suspect_strikes(records, [violation.evidence for violation in violations], history)
+    if suspects and count == 1:
+        return [f"{counted} That lost {suspects[0].describe()}."]
+    if not suspects or _moment(violations[0].evidence, history) is None:
+        return [counted]
+    named = [strike.describe() for strike in suspects[:MOST_NAMED]]
+    return [
+        f"{counted} Those nearest to the violation lost {'; '.join(named)}. `shrink` finds out which matter."
+    ]
+
+
+def aimed_strikes(plan: Plan, suspects: Sequence[Strike]) -> list[PlannedFault]:
+    """Return faults that each repeat one kind of suspect: a reply on one link to a request of one size."""
+    entries = {entry.id: entry for entry in plan.faults if entry.at is not None}
+    kinds: dict[object, Strike] = {}
+    for strike in suspects:
+        if strike.fault in entries:
+            kinds.setdefault(strike.kind, strike)
+    # The ranking is a guess, so after its first come the shortest requests: a commit carries no data.
+    first, others = list(kinds.values())[:1], list(kinds.values())[1:]
+    aims = [*first, *sorted(others, key=lambda strike: strike.request_bytes or inf)][:MOST_AIMS]
+    aimed = []
+    for count in AIMED_STRIKES:
+        for strike in aims:
+            entry = entries[strike.fault]
+            parameters = {**entry.parameters, "links": [list(strike.link)], "strikes": count}
+            if strike.request_bytes:  # a reset that hit a reply is a lost reply, and only that can be aimed
+                entry = replace(entry, fault="lost-reply")
+                parameters["request_bytes"] = strike.request_bytes
+            aimed.append(replace(entry, target=None, lasts=AIMED_SECONDS, parameters=parameters))
+    return aimed

@@ -1,0 +1,33 @@
+"""What a verdict says about the events of nodes: bad lines, and assertions that were not covered."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.protocols.assertions import coverage_of
+
+from ...agent.servers.events import BAD_EVENT
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.systems.promise import NodeNote
+
+MOST_NAMED = 10
+
+
+def remarks_on_events(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
+    """Return a sentence for each node that wrote bad lines, and one on the assertions not covered."""
+    remarks = []
+    for node, own in notes.items():
+        if bad := [note.fields for note in own if note.kind == BAD_EVENT]:
+            count = f"{len(bad):,} lines of its events were" if len(bad) > 1 else "A line of its events was"
+            remarks.append(f"{node}: {count} left out; {bad[0].get('why')}: {bad[0].get('text')!r}.")
+    return [*remarks, *filter(None, [not_covered(coverage_of(notes))])]
+
+
+def not_covered(covered: Mapping[str, bool]) -> str:
+    """Return a sentence that names the assertions that were never satisfied, "" if there are none."""
+    missed = [f'"{message}"' for message, is_covered in covered.items() if not is_covered]
+    more = f" and {len(missed) - MOST_NAMED:,} more" if len(missed) > MOST_NAMED else ""
+    return f"Assertions not covered: {', '.join(missed[:MOST_NAMED])}{more}." if missed else ""

@@ -1,0 +1,14 @@
+"""Judges a run from its facts. Nothing here reads a file, a clock or a process.
+
+Agents and the runner only record (`facts.py`): each attempt of a client, each start and exit of a node, and
+each fault's span. `judgement.judge_facts` applies these rules to them:
+
+    service.py, keys.py, workers.py   what worked before the faults works after them
+    exits.py                          every exit is judged, and a node has to stay up
+    excuses.py                        an excuse belongs to one fault, and ends when the node has served again
+    hits.py                           a fault counts only if it hit something that was working
+    sanity_checks.py, availability.py the run could have found a violation, had there been one
+
+The runner asks the same rules whether to wait any longer (`waiting.py`), so it can't stop before the judge
+has what it needs. Every number that a rule depends on is in `thresholds.py`.
+"""

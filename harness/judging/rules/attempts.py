@@ -1,0 +1,188 @@
+"""What clients tried and how it ended, indexed by node, kind of operation and time.
+
+Times are nanoseconds since the run began. The runner fills the index as operations end, and a stored run
+fills it from its history.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right, insort
+from collections import Counter, defaultdict
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from splitbrain.systems.errors import was_decided
+
+from ...support.log_lines import kind_of
+from .thresholds import SIGNIFICANCE_LEVEL
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+
+FOREVER = 2**63 - 1
+ERRORS_SHOWN = 3
+
+READ_ONLY_TXN = "read-only txn"
+READS = frozenset({"read", "get", "list", READ_ONLY_TXN})
+WRITES = frozenset({"write", "put", "append", "add", "enqueue", "txn", "transfer", "submit"})
+NEVER_REFUSED = READS | WRITES | {"dequeue", "delete", "cas"}
+"""Operations that a healthy system has no reason to refuse for ever, as it may a lock."""
+
+_INVOKED = attrgetter("invoked")
+
+
+class Attempt(Struct, frozen=True, kw_only=True, gc=False):
+    """One operation of a client of `node`. `position` and `completion` are those of its history lines."""
+
+    node: str
+    f: str
+    key: Any = None
+    invoked: int
+    ended: int = FOREVER
+    status: str
+    error: Any = None
+    position: int = 0
+    completion: int = -1
+    only_reads: bool = False
+    """Whether it is a transaction without a write."""
+    applied: bool = True
+    """False for a cas whose comparison failed."""
+    is_adapters_mistake: bool = False
+    """Whether the error came from the adapter's own code, and so says nothing about the node."""
+    is_abort: bool = False
+    """Marks an abort in `Attempts.needing_commits`, where it is no service."""
+
+    @property
+    def kind(self) -> str:
+        """Its function, with transactions told apart: a node that is read-only serves half of those."""
+        return READ_ONLY_TXN if self.only_reads else self.f
+
+    @property
+    def served(self) -> bool:
+        """Whether the system answered it."""
+        return was_served(self.status, self.error) and not self.is_abort
+
+
+def was_served(status: str, error: Any) -> bool:
+    """Return whether the system answered an operation. To abort a transaction is an answer too."""
+    return status == "ok" or (status == "fail" and was_decided(error))
+
+
+class Track:
+    """Some attempts, in the order of their invocations. Spans of time include both of their ends."""
+
+    def __init__(self, attempts: Iterable[Attempt] = ()) -> None:
+        self._attempts: list[Attempt] = []
+        self._served: list[Attempt] = []
+        self._ends: list[int] = []
+        for attempt in attempts:
+            self.add(attempt)
+
+    def add(self, attempt: Attempt) -> None:
+        insort(self._attempts, attempt, key=_INVOKED)
+        insort(self._ends, attempt.ended)
+        if attempt.served:
+            insort(self._served, attempt, key=_INVOKED)
+
+    def __len__(self) -> int:
+        return len(self._attempts)
+
+    def __iter__(self) -> Iterator[Attempt]:
+        return iter(self._attempts)
+
+    def invoked_during(self, start: int, end: int) -> list[Attempt]:
+        """Return the attempts that began in a span."""
+        first = bisect_left(self._attempts, start, key=_INVOKED)
+        return self._attempts[first : bisect_right(self._attempts, end, key=_INVOKED)]
+
+    def within(self, start: int, end: int) -> list[Attempt]:
+        """Return the attempts that began and ended in a span, so that no later fault can have hit them."""
+        return [attempt for attempt in self.invoked_during(start, end) if attempt.ended <= end]
+
+    def open_during(self, start: int, end: int) -> int:
+        """Count the attempts that were under way at some time of a span."""
+        return bisect_right(self._attempts, end, key=_INVOKED) - bisect_left(self._ends, start)
+
+    def succeeded_during(self, start: int, end: int) -> int:
+        """Count the attempts that began and were ok within a span."""
+        return sum(attempt.status == "ok" for attempt in self.within(start, end))
+
+    def first_served(self, since: int = 0) -> Attempt | None:
+        """Return the first served attempt that began at or after a time."""
+        index = bisect_left(self._served, since, key=_INVOKED)
+        return self._served[index] if index < len(self._served) else None
+
+    def last_served(self, until: int = FOREVER) -> Attempt | None:
+        """Return the last served attempt that began at or before a time."""
+        index = bisect_right(self._served, until, key=_INVOKED)
+        return self._served[index - 1] if index else None
+
+    def last_refusals(self, start: int, end: int) -> list[Attempt]:
+        """Return the attempts of a span that came after the last one that was served."""
+        if served := self.last_served(end):
+            start = max(start, served.invoked + 1)
+        return self.within(start, end)
+
+
+class Attempts:
+    """All attempts of a run."""
+
+    def __init__(self, attempts: Iterable[Attempt] = ()) -> None:
+        self.all = Track()
+        self.by_function: dict[str, Track] = defaultdict(Track)
+        self.by_node: dict[str, Track] = defaultdict(Track)
+        self.by_kind: dict[str, dict[str, Track]] = defaultdict(lambda: defaultdict(Track))
+        """By `Attempt.kind`, and then by node."""
+        self.needing_commits: Attempts | None = None
+        """The same attempts, but an aborted write or transaction counts as refused. None if there is none."""
+        for attempt in attempts:
+            self.add(attempt)
+
+    def add(self, attempt: Attempt) -> None:
+        is_abort = attempt.f in WRITES and attempt.served and attempt.status != "ok"
+        if is_abort and self.needing_commits is None:
+            self.needing_commits = Attempts(self.all)
+        if self.needing_commits is not None:
+            self.needing_commits.add(replace(attempt, is_abort=is_abort))
+        self.all.add(attempt)
+        self.by_function[attempt.f].add(attempt)
+        self.by_node[attempt.node].add(attempt)
+        self.by_kind[attempt.kind][attempt.node].add(attempt)
+
+    def has_lapsed(self, since: int) -> bool:
+        """Return whether some node, which once served a kind of operation, has only refused it since then."""
+        tracks = (track for by_node in self.by_kind.values() for track in by_node.values())
+        return any(
+            track.last_served() and not track.first_served(since) and track.open_during(since, FOREVER)
+            for track in tracks
+        )
+
+
+def unseen(functions: Mapping[str, Track], counts: Mapping[str, int]) -> list[str]:
+    """Return the functions of which `counts` has none, unless so few were counted that it may be chance.
+
+    A function that makes a share p of the run is missing from n operations by chance with probability
+    (1 - p)^n. That is no excuse where nothing was counted, or for one that the run never attempted.
+    """
+    total, counted = sum(map(len, functions.values())), sum(counts.values())
+
+    def may_be_chance(track: Track) -> bool:
+        if not counted or not track:
+            return False
+        return (1 - len(track) / total) ** counted >= SIGNIFICANCE_LEVEL
+
+    return [f for f, track in functions.items() if not counts[f] and not may_be_chance(track)]
+
+
+def commonest_errors(errors: Iterable[Any]) -> list[tuple[str, int]]:
+    """Return an example and the count of the commonest kinds of error. Addresses and the like don't count."""
+    texts = Counter(str(error).removesuffix(".") for error in errors if error is not None)
+    examples: dict[str, str] = {}
+    kinds: Counter[str] = Counter()
+    for text, count in texts.most_common():
+        examples.setdefault(kind_of(text), text)
+        kinds[kind_of(text)] += count
+    return [(examples[kind], count) for kind, count in kinds.most_common(ERRORS_SHOWN)]

@@ -1,0 +1,133 @@
+"""The sanity checks that compare what was served with what the system claims.
+
+They apply to stretches (`timeline.py`) that are at least as long as the system's claim to recover. "Served"
+means invoked and ok within the stretch, and includes a cas whose comparison failed. The claim is that of the
+whole system, so nodes are pooled here; `service.py` looks at each.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ...faults.occurrence import FaultRecord
+from ...verdict import Gate
+from .attempts import FOREVER, Attempt, unseen
+from .facts import Facts, Span
+from .thresholds import IN_FLIGHT
+from .timeline import Stretch, stretches
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+
+class Availability:
+    """The three checks of one run."""
+
+    def __init__(self, facts: Facts) -> None:
+        self._facts = facts
+        self._time_to_recover = facts.recovery + facts.skip_idle
+        self._functions = {f: facts.attempts.by_function[f] for f in facts.functions}
+        # Final reads come after a quiet period, in which the system is asked nothing.
+        end = max((attempt.invoked for track in self._functions.values() for attempt in track), default=0)
+        if facts.ending is not None and facts.ending.final is not None:
+            end = min(end, facts.ending.final)
+        self._stretches = stretches([*facts.faults, *_absences(facts)], end, facts.members, facts.system)
+
+    def _is_testable(self, stretch: Stretch) -> bool:
+        return stretch.claimed and stretch.end - stretch.start >= self._facts.recovery
+
+    def during_faults(self) -> Gate:
+        """Check that each kind of operation was ok under each fault that the system claims to serve under.
+
+        A system that claims too little can't fail this check, so the result also says how many those are.
+        """
+        missing: dict[str, list[str]] = {}
+        asked = claimed = lasted = 0
+        for fault in self._facts.faults:
+            if fault.began is None or fault.ended is None:
+                continue
+            during = [each for each in self._stretches if fault.id in each.active and each.end <= fault.ended]
+            lasted += 1
+            claimed += any(stretch.claimed for stretch in during)
+            for stretch in filter(self._is_testable, during):
+                asked += 1
+                if unserved := self._unserved(stretch):
+                    missing[fault.id] = unserved
+        return gate_with("served-during-faults", {"asked": asked, "claimed": claimed, "of": lasted}, missing)
+
+    def after_faults(self) -> Gate:
+        """Check the first long stretch after a fault: any kind ok within the claim, and all by its end."""
+        missing: dict[str, list[str]] = {}
+        asked = 0
+        testable = list(filter(self._is_testable, self._stretches))
+        for fault in self._facts.faults:
+            later = [each for each in testable if fault.cleared is not None and each.start >= fault.cleared]
+            if not later:
+                continue
+            asked += 1
+            unserved = self._unserved(later[0])
+            in_time = Span(later[0].start, later[0].start + self._time_to_recover)
+            if not any(track.succeeded_during(*in_time) for track in self._functions.values()):
+                unserved.insert(0, f"any operation within {self._facts.system.recovery:g} s")
+            if unserved:
+                missing[fault.id] = unserved
+        return gate_with("served-after-faults", {"asked": asked}, missing)
+
+    def while_healthy(self) -> Gate:
+        """Check that most operations were served without a fault: what hardly serves is hardly tested.
+
+        An aborted operation counts as served if others were ok. A run too short for the claim to recover (a
+        cluster has to elect a leader first) is asked as a whole.
+        """
+        quiet = [stretch for stretch in self._stretches if not stretch.active]
+        spans = []
+        for start, end, *_ in filter(self._is_testable, quiet):
+            spans.append(Span(start + (self._time_to_recover if start else self._facts.recovery), end))
+        if not spans and quiet == self._stretches:
+            spans = [Span(0, FOREVER)]
+        gate = self._mostly_served(spans)
+        if gate.held:
+            return gate
+        # What is sent just before a fault is hit by it, and may be all that a short span has.
+        faults = {stretch.start for stretch in self._stretches if stretch.active}
+        return self._mostly_served([Span(start, end - IN_FLIGHT * (end in faults)) for start, end in spans])
+
+    def _mostly_served(self, spans: Sequence[Span]) -> Gate:
+        attempts = [attempt for span in spans for attempt in self._not_of_standbys(span)]
+        ok = sum(attempt.status == "ok" for attempt in attempts)
+        served = sum(attempt.served for attempt in attempts)
+        held = not attempts or (ok > 0 and 2 * served > len(attempts))
+        return Gate("served-while-healthy", held, {"ok": ok, "aborted": served - ok, "of": len(attempts)})
+
+    def _not_of_standbys(self, span: Span) -> Iterator[Attempt]:
+        """Yield the attempts of a span, but not those of nodes that served none while others did."""
+        for tracks in self._facts.tracks.values():
+            by_node = [track.invoked_during(*span) for track in tracks.values()]
+            serving = [attempts for attempts in by_node if any(attempt.served for attempt in attempts)]
+            # Whether such a node is a standby or broken is judged only where each node's service is.
+            for attempts in serving if serving and self._facts.nodes else by_node:
+                yield from attempts
+
+    def _unserved(self, stretch: Stretch) -> list[str]:
+        counts = {
+            f: track.succeeded_during(stretch.start, stretch.end) for f, track in self._functions.items()
+        }
+        return unseen(self._functions, counts)
+
+
+def _absences(facts: Facts) -> Iterator[FaultRecord]:
+    """Yield the spans in which a node had stopped by itself, as if a fault had held it down."""
+    for node in facts.nodes.values():
+        for life in node.lives:
+            if life.left_node_down:
+                back = next((later.up for later in node.lives if (later.up or 0) > life.end), None)
+                yield FaultRecord(
+                    f"exit of {node.name}", "exit", silent=(node.name,), began=life.end, cleared=back
+                )
+
+
+def gate_with(name: str, counts: Mapping[str, Any], missing: Mapping[str, Any]) -> Gate:
+    """Return a sanity check that holds unless something is missing."""
+    if missing:
+        return Gate(name, held=False, observed={**counts, "missing": dict(missing)})
+    return Gate(name, held=True, observed=dict(counts))

@@ -1,0 +1,169 @@
+"""An excuse belongs to one fault, and ends when the node has served again.
+
+A server may stop, or refuse to serve, when its disk is full, failing or damaged, or when it was removed from
+its cluster. Once it has gone back to work, it has accepted what it found, and a later failure is its own.
+
+Silence has further excuses, which make a run unknown: a starved machine, and a fault that may still be on.
+"""
+
+from __future__ import annotations
+
+from enum import Enum
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.checkers.values import listed
+
+from ...verdict import Cause
+from .attempts import FOREVER, Attempt
+from .objections import Excuse
+from .thresholds import MIN_ABORTS, SETTLE
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from ...backends.lives import Life, NodeRecord
+    from .facts import Facts
+
+
+class Condition(Enum):
+    """What a fault has done to a node, as it ends the sentence "The node stopped ..."."""
+
+    FULL = "on its full disk"
+    FAILING = "on its failing disk"
+    DAMAGED = "on its damaged disk"
+    WIPED = "on its wiped disk"
+    REMOVED = "after its removal from the cluster"
+
+
+LEFT_ON_DISK = (Condition.DAMAGED, Condition.WIPED)
+"""These outlast their fault. After any other, a new process finds a sound disk and has to start on it."""
+
+NOT_SKIPPED = Excuse(Cause.DID_NOT_SERVE, "less time has passed than --skip-idle allows")
+
+
+class Harm(NamedTuple):
+    """The condition into which one fault put one node, from `start` until the fault was `cleared`."""
+
+    fault: str
+    node: str
+    condition: Condition
+    start: int
+    cleared: int
+
+
+def harms(facts: Facts) -> Iterator[Harm]:
+    """Yield what the faults did to disks and to the cluster's membership, going by their actions."""
+    for fault in facts.faults:
+        start = facts.injection_of(fault)
+        if start is None:
+            continue
+        cleared = FOREVER if fault.cleared is None else fault.cleared
+        for action in fault.evidence:
+            if condition := _condition(action):
+                yield Harm(fault.fault, action["node"], condition, start, cleared)
+
+
+def _condition(action: Mapping[str, Any]) -> Condition | None:
+    match action:
+        case {"action": "SetDisk", "full": True}:
+            return Condition.FULL
+        case {"action": "FailCall"}:
+            return Condition.FAILING
+        case {"action": "ChangeMembers"}:
+            return Condition.REMOVED
+        case {"action": "SpoilDisk", "how": "wipe"}:
+            return Condition.WIPED
+        case {"action": "SpoilDisk", "how": "replace"} | {"action": "SpoilDisk", "outcome": {"spoiled": 0}}:
+            pass  # a new member begins empty, and a file that was not there took no harm
+        case {"action": "SpoilDisk"} | {"lose_syncs": True} | {"damages": True}:
+            return Condition.DAMAGED
+    return None
+
+
+def excuse_for_exit(facts: Facts, node: NodeRecord, life: Life) -> Harm | None:
+    """Return the harm for which a process may have stopped deliberately, if there is one."""
+    for harm in harms(facts):
+        if harm.node != node.name or life.end < harm.start:
+            continue
+        served_again = _served_again(facts, node, harm.cleared)
+        if harm.condition in LEFT_ON_DISK:
+            # Nodes that run in our runtime are tested for just this, so only servers may refuse.
+            is_affected = node.is_server and life.started <= served_again
+        elif harm.condition is Condition.REMOVED:
+            is_affected = life.started <= harm.cleared
+        else:
+            # The fault ends with a restart on a sound disk, so its span doesn't tell which process met it.
+            is_affected = life.had_bad_disk and life.started <= harm.cleared
+        # A process may answer one more request while it is shutting down.
+        if is_affected and life.end <= served_again + SETTLE:
+            return harm
+    return None
+
+
+def _served_again(facts: Facts, node: NodeRecord, since: int) -> int:
+    if facts.first_work(node.name) is not None:
+        return facts.first_work(node.name, since) or FOREVER
+    # Nobody sees this node serve, as with a database behind a gateway. It has when it has stayed up.
+    for life in node.lives:
+        if life.up is not None and (steady := max(life.up, since) + facts.recovery) <= life.end:
+            return steady
+    return FOREVER
+
+
+def hidden_damage(facts: Facts, node: NodeRecord, life: Life) -> Excuse | None:
+    """Return an excuse for the process that was started on damaged files, and may have read them late."""
+    for harm in harms(facts):
+        is_on_damage = node.is_server and harm.node == node.name and harm.condition is Condition.DAMAGED
+        if is_on_damage and life.started <= harm.cleared <= life.end:
+            why = f"it had served since {harm.fault}, but may have come upon the damage only then"
+            return Excuse(Cause.BEYOND_FAULT_MODEL, why)
+    return None
+
+
+def excuse_for_errors(refusals: Sequence[Attempt]) -> Excuse | None:
+    """Return an excuse if most of some errors were the adapter's own, or if they may be rightful aborts."""
+    mistakes = [attempt for attempt in refusals if attempt.is_adapters_mistake]
+    if 2 * len(mistakes) > len(refusals):
+        return Excuse(Cause.SET_UP, str(mistakes[-1].error).removesuffix("."))
+    aborted = {attempt.f for attempt in refusals if attempt.is_abort}
+    # Only a conflict aborts one of our transactions. A transfer, say, may lack the money.
+    if aborted - {"txn"} or (aborted and len(refusals) < MIN_ABORTS):
+        return Excuse(Cause.DID_NOT_SERVE, "a healthy system may have had reason to abort them")
+    return None
+
+
+def starvation(facts: Facts) -> Excuse | None:
+    """Return the excuse that everything which is late has on a starved machine."""
+    if facts.ending is not None and facts.ending.starved:
+        return Excuse(Cause.BUSY_MACHINE, f"the machine was starved ({facts.ending.starved})")
+    return None
+
+
+def excuse_for_silence(facts: Facts, last_worked: int, nodes: Collection[str] = ()) -> Excuse | None:
+    """Return why something that last worked at some time need not work now.
+
+    `nodes` are those that fail while others serve. Each may stop on a bad disk, so it may as well refuse.
+    """
+    if excuse := starvation(facts):
+        return excuse
+    if facts.errors or _may_have_a_fault_on(facts):
+        return Excuse(Cause.HARNESS_ERROR, "the run itself had errors")
+    if down := sorted(name for name, node in facts.nodes.items() if node.is_down and name not in nodes):
+        return Excuse(Cause.DID_NOT_SERVE, f"{listed(down)} stayed down")
+    for harm in harms(facts):
+        if harm.condition is Condition.REMOVED or harm.cleared < last_worked:
+            continue
+        if harm.fault not in facts.system.tolerated():
+            return Excuse(Cause.BEYOND_FAULT_MODEL, f"the system does not claim to survive {harm.fault}")
+        if harm.node in nodes and harm.condition in LEFT_ON_DISK:
+            return Excuse(Cause.DID_NOT_SERVE, f"{harm.node} may refuse to serve {harm.condition.value}")
+    return None
+
+
+def _may_have_a_fault_on(facts: Facts) -> bool:
+    for fault in facts.faults:
+        # Maintenance fails on a system that is down, and leaves nothing behind.
+        is_maintenance = any(action["action"] == "Maintain" for action in fault.evidence)
+        if fault.began is not None and not is_maintenance and (fault.error or fault.has_ended is False):
+            return True
+    return False

@@ -1,0 +1,175 @@
+"""What is known of a run, at its end or while it goes on. Times are nanoseconds since it began."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from typing import TYPE_CHECKING, NamedTuple
+
+from splitbrain.systems.contract import SECOND
+
+from .attempts import FOREVER, READ_ONLY_TXN, Attempts, Track
+from .thresholds import ASKED_SHARE_OF_OLD_RUNS, real_patience
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping, Sequence
+
+    from splitbrain.systems.contract import Member
+    from splitbrain.systems.system import System
+
+    from ...backends.lives import NodeRecord
+    from ...faults.occurrence import FaultRecord
+    from ...spec.ending import Ending
+
+HEALTH = "health"
+"""The function of a container's health check."""
+LOAD = "load"
+"""The workload and the function of `--load`. One operation is a whole run of the user's command."""
+
+
+class Span(NamedTuple):
+    """A period of a run."""
+
+    start: int
+    end: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class Facts:
+    """A run up to `now`, with what its system claims."""
+
+    system: type[System]
+    members: Sequence[Member]
+    functions: Sequence[str]
+    """The operations that the workload performs throughout."""
+    attempts: Attempts
+    now: int
+    faults: Sequence[FaultRecord] = ()
+    injected: Mapping[str, int] = field(default_factory=dict)
+    """When the injection of each fault began, by id. Its record says when that was complete."""
+    nodes: Mapping[str, NodeRecord] = field(default_factory=dict)
+    """The processes of each node. Simulated runs and those before 0.5.0 have none."""
+    ending: Ending | None = None
+    """None for a simulated run, and for one whose controller died."""
+    jobs: Mapping[str, Sequence[int]] = field(default_factory=dict)
+    """When each worker ended its jobs, in order."""
+    job_patience: int = 0
+    """How long a queue may hold a job back. 0 if the workload has no jobs."""
+    skip_idle: int = 0
+    """How long after its faults the system may take on top of all patience, in mostly skipped time."""
+    must_converge: Collection[str] = ()
+    """Nodes that have to answer a final read, whatever they did before."""
+    strikes_messages: bool = False
+    """Whether each fault was aimed at a message of its node, which shows that the node was at work."""
+    errors: Sequence[str] = ()
+    """The harness's own."""
+
+    # What the system claims.
+
+    @property
+    def claims_to_serve(self) -> bool:
+        """Whether silence says anything about the system."""
+        return claims_to_serve(self.system)
+
+    @property
+    def has_load_command(self) -> bool:
+        """Whether the workload is `--load`, which has passed before the run began."""
+        return self.system.workloads == (LOAD,)
+
+    @property
+    def recovery(self) -> int:
+        """The time within which it claims to serve after a fault."""
+        return round(self.system.recovery * SECOND)
+
+    @property
+    def patience(self) -> int:
+        """How long the whole system may fail to serve without a fault, before that is a violation."""
+        patience = real_patience(self.system.recovery)
+        if not self.nodes:
+            return round(ASKED_SHARE_OF_OLD_RUNS * patience)
+        return patience
+
+    def patience_with(self, node: str) -> int:
+        """Return the same for one node. `recovery` doesn't cover it, so it gets as long as at its start."""
+        if node not in self.nodes:
+            return self.patience
+        return max(self.patience, round(self.nodes[node].startup * SECOND))
+
+    @property
+    def longest_patience(self) -> int:
+        """That with the slowest node."""
+        return max(map(self.patience_with, self.nodes), default=self.patience)
+
+    # Faults.
+
+    def injection_of(self, fault: FaultRecord) -> int | None:
+        """Return when a fault first touched the cluster, or None if it never did."""
+        return self.injected.get(fault.id, fault.began)
+
+    @cached_property
+    def quiet(self) -> list[Span]:
+        """The spans without a fault. The first is that before all faults, even if it is empty."""
+        faulty = sorted(
+            Span(start, FOREVER if fault.cleared is None else fault.cleared)
+            for fault in self.faults
+            if (start := self.injection_of(fault)) is not None
+        )
+        spans, quiet_since = [], 0
+        for start, end in [*faulty, Span(self.now, self.now)]:
+            if start >= quiet_since:
+                spans.append(Span(quiet_since, start))
+            quiet_since = max(quiet_since, end)
+        return spans
+
+    @property
+    def had_faults(self) -> bool:
+        """Whether any fault has touched the cluster."""
+        return any(self.injection_of(fault) is not None for fault in self.faults)
+
+    @property
+    def before_faults(self) -> Span:
+        """The span that shows how the system behaves when it is left alone."""
+        if self.ending is not None and self.ending.final is not None:
+            return Span(0, min(self.quiet[0].end, self.ending.final))
+        return self.quiet[0]
+
+    @property
+    def after_faults(self) -> Span | None:
+        """The span since the last fault ended, or None while one is on."""
+        return self.quiet[-1] if self.quiet[-1].end == self.now else None
+
+    @property
+    def horizon(self) -> int:
+        """From when on patience counts. Nothing is skipped after it, so a violation rests on true time."""
+        return self.quiet[-1].start + self.skip_idle
+
+    # Work.
+
+    @property
+    def tracks(self) -> dict[str, Mapping[str, Track]]:
+        """The attempts of each of the workload's usual kinds of operation, by node."""
+        kinds = (*self.functions, READ_ONLY_TXN)
+        return {kind: self.attempts.by_kind[kind] for kind in kinds if kind in self.attempts.by_kind}
+
+    @property
+    def with_and_without_aborts(self) -> list[Facts]:
+        """These facts, and then the same with aborts as refusals: a node has to answer, and also commit."""
+        if self.attempts.needing_commits is None or not self.nodes:
+            return [self]
+        return [self, replace(self, attempts=self.attempts.needing_commits)]
+
+    def first_work(self, node: str, since: int = 0) -> int | None:
+        """Return when a node first ended a job or served a client, from some time on."""
+        if ends := self.jobs.get(node):
+            index = bisect_left(ends, since)
+            return ends[index] if index < len(ends) else None
+        if node in self.nodes and self.nodes[node].up_when == "running":
+            return None  # it has no port and no health check, so an operation shows only that it runs
+        served = self.attempts.by_node[node].first_served(since)
+        return None if served is None else served.ended
+
+
+def claims_to_serve(system: type[System]) -> bool:
+    """Return whether silence says anything about a system. A test command, say, may run for minutes."""
+    return "served-after-faults" not in system.skipped_gates or system.workloads == (LOAD,)

@@ -1,0 +1,195 @@
+"""Derives from node reachability the time spans in which a system was required to serve.
+
+A set of members is *healthy* while all are running, they all reach each other, and clients reach those that
+serve them, without loss or delay. If the system claims to serve with just these (`System.serves`), it must.
+The other members are *outsiders*. A system that tolerates outsiders must serve however they are linked. Any
+other system must serve only if each outsider is either fully linked with the healthy members or cut off from
+them in both directions.
+
+Not every subset needs testing. Healthy sets are closed under removal, and `serves` is monotone, so the
+largest sets decide: the maximal cliques of the link graph if outsiders are tolerated, and otherwise the
+classes of members with the same neighbours.
+
+An outsider whose messages arrive late or in part (over *strained* links) rules out a liveness violation. A
+leader in that position is not deposed, since it is still heard, and serves as slowly as its links allow. For
+example, with a sixth of a second each way and one entry at a time, it stays leader while all requests time
+out.
+
+Only simulation knows reachability for certain, so only there is a missing answer a violation. On real nodes
+the spans are derived from the faults, and a missing answer makes the run inconclusive, unless it lasts
+for as long as `service.py` allows.
+"""
+
+from __future__ import annotations
+
+from itertools import combinations
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.liveness import HealthySpan
+from splitbrain.systems.topology import Up
+
+from ...backends.base import CLIENTS
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Sequence
+
+    from splitbrain.systems.contract import Member
+    from splitbrain.systems.system import System
+
+    from ...faults.occurrence import FaultRecord
+    from ...spec.reach import Link, Reach
+
+
+class Serving:
+    """Finds the sets of members with which a system claims to serve. Answers of `serves` are cached."""
+
+    def __init__(self, members: Sequence[Member], system: type[System]) -> None:
+        self._members = members
+        self._system = system
+        self._clients_need = frozenset(system.served_by(members))
+        self._claims: dict[frozenset[str], bool] = {}
+        self._sets: dict[object, list[frozenset[str]]] = {}
+
+    def claims(self, names: frozenset[str]) -> bool:
+        """Return whether the system claims to serve while just these members are up."""
+        if names not in self._claims:
+            self._claims[names] = bool(names) and bool(self._system.serves(Up(self._members, names)))
+        return self._claims[names]
+
+    def sets(self, reach: Reach, *, certain: bool = True) -> list[frozenset[str]]:
+        """Return the largest sets of healthy members with which the system claims to serve.
+
+        With `certain`, a member with strained links to others does not count (see the module docstring).
+        """
+        state = (frozenset(reach.silent), frozenset(reach.impaired), frozenset(reach.strained), certain)
+        if state not in self._sets:
+            self._sets[state] = [names for names in self._healthy(*state) if self.claims(names)]
+        return self._sets[state]
+
+    def _healthy(
+        self,
+        silent: frozenset[str],
+        impaired: frozenset[Link],
+        strained: frozenset[Link],
+        certain: bool,  # noqa: FBT001  a part of the state, as `sets` knows it
+    ) -> list[frozenset[str]]:
+        """Return the largest sets of healthy members."""
+        alive = [each.name for each in self._members if each.name not in silent]
+        non_peers = {CLIENTS, *silent}
+        excused = (
+            {end for link in strained if non_peers.isdisjoint(link) for end in link} if certain else set()
+        )
+        excused.update(name for name in self._clients_need if not impaired.isdisjoint(_both(CLIENTS, name)))
+        healthy = [name for name in alive if name not in excused]
+        if all(CLIENTS in link for link in impaired):
+            return [frozenset(healthy)]
+        if self._system.tolerates_outsiders:
+            return _cliques(healthy, impaired)
+        return _alike(healthy, alive, impaired)
+
+
+def _cliques(healthy: Sequence[str], impaired: Collection[Link]) -> list[frozenset[str]]:
+    """Return the largest sets of members that all reach each other."""
+    import networkx as nx  # noqa: PLC0415  a run without partitions doesn't need it
+
+    graph: nx.Graph[str] = nx.Graph()
+    graph.add_nodes_from(healthy)
+    graph.add_edges_from(
+        pair for pair in combinations(healthy, 2) if not any(link in impaired for link in _both(*pair))
+    )
+    return [frozenset(clique) for clique in nx.find_cliques(graph)]
+
+
+def _alike(healthy: Sequence[str], alive: Sequence[str], impaired: Collection[Link]) -> list[frozenset[str]]:
+    """Return the largest sets of members that reach each other and, beyond that, the same outsiders."""
+    classes: dict[frozenset[str], set[str]] = {}
+    for name in healthy:
+        links = {other: [link in impaired for link in _both(name, other)] for other in alive if other != name}
+        if all(any(each) == all(each) for each in links.values()):
+            neighbours = frozenset(other for other, each in links.items() if not any(each)) | {name}
+            classes.setdefault(neighbours, set()).add(name)
+    return [frozenset(each) for each in classes.values()]
+
+
+def healthy_spans(
+    reaches: Sequence[Reach],
+    members: Sequence[Member],
+    system: type[System],
+    ended: int,
+    *,
+    least: int,
+    membership: Sequence[tuple[int, int]] = (),
+) -> list[HealthySpan]:
+    """Return the spans of at least `least` nanoseconds in which members that serve were healthy throughout.
+
+    `membership` are the spans in which some nodes were removed from the cluster. The quorum during those
+    can't be determined from outside.
+    """
+    if ended < least:
+        return []
+    found: dict[tuple[int, int], tuple[str, ...]] = {}
+    for start, end, healthy in _stretches(reaches, Serving(members, system), ended):
+        names = tuple(each.name for each in members if each.name in healthy)
+        for span in _without((start, end), membership):
+            if span[1] - span[0] >= least:
+                # Of several sets that serve all the time any will do, but always the same one.
+                found[span] = min(names, found.get(span, names))
+    return [HealthySpan(*span, found[span]) for span in sorted(found)]
+
+
+def _stretches(
+    reaches: Sequence[Reach], serving: Serving, ended: int
+) -> Iterator[tuple[int, int, frozenset[str]]]:
+    """Yield the maximal stretches in which some set of members serves, each with that set.
+
+    When a member drops out, the stretch continues if the remaining members still serve.
+    """
+    running: dict[frozenset[str], int] = {}
+    for reach in reaches:
+        found = serving.sets(reach)
+        now = dict.fromkeys(found, reach.time)
+        for names, start in running.items():
+            left = {names & each for each in found if serving.claims(names & each)}
+            if not left:
+                yield start, reach.time, names
+            for each in left:
+                now[each] = min(start, now.get(each, start))
+        running = _largest(now)
+    for names, start in running.items():
+        yield start, ended, names
+
+
+def _largest(sets: dict[frozenset[str], int]) -> dict[frozenset[str], int]:
+    """Leave out each set that lies within another one which began no later."""
+    return {
+        names: start
+        for names, start in sets.items()
+        if not any(names < other and began <= start for other, began in sets.items())
+    }
+
+
+def membership_changes(records: Sequence[FaultRecord], ended: int) -> list[tuple[int, int]]:
+    """Return the spans in which a fault may have taken nodes out of the cluster.
+
+    A request that was never answered may have been carried out, so nothing is known from the start of the
+    run until the server was seen to be back.
+    """
+    return [
+        (0, record.cleared if record.cleared is not None else ended)
+        for record in records
+        if record.fault == "membership"
+    ]
+
+
+def _both(one: str, other: str) -> tuple[Link, Link]:
+    return (one, other), (other, one)
+
+
+def _without(span: tuple[int, int], holes: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:
+    start, end = span
+    for first, last in sorted(holes):
+        if first > start:
+            yield start, min(first, end)
+        start = max(start, last)
+    if start < end:
+        yield start, end

@@ -1,0 +1,78 @@
+"""A fault counts only if it hit something that was working, and what no fault hit is said."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.values import listed
+
+from .facts import LOAD
+from .thresholds import SETTLE
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ...backends.lives import NodeRecord
+    from ...faults.occurrence import FaultRecord
+    from .facts import Facts
+
+
+def misses(facts: Facts) -> dict[str, str]:
+    """Return why each fault that found none of its servers at work tested nothing, by its id."""
+    if facts.strikes_messages:
+        return {}
+    found = {}
+    for fault in facts.faults:
+        time = facts.injection_of(fault)
+        servers = [facts.nodes[name] for name in fault.nodes if name in facts.nodes]
+        if time is None or not servers or not all(node.is_server for node in servers):
+            continue
+        if not any(_was_working(facts, node, fault, time) for node in servers):
+            found[fault.id] = f"it found {listed(fault.nodes)} not at work"
+    return found
+
+
+def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) -> bool:
+    lives = [life for life in node.lives if life.started <= time]
+    if not lives or (lives[-1].finished and lives[-1].end <= time):
+        return False
+    if node.name in facts.jobs:
+        # A fault that leaves the worker running can meet its work at any time until it ends.
+        until = time if node.name in fault.silent else fault.ended or time
+        worked = facts.first_work(node.name, lives[-1].started)
+        return worked is not None and worked <= until
+    if node.up_when == "running":
+        return any(life.up is not None and min(life.end, time) - life.up >= SETTLE for life in lives)
+    # A standby or a database behind a gateway works when the system does.
+    served = facts.attempts.all.first_served()
+    return not facts.claims_to_serve or (served is not None and served.ended <= time)
+
+
+def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
+    """Name the roles that no fault hit, and the nodes that were not seen to serve after the faults."""
+    if not facts.nodes:
+        return
+    finished = {name for name, node in facts.nodes.items() if node.has_finished}
+    members = [member for member in facts.members if member.name not in finished]
+    hit = _nodes_hit(facts)
+    if facts.has_load_command:  # its node is no part of the system
+        members = [member for member in members if member.name not in facts.tracks.get(LOAD, ())]
+    spared = {member.role for member in members} - {member.role for member in members if member.name in hit}
+    if hit and spared:
+        roles = "roles" if len(spared) > 1 else "role"
+        yield f"Not tested: no fault hit the {roles} {listed(sorted(spared))}."
+    if not facts.claims_to_serve or facts.after_faults is None or not facts.attempts.all.last_served():
+        return
+    tracks = {node: facts.attempts.by_node[node] for node in facts.system.served_by(members)}
+    if unasked := [node for node, track in tracks.items() if not track.invoked_during(*facts.after_faults)]:
+        yield f"Not tested: no client asked {listed(unasked)} for anything at the end of the run."
+    if standbys := [node for node, track in tracks.items() if track and not track.last_served()]:
+        yield f"Not tested: {listed(standbys)} never served a request, as is normal only for a standby."
+
+
+def _nodes_hit(facts: Facts) -> set[str]:
+    missed, hit = misses(facts), set[str]()
+    for fault in facts.faults:
+        if fault.took_effect and fault.id not in missed:
+            hit.update(fault.nodes or (end for link in fault.impaired for end in link))
+    return hit

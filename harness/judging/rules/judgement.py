@@ -1,0 +1,115 @@
+"""Applies all rules to the facts of a run."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from itertools import islice
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.result import CheckResult, Violation
+
+from ...verdict import Cause, Gate
+from .excuses import NOT_SKIPPED, excuse_for_silence
+from .exits import judge_exits, judge_staying_up, stay_up_time
+from .hits import remarks_on_what_was_not_tested
+from .keys import final_reads_answered, judge_keys
+from .objections import Doubt, Objection, unless
+from .sanity_checks import remarks_on_faults, sanity_checks
+from .service import judge_service
+from .workers import judge_workers
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from splitbrain.systems.promise import NodeNote
+
+    from .facts import Facts
+
+CRASH_CHECK = "crash"
+RESTING_ON_SILENCE = ("jobs-end", "workers-recover", "healthy-again")
+"""The properties that are broken by something that did not happen in time."""
+VIOLATIONS_SHOWN = 10
+
+
+@dataclass(frozen=True)
+class Judgement:
+    """The parts of a run's verdict. `verdict.conclude` makes one of them."""
+
+    checks: list[CheckResult]
+    gates: list[Gate]
+    remarks: list[str]
+
+
+def judge_facts(
+    facts: Facts,
+    checked: Sequence[CheckResult] = (),
+    notes: Mapping[str, Sequence[NodeNote]] | None = None,
+    *,
+    interrupted: bool = False,
+) -> Judgement:
+    """Judge a run. `checked` is what the checkers made of its history and its `notes`."""
+    checks = [_unless_excused(facts, check) for check in checked]
+    exits = judge_exits(facts)
+    has_crashed = any(isinstance(objection, Violation) for objection in exits.objections)
+    if facts.nodes:
+        objections = exits.objections
+        if not interrupted and not has_crashed:
+            objections = [*objections, *judge_staying_up(facts, stay_up_time(facts))]
+        checks = [check for check in checks if check.checker != CRASH_CHECK]
+        checks.append(_check(CRASH_CHECK, "exit status", objections, "No node exited unexpectedly."))
+    has_crashed = any(check.checker == CRASH_CHECK and check.valid is False for check in checks)
+
+    gates = sanity_checks(facts, notes or {})
+    if facts.ending is not None and not interrupted:
+        cut = facts.ending.cut
+        gates.append(Gate("final-phase-completed", held=not cut, observed=cut or "to its end"))
+        if not has_crashed:  # or the silence of the dead would be a second finding
+            checks += _recovery(facts, checks)
+    gates += final_reads_answered(facts)
+    gates = [gate for gate in gates if gate.gate not in facts.system.skipped_gates]
+
+    remarks = [*exits.remarks, *remarks_on_faults(gates)]
+    if not any(check.valid is False for check in checks):
+        remarks += remarks_on_what_was_not_tested(facts)
+    return Judgement(checks, gates, remarks)
+
+
+def _recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
+    """Return the checks of what has to work after the faults, if they did not pass."""
+    service = judge_service(facts)
+    if not service and all(check.checker != "workers-recover" for check in checked):
+        service = judge_workers(facts)
+    found = {"recovery": service}
+    if not any(isinstance(objection, Violation) for objection in service):
+        found["readable"] = list(judge_keys(facts))
+    return [_check(name, "operations", objections) for name, objections in found.items() if objections]
+
+
+def _check(name: str, method: str, objections: Iterable[Objection], otherwise: str = "") -> CheckResult:
+    objections = list(objections)
+    if violations := list(
+        islice((each for each in objections if isinstance(each, Violation)), VIOLATIONS_SHOWN)
+    ):
+        return CheckResult(name, False, method, violations[0].summary, violations)
+    doubts = [each for each in objections if isinstance(each, Doubt)]
+    if not doubts:
+        return CheckResult(name, True, method, otherwise)
+    # An open doubt is often just the trace of a run that ended early for another.
+    doubt = min(doubts, key=lambda doubt: (doubt.cause is not Cause.NEVER_CAME_UP, doubt.is_open))
+    return CheckResult(name, "unknown", method, doubt.sentence, cause=doubt.cause)
+
+
+def _unless_excused(facts: Facts, check: CheckResult) -> CheckResult:
+    """Give a late job or health check the excuses that a silent node has."""
+    if check.checker not in RESTING_ON_SILENCE or not check.violations or not facts.nodes:
+        return check
+    last_job = max((ends[-1] for ends in facts.jobs.values()), default=0)
+    excuse = excuse_for_silence(facts, last_job)
+    if excuse is None and facts.now < facts.horizon:
+        excuse = NOT_SKIPPED
+    doubt = unless(excuse, check.violations[0])
+    if not isinstance(doubt, Doubt):
+        return check
+    return replace(
+        check, valid="unknown", reason=doubt.sentence, violations=(), certificate=None, cause=doubt.cause
+    )

@@ -1,0 +1,196 @@
+"""What worked before the faults works after them: each key.
+
+Linearizability allows any operation to fail. So a store that answers a damaged key with an error, for ever,
+would pass unless somebody insisted. A real run therefore ends by reading and writing every key through each
+node (`runner/read_back.py`), and this module judges those attempts.
+
+A node that serves other keys owes this one too, unless the cluster divides its keys among its nodes. Then any
+one node will do.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.result import Violation
+from splitbrain.checkers.values import listed, name_of_key
+
+from ...verdict import Cause, Gate
+from .attempts import FOREVER, READS, WRITES, Attempt, commonest_errors
+from .excuses import excuse_for_errors, excuse_for_silence
+from .objections import Doubt, Excuse, Objection, seconds, unless
+from .service import has_lasted, holders_of_a_role, most_at_once, owes_service
+from .thresholds import MIN_REFUSALS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from .facts import Facts
+
+FINAL_READS = ("final-read", "final-dequeue")
+CHANGES = WRITES | {"cas"}
+
+
+def judge_keys(facts: Facts) -> Iterator[Objection]:
+    """Yield the keys that can't be read or written at the end of the run."""
+    found = (list(_judge_keys(view)) for view in facts.with_and_without_aborts)
+    yield from next(filter(None, found), [])
+
+
+def _judge_keys(facts: Facts) -> Iterator[Objection]:
+    if facts.ending is None or facts.ending.read_back is None or facts.ending.healed is None:
+        return
+    final = facts.attempts.all.invoked_during(facts.ending.read_back, FOREVER)
+    if all(attempt.served for attempt in final):
+        return
+    histories = _by_key(facts.attempts.all)
+    for kind in dict.fromkeys(attempt.kind for attempt in final):
+        is_divided = divides_keys(facts, kind)
+        for key, attempts in _by_key(attempt for attempt in final if attempt.kind == kind).items():
+            is_served = any(attempt.served for attempt in attempts)
+            refusing = _refusing_only_this(facts, attempts)
+            if refusing and not (is_served and is_divided):
+                yield from _objections(facts, refusing, histories[key], is_served=is_served)
+
+
+def _by_key(attempts: Iterable[Attempt]) -> dict[str, list[Attempt]]:
+    by_key = defaultdict(list)
+    for attempt in attempts:
+        by_key[repr(attempt.key)].append(attempt)
+    return by_key
+
+
+def divides_keys(facts: Facts, kind: str) -> bool:
+    """Return whether, before the faults, a key was a matter for some nodes only, as with shards."""
+    tracks = facts.attempts.by_kind.get(kind, {})
+    if most_at_once(tracks.values(), [facts.before_faults]) < 2:
+        return True  # a single node may simply have had all the keys so far
+    return _redirections(facts, kind) >= MIN_REFUSALS
+
+
+def _redirections(facts: Facts, kind: str) -> int:
+    """Count the refusals before the faults by nodes that were serving, but never served that key."""
+    count = 0
+    for track in facts.attempts.by_kind[kind].values():
+        attempts = track.within(*facts.before_faults)
+        served = [attempt for attempt in attempts if attempt.served]
+        own_keys = _by_key(served)
+        if served:
+            later = (attempt for attempt in attempts if attempt.invoked > served[0].invoked)
+            count += sum(repr(attempt.key) not in own_keys for attempt in later)
+    return count
+
+
+def _refusing_only_this(facts: Facts, attempts: Sequence[Attempt]) -> dict[str, list[Attempt]]:
+    """Return the attempts on a key of each node that refused them all, while it served other keys."""
+    refusing = {}
+    for node in sorted({attempt.node for attempt in attempts}):
+        own = [attempt for attempt in attempts if attempt.node == node]
+        track = facts.attempts.by_kind[own[0].kind][node]
+        other = track.first_served(own[0].invoked)
+        if other is not None and not any(attempt.served for attempt in own):
+            # Until it served that other key, the whole node may have been out.
+            refusing[node] = [attempt for attempt in own if attempt.invoked >= other.invoked] or own[-1:]
+    return refusing
+
+
+def _objections(
+    facts: Facts, refusing: Mapping[str, Sequence[Attempt]], history: Sequence[Attempt], *, is_served: bool
+) -> Iterator[Objection]:
+    """Yield the objection to one key. `history` has all its attempts; it `is_served` by another node."""
+    refusals = max(refusing.values(), key=lambda own: own[-1].ended - own[0].invoked)
+    first, last = refusals[0], refusals[-1]
+    earlier = [attempt for attempt in history if attempt.invoked < first.invoked]
+    written = _last_write(earlier)
+    if written is None:
+        return
+    if first.kind not in CHANGES and not is_served and _may_be_deleted(earlier, written):
+        return  # an adapter may raise for what is absent
+    kind, verb = "UNREADABLE", "read"
+    if first.kind in CHANGES:
+        kind, verb = "UNWRITABLE", f"changed by {first.f}" if first.f in ("cas", "append") else "written"
+    through = f" through {listed(list(refusing))}" if is_served else ""
+    error = next((text for text, _ in commonest_errors(attempt.error for attempt in refusals)), "no error")
+    attempts = f"{len(refusals):,} attempts" if len(refusals) > 1 else "1 attempt"
+    summary = (
+        f"The key {name_of_key(first.key)} can't be {verb}{through} any more: {attempts} in "
+        f"{seconds(last.ended - first.invoked)} failed while other keys were served, with {error}."
+    )
+    still_serves = facts.attempts.by_kind[last.kind][last.node].first_served(last.invoked) is not None
+    if not (has_lasted(refusals, facts.patience, facts.horizon) and still_serves):
+        yield Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.")
+        return
+
+    worked = [
+        attempt.ended
+        for attempt in history
+        if attempt.served and attempt.node == first.node and attempt.kind == first.kind
+    ]
+    excuse = excuse_for_errors(refusals) or excuse_for_silence(facts, max(worked, default=0))
+    if excuse is None and is_served and not worked and _redirections(facts, first.kind):
+        excuse = Excuse(Cause.DID_NOT_SERVE, "the key may belong to another node")
+    cited = [(written, "acknowledged"), (first, str(first.error)), (last, str(last.error))]
+    evidence = {
+        "key": first.key,
+        "time": first.invoked,
+        "errors": error,
+        "cited_operations": [{"position": one.position, "f": one.f, "says": says} for one, says in cited],
+    }
+    yield unless(excuse, Violation(kind, summary, evidence))
+
+
+def _last_write(attempts: Sequence[Attempt]) -> Attempt | None:
+    """Return the last acknowledged write of a key."""
+    changes = [attempt for attempt in attempts if attempt.kind not in READS and attempt.applied]
+    writes = [change for change in changes if change.status == "ok" and change.f != "delete"]
+    return writes[-1] if writes else None
+
+
+def _may_be_deleted(attempts: Sequence[Attempt], written: Attempt) -> bool:
+    deletes = (attempt for attempt in attempts if attempt.f == "delete" and attempt.applied)
+    # One that timed out may take effect at any later time.
+    return any(
+        delete.status == "info" or (delete.status == "ok" and delete.ended >= written.invoked)
+        for delete in deletes
+    )
+
+
+def final_reads_answered(facts: Facts) -> list[Gate]:
+    """Check that every key was read at the end, and that every node which serves answered a final read."""
+    observed: dict[str, Any] = {}
+    ending, held = facts.ending, True
+    owing = set(facts.must_converge)
+    finals = [attempt for f in FINAL_READS for attempt in facts.attempts.by_function[f]]
+    if ending is not None and ending.healed is not None and owes_service(facts):
+        owing |= _owing_a_final_read(facts, finals, ending.healed)
+        if ending.read_back is not None:
+            reads = facts.attempts.all.invoked_during(ending.read_back, FOREVER)
+            keys = _by_key(read for read in reads if read.status == "ok" and read.kind not in CHANGES)
+            observed, held = {"keys": len(keys), "of": ending.keys}, len(keys) >= ending.keys
+    missing = sorted(owing - {attempt.node for attempt in finals if attempt.status == "ok"})
+    if owing and not observed:
+        observed = {"answered": len(owing) - len(missing), "of": len(owing)}
+    if missing:
+        observed["missing"] = missing
+    return [Gate("final-reads-answered", held and not missing, observed)] if observed else []
+
+
+def _owing_a_final_read(facts: Facts, finals: Sequence[Attempt], healed: int) -> set[str]:
+    """Return the nodes that have to answer a final read. None was asked for one before the faults."""
+    asked = {attempt.node for attempt in finals}
+    serving = {node for node in asked if _served_to_the_end(facts, node, healed)}
+    answered = {attempt.node for attempt in finals if attempt.status == "ok"}
+    if answered <= serving:
+        # The lead may have moved on since the others were last asked.
+        return answered if len(answered) == holders_of_a_role(facts) else serving
+    # A follower has answered, so having lost the lead is no reason to refuse.
+    down = {name for name, node in facts.nodes.items() if node.is_down}
+    return {node for node in asked - down if facts.attempts.by_node[node].last_served()}
+
+
+def _served_to_the_end(facts: Facts, node: str, since: int) -> bool:
+    """Return whether a node served one of the last of the workload's usual operations that it was given."""
+    attempts = facts.attempts.by_node[node].invoked_during(since, FOREVER)
+    usual = [attempt for attempt in attempts if attempt.f in facts.functions]
+    return any(attempt.served for attempt in usual[-MIN_REFUSALS:])

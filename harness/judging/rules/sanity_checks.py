@@ -1,0 +1,203 @@
+"""Sanity checks: what must have happened in a run before it may be called valid.
+
+A valid verdict means that no violation was found; the sanity checks show that the run could have found one.
+Each has a name, a result and its observations. A failed one turns valid into unknown, and never hides
+invalid. `verdict.GATES` says what each one asks, and `availability.py` has those on service.
+
+"During a fault" needs a definition for faults as short as a message, and for outages in which every client
+waits. Each fault must overlap some operation, and one of at least a second must overlap every kind. So must
+all faults of one kind together, if they total a second. A kind is excused only if so few operations were
+counted that it may be missing by chance, and never if none was counted.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.values import listed
+
+from ...backends.capabilities import STEPS, can
+from ...faults.kinds.clock import too_small
+from ...verdict import Gate
+from .attempts import FOREVER, Track, unseen
+from .availability import Availability, gate_with
+from .hits import misses
+from .thresholds import LONG_FAULT
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.system import System
+
+    from ...faults.occurrence import FaultRecord
+    from .facts import Facts
+
+REMARKS_SHOWN = 3
+
+
+def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list[Gate]:
+    """Return the sanity checks that every run has. `notes` has each node's notes."""
+    functions = {f: facts.attempts.by_function[f] for f in facts.functions}
+    availability = Availability(facts)
+    return [
+        _completed(facts.attempts.all, functions),
+        _overlapped(facts.attempts.all),
+        _moved(notes, facts.system),
+        _took_effect(facts),
+        _ended(facts.faults),
+        _fired(facts.faults),
+        _attempted(facts.faults, functions),
+        availability.during_faults(),
+        availability.after_faults(),
+        availability.while_healthy(),
+        _sound(facts.faults, facts.errors),
+    ]
+
+
+def _completed(attempts: Track, functions: Mapping[str, Track]) -> Gate:
+    counts = Counter(attempt.status for attempt in attempts)
+    succeeded = {f: track.succeeded_during(0, FOREVER) for f, track in functions.items()}
+    # Without faults, no other check would notice that, for example, no write ever succeeded.
+    never = [f for f in unseen(functions, succeeded) if functions[f]]
+    observed: dict[str, Any] = {name: counts[name] for name in ("ok", "fail", "info")}
+    if never:
+        observed["never"] = never
+    return Gate("operations-completed", counts["ok"] > 0 and not never, observed)
+
+
+def _overlapped(attempts: Track) -> Gate:
+    """Count the operations that were invoked before an earlier, completed one had returned."""
+    overlapping, latest = 0, -1
+    for attempt in attempts:
+        overlapping += attempt.position < latest
+        latest = max(latest, attempt.completion)
+    return Gate("operations-overlapped", overlapping > 0, {"overlapping": overlapping, "of": len(attempts)})
+
+
+def _moved(notes: Mapping[str, Sequence[NodeNote]], system: type[System]) -> Gate:
+    seen = {}
+    for pattern in system.progress:
+        title = " ".join([pattern.kind, *(f"{name}={value!r}" for name, value in pattern.where.items())])
+        seen[title] = sum(pattern.matches(note.kind, note.fields) for own in notes.values() for note in own)
+    return Gate("protocol-moved", all(seen.values()), seen)
+
+
+def _took_effect(facts: Facts) -> Gate:
+    # Triggers that never fired have their own check. One that fired must lead to a fault.
+    expected = [
+        fault
+        for fault in facts.faults
+        if fault.began is not None or fault.triggered_by is not None or not fault.triggered
+    ]
+    # In a series it is enough that some strikes find the server at work.
+    effective = {fault.series for fault in expected if fault.series and fault.took_effect}
+    expected = [
+        fault for fault in expected if fault.took_effect or fault.error or fault.series not in effective
+    ]
+    failed = misses(facts) | {fault.id: _why_not(fault) for fault in expected if not fault.took_effect}
+    missing = {} if can(facts.system, STEPS) else dict(too_small(facts.faults))
+    # What an occurrence without effect would have tested, another of its kind has.
+    tested = {fault.fault for fault in expected if fault.id not in failed and fault.id not in missing}
+    excused = {}
+    for fault in expected:
+        if fault.id in failed and fault.fault in tested and not fault.lapsed:
+            excused[fault.id] = failed[fault.id]
+        elif fault.id in failed:
+            missing[fault.id] = failed[fault.id]
+    counts: dict[str, Any] = {"took effect": len(expected) - len(missing | excused), "of": len(expected)}
+    if excused:
+        counts["without effect"] = excused
+    if facts.ending is not None:
+        missing |= dict.fromkeys(facts.ending.left_out, "the run ended before its turn")
+    return gate_with("faults-took-effect", counts, missing)
+
+
+def remarks_on_faults(gates: Sequence[Gate]) -> list[str]:
+    """Name the occurrences that had no effect, while others of their kind had one."""
+    observed: dict[str, Any] = next(
+        (gate.observed for gate in gates if gate.gate == "faults-took-effect"), {}
+    )
+    return [
+        f"{name} tested nothing, unlike others of its kind: {why.removesuffix('.')}."
+        for name, why in list(observed.get("without effect", {}).items())[:REMARKS_SHOWN]
+    ]
+
+
+def _why_not(record: FaultRecord) -> str:
+    if record.error is not None:
+        return record.error
+    if record.began is None:
+        return "it never began"
+    if record.took_effect is False and record.fault == "partition" and record.nodes:
+        return (
+            f"it had no effect on {listed(record.nodes)}; if they are idle, aim it: --faults partition@ROLE"
+        )
+    return "it had no effect" if record.took_effect is False else "its effect could not be observed"
+
+
+def _ended(records: Sequence[FaultRecord]) -> Gate:
+    began = [record for record in records if record.began is not None]
+    missing = {
+        record.id: record.error or "its end could not be confirmed"
+        for record in began
+        if record.has_ended is not True
+    }
+    return _counted("faults-ended", "ended", len(began), missing)
+
+
+def _fired(records: Sequence[FaultRecord]) -> Gate:
+    triggered = [record for record in records if record.triggered]
+    missing = {
+        record.id: record.error or "its trigger never fired"
+        for record in triggered
+        if record.triggered_by is None
+    }
+    return _counted("triggers-fired", "fired", len(triggered), missing)
+
+
+def _counted(name: str, word: str, total: int, missing: Mapping[str, Any]) -> Gate:
+    return gate_with(name, {word: total - len(missing), "of": total}, missing)
+
+
+def _attempted(records: Sequence[FaultRecord], kinds: Mapping[str, Track]) -> Gate:
+    missing: dict[str, list[str]] = {}
+    windows: dict[str, list[tuple[int, int]]] = defaultdict(list)
+    asked = _windows(records)
+    for (name, fault), (start, end) in asked.items():
+        windows[fault].append((start, end))
+        counts = {kind: each.open_during(start, end) for kind, each in kinds.items()}
+        absent = unseen(kinds, counts)
+        if not any(counts.values()):
+            missing[name] = ["any operation"]
+        elif absent and end - start >= LONG_FAULT:
+            missing[name] = absent
+    for fault, spans in windows.items():
+        if sum(end - start for start, end in spans) >= LONG_FAULT:
+            counts = {kind: sum(each.open_during(*span) for span in spans) for kind, each in kinds.items()}
+            absent = unseen(kinds, counts)
+            if absent:
+                missing[fault] = absent
+    return gate_with("attempted-during-faults", {"windows": len(asked), "of": len(asked)}, missing)
+
+
+def _windows(records: Sequence[FaultRecord]) -> dict[tuple[str, str], tuple[int, int]]:
+    """Return when each fault was on, by id and kind. A series is one window: its strikes are too short."""
+    windows: dict[tuple[str, str], tuple[int, int]] = {}
+    for record in records:
+        if record.began is None or record.ended is None:
+            continue
+        key = record.series or record.id, record.fault
+        start = windows[key][0] if key in windows else record.began
+        windows[key] = start, (record.cleared if record.series else None) or record.ended
+    return windows
+
+
+def _sound(records: Sequence[FaultRecord], remarks: Sequence[str]) -> Gate:
+    # A fault that never began (no leader, or no trigger) is not an error of the harness.
+    errors = [
+        f"{record.id}: {record.error}" for record in records if record.error and record.began is not None
+    ]
+    every = [*remarks, *errors]
+    return Gate("harness-sound", not every, {"errors": every})

@@ -1,0 +1,253 @@
+"""What worked before the faults works after them: each kind of operation, through each node.
+
+Nodes are not pooled, but a role may move. So the rule counts: as many nodes must serve a kind of operation
+as have served it at the same time. Where all of them did, each owes it. Where only a leader did, any one will
+do, and a standby that never served owes nothing.
+
+A history can't refute "eventually", and a silent node may be a slow one. So an outage is a violation only
+when clients have asked, without a fault, for longer than `Facts.patience`. Until then it is an open doubt.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from itertools import groupby
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.result import Violation
+from splitbrain.checkers.values import listed
+from splitbrain.systems.topology import Up
+
+from ...verdict import Cause
+from .attempts import NEVER_REFUSED, Attempt, Track, commonest_errors
+from .excuses import excuse_for_errors, excuse_for_silence
+from .facts import HEALTH, Facts, Span
+from .objections import Doubt, Excuse, Objection, seconds, unless
+from .thresholds import MIN_REFUSALS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from ...spec.ending import Ending
+
+
+@dataclass(frozen=True)
+class Outage:
+    """Too few nodes serve a `kind` of operation. It `is_proved` once they have had all their time."""
+
+    kind: str
+    refusals: Mapping[str, Sequence[Attempt]]
+    """By node, for those that are to blame."""
+    is_total: bool
+    is_proved: bool
+
+
+def judge_service(facts: Facts) -> list[Objection]:
+    """Return the first outage that was proved, or else that at the end of the run."""
+    if facts.ending is None:
+        return []
+    if not facts.ending.insisted:  # then nobody has waited for a commit
+        return _judge_service(facts, facts.ending)
+    found = (_judge_service(view, facts.ending) for view in facts.with_and_without_aborts)
+    return next(filter(None, found), [])
+
+
+def _judge_service(facts: Facts, ending: Ending) -> list[Objection]:
+    # The next fault may have cured it, as a restart cures a process that hangs.
+    for span in facts.quiet[:-1]:
+        if span.end - span.start >= facts.patience:
+            found = outages(facts, span, span.start)
+            if any(outage.is_proved for outage in found):
+                return [objection_to(facts, span, found)]
+    if ending.healed is None or facts.after_faults is None:
+        return []
+    found = outages(facts, facts.after_faults, ending.healed)
+    if not ending.insisted:  # then a node may just not have had its time
+        found = [
+            outage
+            for outage in found
+            if any(has_lasted(own, facts.recovery) for own in outage.refusals.values())
+        ]
+    return [objection_to(facts, facts.after_faults, found)] if found else []
+
+
+def outages(facts: Facts, quiet: Span, since: int, *, allows_hiccups: bool = True) -> list[Outage]:
+    """Return what is not served at the end of a span without faults. Only service from `since` on counts.
+
+    With `allows_hiccups`, a node still serves until it has refused for as long as a recovery may take.
+    """
+    if not owes_service(facts):
+        return []
+    found = (_outage(facts, kind, quiet, since, allows_hiccups=allows_hiccups) for kind in facts.tracks)
+    return [outage for outage in found if outage is not None]
+
+
+def owes_service(facts: Facts) -> bool:
+    """Return whether the system claims to serve with the nodes that have not stopped for good."""
+    gone = {name for name, node in facts.nodes.items() if node.is_down}
+    running = frozenset(member.name for member in facts.members) - gone
+    return facts.claims_to_serve and (not gone or facts.system.serves(Up(facts.members, running)))
+
+
+def running_tracks(facts: Facts, kind: str) -> dict[str, Track]:
+    """Return the tracks of a kind, without those of nodes that have exited: `exits.py` judges them."""
+    gone = {name for name, node in facts.nodes.items() if node.is_down or node.has_finished}
+    return {node: track for node, track in facts.tracks[kind].items() if node not in gone}
+
+
+def _outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups: bool) -> Outage | None:
+    tracks = running_tracks(facts, kind)
+    if not any(track.last_served(quiet.end) for track in facts.tracks[kind].values()):
+        return None  # an operation that never worked points to the adapter, not to a failed recovery
+    serving, refusing = set(), {}
+    for node, track in sorted(tracks.items()):
+        refusals, last = track.last_refusals(*quiet), track.last_served(quiet.end)
+        is_hiccup = allows_hiccups and not has_lasted(refusals, facts.recovery)
+        if last is not None and last.invoked >= since and (is_hiccup or not refusals):
+            serving.add(node)
+        elif refusals:
+            refusing[node] = refusals
+    if not refusing:
+        return None
+    stopped = len(facts.tracks[kind]) - len(tracks)
+    needed = max(1, most_at_once(facts.tracks[kind].values(), _calm_spans(facts)) - stopped)
+    standbys = _standbys(facts, kind)
+    if len(serving) >= needed and len(refusing) <= len(standbys):
+        return None
+
+    def patience(node: str) -> int:
+        if facts.has_load_command:
+            return facts.patience_with(node)
+        # A health check has the time that Docker would give it, even if it is the project's only one.
+        return facts.patience_with(node) if serving or kind == HEALTH else facts.patience
+
+    horizon = quiet.start + facts.skip_idle
+    overdue = [node for node, refusals in refusing.items() if has_lasted(refusals, patience(node), horizon)]
+    # Of a node that was never asked before the faults, nobody knows whether it is a standby.
+    is_proved = len(tracks) - len(overdue) < needed
+    blamed = {node: own for node, own in refusing.items() if node not in standbys and serving}
+    return Outage(kind, blamed or refusing, is_total=not serving, is_proved=is_proved)
+
+
+def has_lasted(refusals: Sequence[Attempt], duration: int, since: int = 0) -> bool:
+    """Return whether clients kept asking in vain for that long, from some time on."""
+    refusals = [attempt for attempt in refusals if attempt.invoked >= since]
+    return len(refusals) >= MIN_REFUSALS and refusals[-1].ended - refusals[0].invoked >= duration
+
+
+def _calm_spans(facts: Facts) -> list[Span]:
+    # Just after a fault an old leader may still serve beside the new one.
+    later = [Span(start + facts.recovery, end) for start, end in facts.quiet[1:]]
+    return [facts.before_faults, *later]
+
+
+def most_at_once(tracks: Iterable[Track], spans: Sequence[Span]) -> int:
+    """Return how many nodes were seen to serve at the same time, within one of some spans."""
+    tracks, most = list(tracks), 0
+    for span in spans:
+        asked = [attempts for track in tracks if (attempts := track.within(*span))]
+        if span.start == 0 and all(attempt.served for attempts in asked for attempt in attempts):
+            most = len(asked)  # nobody refused, so there is no role that could have moved
+            continue
+        streaks = [streak for attempts in asked for streak in _streaks(attempts)]
+        changes = sorted([*((start, 1) for start, _ in streaks), *((end, -1) for _, end in streaks)])
+        serving = 0
+        for _, change in changes:
+            serving += change
+            most = max(most, serving)
+    return most
+
+
+def _streaks(attempts: Sequence[Attempt]) -> Iterator[Span]:
+    """Yield the spans throughout which a node served: it did just before them, and just after."""
+    for served, group in groupby(_without_conflicts(attempts), lambda attempt: attempt.served):
+        streak = list(group)
+        if served and streak[0].ended < streak[-1].invoked:
+            yield Span(streak[0].ended, streak[-1].invoked)
+
+
+def _without_conflicts(attempts: Sequence[Attempt]) -> Sequence[Attempt]:
+    """Leave out the aborts of a node that also commits: they don't show that it lacks a role."""
+    if not any(attempt.served for attempt in attempts):
+        return attempts
+    return [attempt for attempt in attempts if not attempt.is_abort]
+
+
+def holders_of_a_role(facts: Facts) -> int | None:
+    """Return how many nodes serve at a time, if the others stand by."""
+    if not facts.tracks or not all(_standbys(facts, kind) for kind in facts.tracks):
+        return None
+    return max(1, *(most_at_once(tracks.values(), _calm_spans(facts)) for tracks in facts.tracks.values()))
+
+
+def _standbys(facts: Facts, kind: str) -> set[str]:
+    """Return the nodes that were refusing a kind of operation when the faults began."""
+    before = {
+        node: _without_conflicts(track.within(*facts.before_faults))
+        for node, track in facts.tracks[kind].items()
+    }
+    refusing = {node for node, attempts in before.items() if attempts and not attempts[-1].served}
+    if not refusing:
+        return set()
+    return refusing | {node for node, attempts in before.items() if not attempts}
+
+
+# From outages to a sentence.
+
+
+def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objection:
+    """Return one objection for all the outages at the end of a span."""
+    # Kinds that stopped together are proved some milliseconds apart, but belong in one sentence.
+    worst = max(found, key=lambda outage: (outage.is_proved, outage.kind in NEVER_REFUSED, outage.is_total))
+    nodes = sorted(worst.refusals)
+    alike = [outage for outage in found if outage.refusals.keys() >= set(nodes)]
+    kinds = sorted(outage.kind for outage in alike)
+    refusals = [attempt for outage in alike for node in nodes for attempt in outage.refusals[node]]
+    began = min(attempt.invoked for attempt in refusals)
+    stopped = _last_success([facts.tracks[kind][node] for kind in kinds for node in nodes], quiet.end)
+    is_silent = _last_success([facts.attempts.by_node[node] for node in nodes], quiet.end) <= max(
+        began, stopped
+    )
+
+    what = "operation" if is_silent else listed(kinds, "or")
+    if worst.kind == HEALTH:
+        headline = f"{listed(nodes)} passed no health check"
+    elif facts.has_load_command:
+        headline = "The project did not recover: no run of the load passed"
+    elif worst.is_total:
+        headline = f"The system did not recover: no {what} succeeded"
+    else:
+        headline = f"{listed(nodes)} did not recover, unlike other nodes: no {what} succeeded there"
+    waited = max(attempt.ended for attempt in refusals) - began
+    summary = (
+        f"{headline} after {seconds(stopped)}. {len(refusals):,} were tried in {seconds(waited)} without a "
+        f"fault, and the system claims to serve within {facts.system.recovery:g} s."
+    )
+    if facts.has_load_command:
+        summary = (
+            f"{headline} after {seconds(stopped)}. {len(refusals):,} failed in {seconds(waited)} without a "
+            "fault."
+        )
+    if not worst.is_proved:
+        return Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.", is_open=True)
+
+    errors = commonest_errors(attempt.error for attempt in refusals)
+    failures = [facts.tracks[worst.kind][node].last_refusals(0, quiet.end) for node in nodes]
+    evidence = {
+        # The last success may have come before the fault that broke the next attempt.
+        "time": max(stopped, min(own[0].ended for own in failures)),
+        "nodes": nodes,
+        "refused": [] if is_silent else kinds,
+        "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),
+    }
+    excuse = excuse_for_errors(refusals) or excuse_for_silence(
+        facts, stopped, () if worst.is_total else nodes
+    )
+    if excuse is None and not (is_silent or facts.has_load_command) and worst.kind not in NEVER_REFUSED:
+        excuse = Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")
+    return unless(excuse, Violation("UNHEALTHY" if worst.kind == HEALTH else "LIVE", summary, evidence))
+
+
+def _last_success(tracks: Iterable[Track], until: int) -> int:
+    served = (track.last_served(until) for track in tracks)
+    return max((attempt.ended for attempt in served if attempt is not None), default=0)

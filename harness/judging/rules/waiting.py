@@ -1,0 +1,200 @@
+"""Tells a run that is under way whether to wait, by the rules that will judge it. Every wait has a bound."""
+
+from __future__ import annotations
+
+from enum import Enum, auto
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.result import Violation
+
+from ...verdict import Cause
+from .attempts import NEVER_REFUSED
+from .exits import judge_exits, judge_staying_up
+from .keys import judge_keys
+from .objections import Doubt, Objection
+from .service import judge_service, most_at_once, objection_to, outages, owes_service, running_tracks
+from .thresholds import SETTLE, WAIT_FACTOR
+from .workers import idle_workers
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from .facts import Facts, Span
+
+
+class Next(Enum):
+    """What a run should do."""
+
+    WAIT = auto()
+    GO_ON = auto()
+    DRAIN = auto()
+    """Inject no more faults, since a restart would cure a worker that hangs. The drain will tell."""
+    STOP = auto()
+    """The run can't pass any more, and waiting would add nothing."""
+
+
+def fatal_exit(facts: Facts) -> Objection | None:
+    """Return the objection to an exit that has settled the verdict, if one has."""
+    # Until a fault is fully injected its record lacks the actions that may excuse an exit.
+    if any(fault.id in facts.injected and fault.began is None for fault in facts.faults):
+        return None
+    for objection in judge_exits(facts).objections:
+        if isinstance(objection, Violation) or objection.cause is Cause.NEVER_CAME_UP:
+            return objection
+    return None
+
+
+def before_faults(facts: Facts) -> Next:
+    """Say whether the first fault may begin: the nodes must be at work, and have shown what they serve."""
+    if not any(node.is_server for node in facts.nodes.values()):
+        return Next.GO_ON  # our own nodes work when they are ready, and a plan may aim at their first steps
+    if unsteady := judge_staying_up(facts, SETTLE):
+        return _after_objections(facts, unsteady, facts.now)
+    if facts.claims_to_serve and (_awaits_first_service(facts) or _awaits_first_jobs(facts)):
+        return Next.WAIT
+    return Next.GO_ON
+
+
+def _awaits_first_service(facts: Facts) -> bool:
+    first = facts.attempts.all.first_served()
+    if first is None and facts.has_load_command:
+        return facts.now < facts.longest_patience
+    if first is None:
+        return facts.now < facts.recovery  # each node has said that it is ready, so the adapter is wrong
+    waited = facts.now - first.ended
+    nodes = {node for tracks in facts.tracks.values() for node in tracks}
+    is_all_asked = (
+        nodes.issuperset(facts.system.served_by(facts.members))
+        and facts.tracks.keys() >= set(facts.functions)
+        and all(tracks.keys() == nodes for tracks in facts.tracks.values())
+    )
+    if not is_all_asked and waited < SETTLE:
+        return True
+    # A node that still refuses after the time for a recovery is a standby.
+    return waited < facts.recovery and any(
+        most_at_once(tracks.values(), facts.quiet) < len(tracks) for tracks in facts.tracks.values()
+    )
+
+
+def _awaits_first_jobs(facts: Facts) -> bool:
+    if not facts.job_patience:
+        return False
+    if not facts.jobs:
+        return facts.now < max(facts.longest_patience, facts.job_patience)
+    # Another node without a port may be a slower worker, or a scheduler that never ends a job.
+    first = min(ends[0] for ends in facts.jobs.values())
+    others = [node for name, node in facts.nodes.items() if name not in facts.jobs and not node.has_finished]
+    return any(node.up_when == "running" for node in others) and facts.now < 2 * first + facts.recovery
+
+
+def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = True) -> Next:
+    """Say whether the system has recovered: it has served from `since` on, and its nodes stay up.
+
+    `is_asking` says whether clients are still sending the workload's usual operations.
+    """
+    quiet = facts.after_faults
+    if quiet is None:
+        return Next.GO_ON
+    objections = judge_staying_up(facts, stay_up)
+    for view in facts.with_and_without_aborts:
+        if is_asking and (found := outages(view, quiet, since)):
+            objections.append(objection_to(view, quiet, found))
+            break
+    if objections:
+        return _after_objections(facts, objections, _waited(facts, since))
+    if not (is_asking and owes_service(facts)):
+        return Next.GO_ON
+    if _has_more_to_ask(facts, since) or (stay_up and _may_relapse(facts, quiet, since)):
+        return Next.WAIT
+    return Next.GO_ON
+
+
+def _may_relapse(facts: Facts, quiet: Span, since: int) -> bool:
+    """Return whether it is too early to trust servers that have served again."""
+    if not facts.had_faults or not any(node.is_server for node in facts.nodes.values()):
+        return False
+    # A pause or a partition restarts nothing, so no node has had to stay up.
+    if facts.now - quiet.start < SETTLE:
+        return True
+    # A refusal that is a node's last word becomes an outage within this time, unless it was a hiccup.
+    if facts.now - since >= facts.recovery + SETTLE:
+        return False
+    return any(outage.kind in NEVER_REFUSED for outage in outages(facts, quiet, since, allows_hiccups=False))
+
+
+def between_faults(facts: Facts, since: int, *, is_asking: bool = True) -> Next:
+    """Say whether the next fault may begin. The last one ended at `since`."""
+    step = after_faults(facts, since, stay_up=0, is_asking=is_asking)
+    if step is not Next.GO_ON or not is_asking or not idle_workers(facts, since):
+        return step
+    if _waited(facts, since) < max(facts.longest_patience, facts.job_patience):
+        return Next.WAIT
+    return Next.DRAIN
+
+
+def _waited(facts: Facts, since: int) -> int:
+    """Return how much patience a wait has used up. The time that may be skipped uses none."""
+    return facts.now - max(since, facts.horizon)
+
+
+def _after_objections(facts: Facts, objections: Sequence[Objection], waited: int) -> Next:
+    are_open = all(isinstance(objection, Doubt) and objection.is_open for objection in objections)
+    has_time = waited < WAIT_FACTOR * facts.longest_patience
+    return Next.WAIT if are_open and has_time else Next.STOP
+
+
+def _has_more_to_ask(facts: Facts, since: int) -> bool:
+    """Return whether some node has yet to be asked for something, or some operation has yet to work."""
+    is_recovering = facts.now - since < facts.recovery
+    for kind, tracks in facts.tracks.items():
+        # A fault may have come before a slow server's first write. Without one the run would prove nothing.
+        if is_recovering and not any(track.last_served() for track in tracks.values()):
+            return True
+        for node, track in running_tracks(facts, kind).items():
+            if track.last_served() and not track.invoked_during(since, facts.now):
+                # Its clients may hang in other calls. If they don't, the workload seldom does this.
+                is_answering = facts.attempts.by_node[node].first_served(since) is not None
+                patience = facts.patience if is_answering else facts.patience_with(node)
+                if _waited(facts, since) < patience:
+                    return True
+    return False
+
+
+# The end of a run.
+
+
+def may_get_worse(facts: Facts) -> bool:
+    """Return whether final operations could still make a violation of a run that has stopped waiting."""
+    for objection in (*judge_service(facts), *judge_staying_up(facts, 0)):
+        if isinstance(objection, Violation) or objection.cause is Cause.NEVER_CAME_UP:
+            return False
+    return facts.attempts.all.first_served(facts.now - facts.recovery) is not None
+
+
+def patience_with_keys(facts: Facts) -> int:
+    """Return how long to insist on a key at the end."""
+    is_healed = facts.ending is not None and facts.ending.healed is not None
+    if not (is_healed and owes_service(facts)):
+        return 0
+    return max(0, facts.horizon - facts.now) + facts.patience
+
+
+def is_service_owed(facts: Facts, kind: str, since: int) -> bool:
+    """Return whether to go on asking nodes that have refused a kind of operation since some time."""
+    if facts.after_faults is None or _waited(facts, since) >= WAIT_FACTOR * facts.longest_patience:
+        return False
+    # Nobody asks after this. So a node whose last word is a refusal has to show that it was only a hiccup.
+    return any(
+        outage.kind == kind and not outage.is_proved
+        for view in facts.with_and_without_aborts
+        for outage in outages(view, facts.after_faults, since, allows_hiccups=False)
+    )
+
+
+def wants_keys_written(facts: Facts) -> bool:
+    """Return whether to write every key too, once all have been read."""
+    has_servers = any(node.is_server for node in facts.nodes.values())
+    if not (has_servers and facts.had_faults and patience_with_keys(facts)):
+        return False
+    # A write would repair a key that can't be read, and so destroy the evidence.
+    return not judge_service(facts) and not any(judge_keys(facts))

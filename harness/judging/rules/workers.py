@@ -1,0 +1,53 @@
+"""What worked before the faults works after them: each worker of a job queue.
+
+No client talks to a worker, so it can't refuse anything. It shows that it works by ending jobs. As with
+other nodes, a standby may take the place of one that worked before.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.result import Violation
+from splitbrain.checkers.values import listed
+
+from ...verdict import Cause
+from .excuses import excuse_for_silence
+from .objections import Doubt, Objection, seconds, unless
+from .thresholds import MIN_JOBS_OF_OTHERS
+
+if TYPE_CHECKING:
+    from .facts import Facts
+
+
+def idle_workers(facts: Facts, since: int) -> list[str]:
+    """Return the workers that have ended no job since a time, unless standbys have taken their places."""
+    gone = {name for name, node in facts.nodes.items() if node.is_down}
+    working = {node for node, ends in facts.jobs.items() if ends[-1] >= since}
+    at_first = {node for node, ends in facts.jobs.items() if ends[0] <= facts.before_faults.end} - gone
+    if len(working) >= len(at_first):
+        return []
+    return sorted(at_first - working)
+
+
+def judge_workers(facts: Facts) -> list[Objection]:
+    """Return an objection to the workers that ended no job in the drain."""
+    if facts.ending is None or facts.ending.healed is None or facts.ending.final is None:
+        return []
+    since = facts.ending.final
+    idle = idle_workers(facts, since)
+    if not idle:
+        return []
+    last = max(facts.jobs[node][-1] for node in idle)
+    by_others = sum(end >= since for ends in facts.jobs.values() for end in ends)
+    summary = (
+        f"{listed(idle)} ended no job after {seconds(last)}. In a drain of {seconds(facts.now - since)} "
+        f"after the faults, other workers ended {by_others:,}."
+    )
+    had_work = facts.attempts.all.first_served(since) is not None
+    # If nobody ends a job, then it was not for want of a turn.
+    had_a_turn = by_others >= MIN_JOBS_OF_OTHERS or (by_others == 0 and had_work)
+    if not had_a_turn or facts.now - max(since, facts.horizon) < facts.job_patience:
+        return [Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.")]
+    violation = Violation("IDLE", summary, {"nodes": idle, "time": last})
+    return [unless(excuse_for_silence(facts, last, idle), violation)]

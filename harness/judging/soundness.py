@@ -1,0 +1,78 @@
+"""The sanity checks of the run itself: it ended in order, its files are whole, and it can be repeated."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ..spec.record import damage
+from ..verdict import Gate
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from splitbrain.checkers.result import CheckResult
+
+    from ..spec.record import Outcome, RunRecord
+    from ..store.directory import RunDirectory
+
+UNFINISHED = "The controller exited before the run was finished; the history up to that point was checked."
+IN_PROGRESS = "This run is still in progress; check it again when it has finished."
+
+
+def why_cut_short(directory: RunDirectory, record: RunRecord, results: Sequence[CheckResult]) -> str:
+    """Return why a run did not reach its end, or "" if it did."""
+    if record.outcome is None:
+        return IN_PROGRESS if directory.is_going_on() else UNFINISHED
+    return _how_it_ended(record.outcome, results)
+
+
+def gates_of_run(
+    directory: RunDirectory,
+    record: RunRecord,
+    outcome: Outcome,
+    results: Sequence[CheckResult],
+    cut_short: str,
+) -> list[Gate]:
+    """Return the sanity checks that are about the run, not about its system."""
+    return [
+        *_repetition(outcome),
+        *_seeded(record.spec.bugs, results),
+        Gate("ran-to-its-end", held=not outcome.interrupted, observed=cut_short or "to its end"),
+        _complete(directory, record),
+    ]
+
+
+def _seeded(bugs: Sequence[str], results: Sequence[CheckResult]) -> list[Gate]:
+    """Fail a sanity check if the run missed its seeded bug, so that it is not reported as valid."""
+    if not bugs:
+        return []
+    found = any(each.valid is False for each in results)
+    told = f"{' and '.join(bugs)} {'was found' if found else 'was not found; try another --seed'}"
+    return [Gate("seeded-bug-found", held=found, observed=told)]
+
+
+def _repetition(outcome: Outcome) -> list[Gate]:
+    """Check that repeating a simulated run in another process gave the same trace."""
+    if outcome.trace is None or outcome.interrupted:
+        return []
+    divergence = outcome.divergence
+    return [Gate("trace-repeats", held=divergence is None, observed=divergence or outcome.trace)]
+
+
+def _complete(directory: RunDirectory, record: RunRecord) -> Gate:
+    """Check the run's files against its record. An unfinished run can't be checked."""
+    damaged = damage(directory, record)
+    files = len(record.outcome.files) if record.outcome else 0
+    return Gate("files-complete", held=not damaged, observed=damaged or f"{files} files")
+
+
+def _how_it_ended(outcome: Outcome, results: Sequence[CheckResult]) -> str:
+    """Return why a run ended early, or "" if it did not."""
+    if outcome.lost:
+        return outcome.lost
+    if not outcome.stopped:
+        return "The run was cut short." if outcome.interrupted else ""
+    if any(result.violations for result in results):
+        return "The run was stopped at the first violation."
+    why = outcome.stopped.rstrip(".")
+    return f"The run was stopped for a violation that the final checks did not confirm: {why}."

@@ -1,0 +1,35 @@
+"""`Ending`: when the phases of a real run began, and how the last ones went."""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+from ..support.typed_json import Count
+
+
+class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """When the phases of a real run began, and how the last ones went."""
+
+    warm: int | None = None
+    """When the run stopped waiting for its nodes to get to work, so that faults could begin."""
+    healed: int | None = None
+    """From when on, after all faults, each node had to show that it serves. None if a fault did not end."""
+    insisted: bool = False
+    """Whether clients then went on asking until the judge could decide. A plan may forbid that."""
+    stuck: bool = False
+    """Whether the run gave up waiting for the system to serve again."""
+    starved: str = ""
+    """How a machine was too busy while the run waited, if one was."""
+    final: int | None = None
+    """When the final operations began."""
+    cut: str = ""
+    """Why they were cut short or left out, if they were."""
+    read_back: int | None = None
+    """When the reads of every key began."""
+    keys: Count = 0
+    moves: tuple[int, ...] = ()
+    """When the clients moved on to the next nodes, because there are more nodes than clients."""
+    left_out: tuple[str, ...] = ()
+    """The kinds of planned faults that never had their turn."""
+    usual_nodes: tuple[str, ...] = ()
+    """Obsolete, kept to read old records: the nodes that served before the first fault."""

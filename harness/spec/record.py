@@ -1,0 +1,230 @@
+"""Reads and writes `run.json`, the record of a run's specification and outcome.
+
+It is written before anything is deployed, and again when the run is over. Judging, repeating and reporting
+all read this one file, so a run directory can be copied to another machine and judged there.
+
+It holds the line count and digest of each file of the run, so a truncated history or missing notes are not
+mistaken for a quiet run. The record has a digest of its own, and an edited record is refused.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import platform
+import time
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Literal
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from .. import __version__
+from ..backends.events import DiskPoint, HostClock, NodeExited, NodeGaveUp, ServerProgram, Skip
+from ..backends.lives import NodeRecord
+from ..backends.sim.environment import EPOCH
+from ..backends.sim.overrides import CrashPoint
+from ..compat.runs import is_old_run
+from ..compat.versions import version_of
+from ..errors import UsageError
+from ..faults.occurrence import FaultRecord
+from ..store.directory import RECORD_VERSION, RunDirectory
+from ..support.typed_json import Count, from_json, load_json, to_json
+from .ending import Ending
+from .reach import Reach
+from .run_code import SourceFile, changed_code, changed_modules, find_code
+from .run_spec import RunSpec
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+RUN = "run.json"
+
+
+class FileRecord(Struct, frozen=True, forbid_unknown_fields=True):
+    """The line count and digest of a file at the end of the run."""
+
+    lines: Count
+    sha256: str
+
+
+class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """How a run went, apart from its history and its notes. Times are nanoseconds since it began."""
+
+    ended: Count
+    interrupted: bool = False
+    stopped: str | None = None
+    """The violation that stopped it, if one did."""
+    lost: str = ""
+    """Which host was lost, if one was; that ended it too."""
+    faults: tuple[FaultRecord, ...] = ()
+    nodes: tuple[NodeRecord, ...] = ()
+    """Each start and end of a real process."""
+    exits: tuple[NodeExited, ...] = ()
+    """The crashes of a run without `nodes`: one that was simulated, or made before 0.5.0."""
+    excused: tuple[NodeGaveUp, ...] = ()
+    """Before 0.5.0, the exits by which a node stopped deliberately on a bad disk."""
+    skips: tuple[Skip, ...] = ()
+    """Where idle time was skipped. All times of a run are the nodes', and so include it."""
+    not_skipped: str = ""
+    """Why no more could be, as a clause."""
+    ending: Ending | None = None
+    crash_points: tuple[DiskPoint, ...] = ()
+    """The crash points that the faulty disks of real nodes saw."""
+    crashes: tuple[tuple[CrashPoint, int], ...] = ()
+    """The crash points of a simulation that were hit, each with its time."""
+    remarks: tuple[str, ...] = ()
+    """Errors in the harness or on the machine."""
+    clock: int = 0
+    """This machine's monotonic time when the run began. Local nodes share this clock."""
+    wall_clock: float | None = None
+    """The Unix time at which a real run began, to find its moments in the servers' logs."""
+    hosts: tuple[HostClock, ...] = ()
+    """The clocks of other hosts."""
+    programs: tuple[ServerProgram, ...] = ()
+    """What real servers ran. A node that was upgraded has two."""
+    reach: tuple[Reach, ...] | None = None
+    """Reachability over time. Only simulation knows it for certain."""
+    waits: tuple[str, ...] = ()
+    trace: str | None = None
+    divergence: str | None = None
+    """How a repetition of a simulated run differed from it."""
+    needs: str = ""
+    """Obsolete, kept to read old records: the kinds of faults that a simulated failure needed."""
+    files: Mapping[str, FileRecord] = {}
+
+    @property
+    def origins(self) -> Mapping[str, int]:
+        """The monotonic time of each node on another host when the run began."""
+        return {node: host.origin for host in self.hosts for node in host.nodes}
+
+    @property
+    def margins(self) -> Mapping[str, int]:
+        """The error bound of each of the `origins`, in nanoseconds."""
+        return {node: host.margin for host in self.hosts for node in host.nodes}
+
+    @property
+    def epoch(self) -> int | None:
+        """True time when the run began, where that is known: in simulation."""
+        return None if self.reach is None else EPOCH
+
+
+class RunRecord(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A run. `outcome` is None until it is over, and stays so if its controller dies."""
+
+    version: Literal[1] = 1
+    splitbrain: str = __version__
+    python: str = platform.python_version()
+    platform: str = platform.platform()
+    started: str
+    spec: RunSpec
+    model: str
+    """The data type by which the history is judged, and what each key holds at first (`initial`)."""
+    initial: object = None
+    require: str | None = None
+    code: tuple[SourceFile, ...] = ()
+    """The user's source files (`run_code`)."""
+    revision: str = ""
+    """The commit of the system's source, if it is under version control."""
+    outcome: Outcome | None = None
+    digest: str = ""
+    """The digest of all other fields, computed on writing."""
+
+
+def write_record(directory: RunDirectory, record: RunRecord) -> None:
+    """Write a run's record, replacing it whole."""
+    document = to_json(record)
+    directory.write(RUN, {**document, "digest": _digest(document)})
+
+
+def read_record(directory: RunDirectory) -> RunRecord:
+    """Read a run's record. Classes come from the current source files, or the run's copies if those are gone.
+
+    Raises:
+        UsageError: it is missing, damaged, edited or of another version. The message names the field.
+    """
+    path = directory.path / RUN
+    if is_old_run(directory.path):
+        return from_json(RunRecord, directory.read(RUN), str(directory.path))
+    if not path.is_file():
+        inside = next(directory.path.glob("latest"), None) or next(directory.path.glob("*/latest"), None)
+        hint = "For a page about a history file, use `splitbrain explain FILE --witness OUT.html`."
+        hint = f"Name a run in it, such as {inside}." if inside else hint
+        raise UsageError(f"{directory.path} is not a run directory: it has no {RUN}. {hint}")
+    document = load_json(path, "The record")
+    version_of(document, RECORD_VERSION, path)
+    record = from_json(RunRecord, document, str(path))
+    if record.digest != _digest(document):
+        raise UsageError(
+            f"{path} was changed after the run, so nothing in it can be relied on; restore the original."
+        )
+    return replace(record, spec=find_code(record.spec, record.code, directory.path))
+
+
+def _digest(document: dict[str, Any]) -> str:
+    rest = {name: value for name, value in document.items() if name != "digest"}
+    return hashlib.sha256(json.dumps(rest, sort_keys=True).encode()).hexdigest()
+
+
+def finish(directory: RunDirectory, record: RunRecord, outcome: Outcome) -> RunRecord:
+    """Write down how a run went, and what each of its files holds; return the whole record.
+
+    From then on the run counts as over.
+    """
+    # The files that a verdict rests on.
+    paths = [directory.history, directory.faults, *sorted(directory.nodes.glob("*/notes.jsonl"))]
+    files = {path.relative_to(directory.path).as_posix(): describe(path) for path in paths if path.exists()}
+    wall_clock = time.time() - (time.monotonic_ns() - outcome.clock) / 1e9 if outcome.clock else None
+    record = replace(record, outcome=replace(outcome, files=files, wall_clock=wall_clock))
+    write_record(directory, record)
+    directory.release()
+    return record
+
+
+def describe(path: Path) -> FileRecord:
+    """Return the number of lines in a file, and the digest of what it holds."""
+    digest, lines = hashlib.sha256(), 0
+    with path.open("rb") as file:
+        while block := file.read(1 << 20):
+            digest.update(block)
+            lines += block.count(b"\n")
+    return FileRecord(lines, digest.hexdigest())
+
+
+def altered(directory: RunDirectory, record: RunRecord) -> str:
+    """Return a file that was edited after the run, if any. A merely truncated file is still evidence."""
+    for name, recorded in (record.outcome.files if record.outcome else {}).items():
+        path = directory.path / name
+        if not path.exists():
+            continue
+        there = describe(path)
+        cut_off = there.lines < recorded.lines and (path != directory.history or _is_beginning(path))
+        if there != recorded and not cut_off:
+            return name
+    return ""
+
+
+def _is_beginning(history: Path) -> bool:
+    """Return whether the lines of a history are numbered without a gap."""
+    *lines, _torn = history.read_bytes().split(b"\n")
+    try:
+        return all(json.loads(line).get("index", number) == number for number, line in enumerate(lines))
+    except (ValueError, AttributeError):
+        return False
+
+
+def damage(directory: RunDirectory, record: RunRecord) -> list[str]:
+    """Describe each file that has changed since the end of the run."""
+    found = []
+    for name, recorded in (record.outcome.files if record.outcome else {}).items():
+        path = directory.path / name
+        if not path.exists():
+            found.append(f"{name} is missing; it had {recorded.lines:,} lines")
+            continue
+        there = describe(path)
+        if there.lines != recorded.lines:
+            found.append(f"{name} has {there.lines:,} lines instead of {recorded.lines:,}")
+        elif there != recorded:
+            found.append(f"{name} was changed after the run")
+    return [*found, *changed_code(record.code, directory.path), *changed_modules(record.spec, record.code)]

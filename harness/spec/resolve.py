@@ -1,0 +1,166 @@
+"""Resolves the names in a run to its system, workload, model, faults and properties."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.decide import check_history
+from splitbrain.checkers.isolation.levels import LEVELS, SEQUENTIAL
+from splitbrain.checkers.models import ModelMismatch
+from splitbrain.histories import build_history
+from splitbrain.systems.system import System, node_classes
+
+from ..errors import UsageError
+from ..faults.lookup import find_fault
+from ..faults.targets import Cluster
+from ..plugins import registry
+from ..servers.role_sources import role_source
+from .message_samples import sample_messages
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.checkers.models import Model
+    from splitbrain.systems.contract import BaseNode, Member
+    from splitbrain.systems.promise import Promise
+
+    from ..faults.base import Fault
+    from ..workloads.base import Workload
+    from .run_spec import RunSpec
+
+LINEARIZABLE = ("linearizable", "strict-serializable")
+"""The strongest consistency level, by both its names."""
+CONSISTENCY = tuple(dict.fromkeys((*LINEARIZABLE, SEQUENTIAL, *LEVELS)))
+"""Properties that the workload's model decides over the clients' history."""
+
+TIME_SCALE = "time_scale"
+"""The setting by which a program's timers are slowed down (`search/generate/programs.py`)."""
+RECOVERY_SECONDS_PER_SCALE = 3.0
+
+
+@dataclass(frozen=True)
+class Resolved:
+    """The classes behind a run's names. Simulated runs share it, since resolving costs more than a run."""
+
+    system: type[System]
+    classes: Mapping[str, type[BaseNode]]
+    """The node class of each role, with the run's bugs in it."""
+    workload: type[Workload]
+    model: Model | None
+    """The workload's data type, if it has one."""
+    faults: Mapping[str, Fault]
+    promises: Sequence[Promise]
+    """All but those of the clients' history."""
+    of_history: Sequence[str] = LINEARIZABLE[:1]
+    """The properties that the model decides."""
+
+    def cluster(self, spec: RunSpec) -> Cluster:
+        """Return the possible targets of a run's faults."""
+        members = self.members(spec)
+        samples = partial(sample_messages, self.system, self.classes, self.workload, members)
+        return Cluster(members, tuple(self.system.leaders), samples)
+
+    def members(self, spec: RunSpec) -> tuple[Member, ...]:
+        """Return the members of a run with their settings.
+
+        Raises:
+            UsageError: the system has no such role.
+        """
+        try:
+            return spec.members_of(self.system)
+        except ValueError as error:
+            raise UsageError(f"{error}.") from error
+
+    @property
+    def leader_notes(self) -> tuple[str, ...]:
+        """The kinds of notes that identify leaders."""
+        return tuple(dict.fromkeys(leader.kind for leader in self.system.leaders.values()))
+
+
+def resolve(spec: RunSpec) -> Resolved:
+    """Resolve the names in a run. Raises UsageError if one does not exist or can't be built."""
+    source = role_source(registry.find("systems", spec.system).value)
+    system = source.complete(spec.settings, [member.role for member in spec.members])
+    # A run may name any workload; only the system's own come with it.
+    own = spec.workload in registry.references(system, system.workloads)
+    workload = registry.find("workloads", spec.workload, beside=system if own else None).value
+    faults = {name: find_fault(system, name).make() for name in spec.plan.fault_names}
+    system = system.for_run(workload, spec.settings)
+    resolved = resolve_parts(system, spec.bugs, workload, faults, spec.promises, settings=spec.settings)
+    return at_time_scale(resolved, spec)
+
+
+def needs_a_library(error: UsageError) -> bool:
+    """Return whether a run can't be resolved because a module, such as a client library, is missing."""
+    return isinstance(error.__cause__, ImportError)
+
+
+def scaled_recovery(system: type[System], scale: float) -> float:
+    """Return the seconds that a program with slow timers has to recover from a fault."""
+    return max(system.recovery, RECOVERY_SECONDS_PER_SCALE * scale) if scale > 1 else system.recovery
+
+
+def at_time_scale(resolved: Resolved, spec: RunSpec) -> Resolved:
+    """Give a system the recovery time that goes with the time scale of a run."""
+    system = resolved.system
+    scale = spec.settings.get(TIME_SCALE, 0) if "preemption" in system.variations else 0
+    if (recovery := scaled_recovery(system, scale)) == system.recovery:
+        return resolved
+    slower = type(system.__name__, (system,), {"__module__": system.__module__, "recovery": recovery})
+    return replace(resolved, system=slower)
+
+
+def resolve_parts(
+    system: type[System],
+    bugs: Sequence[str],
+    workload: type[Workload],
+    faults: Mapping[str, Fault],
+    asked: Sequence[str] = (),
+    *,
+    settings: Mapping[str, Any] | None = None,
+) -> Resolved:
+    """Resolve a system, a workload and their dependencies. `asked` are properties beyond the system's own.
+
+    Raises:
+        UsageError: a part does not exist or can't be built, or two bugs can't be combined.
+    """
+    try:
+        classes = node_classes(system, bugs)
+    except ValueError as error:
+        raise UsageError(f"{str(error).removesuffix('.')}.") from error
+    with registry.answering_for(system):
+        promised = system.promised(workload.name, {**system.settings, **(settings or {})})
+    own = promised if workload.model or not workload.promises else ()
+    of_history = tuple(dict.fromkeys(name for name in (*own, *asked) if name in CONSISTENCY))
+    if of_history and not workload.model:
+        raise UsageError(
+            f"The workload {workload.name} has no `model`, which is needed to check that {system.name} is "
+            f"{of_history[0]}."
+        )
+    promises: dict[str, Any] = {}
+    usual = workload.usual_promises if set(promised) <= set(CONSISTENCY) else ()
+    for names, beside in ((promised, system), ((*usual, *workload.promises), workload), (asked, None)):
+        for name in names:
+            if name not in CONSISTENCY:
+                promise = registry.find("promises", name, beside=beside, others=CONSISTENCY).make()
+                promises.setdefault(promise.name, promise)
+    model = registry.find("models", workload.model, beside=workload).make() if workload.model else None
+    if model is not None and getattr(model, "checked_by", False):
+        of_history = (model.name,)  # such a model states a guarantee of its own, and has no levels
+    elif model is not None:
+        _check_levels(model, workload, of_history)
+    return Resolved(system, classes, workload, model, faults, tuple(promises.values()), of_history)
+
+
+def _check_levels(model: Model, workload: type[Workload], levels: Sequence[str]) -> None:
+    """Reject a level that the model doesn't support, before the run instead of after it."""
+    for level in levels:
+        if level not in LINEARIZABLE:
+            try:
+                check_history(build_history([]), model, consistency=level)
+            except ModelMismatch as error:
+                raise UsageError(
+                    f"The workload {workload.name} can't be checked for {level}. {error}"
+                ) from error

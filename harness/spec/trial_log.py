@@ -1,0 +1,106 @@
+"""`trials.json`: what happened in each trial of a run. It has labels, and none of the messages' values.
+
+Times are nanoseconds since the run began.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Literal, TypeAlias
+
+from msgspec import Struct
+
+from ..faults.trials import REPLY_NAMES_KEY, REQUEST_NAMES_KEY, FaultName, Mark, MessagePoint
+from ..support.typed_json import from_json, to_json
+
+if TYPE_CHECKING:
+    from ..store.directory import RunDirectory
+
+TRIALS = "trials.json"
+
+Side: TypeAlias = Literal["operation", "rival", "either", "later"]
+"""Whose message it is. It is "either" if both sides ran at once, and could not be told apart."""
+
+
+class Message(Struct, kw_only=True, omit_defaults=True):
+    """A request of `node`, which has the role `asker`, and its reply."""
+
+    asker: str
+    asked: str
+    label: str
+    node: str
+    sent: int
+    answered: int | None = None
+    reply: str = ""
+    marks: list[Mark] = []
+    touches: list[str] = []
+    lease: float = 0.0
+    side: Side = "operation"
+    faults_before: int = 0
+    fault: FaultName | None = None
+    released: int | None = None
+    """When it went on, if it was held."""
+
+    @property
+    def names_key(self) -> bool:
+        return REQUEST_NAMES_KEY in self.marks or REPLY_NAMES_KEY in self.marks
+
+    @property
+    def kind(self) -> MessagePoint:
+        """Its roles and its label."""
+        return MessagePoint(self.asker, self.asked, self.label)
+
+
+class UnreadLink(Struct, frozen=True):
+    """Roles that spoke something for which there are no labels, such as "TLS"."""
+
+    asker: str
+    asked: str
+    protocol: str
+
+
+class TrialRecord(Struct, kw_only=True, omit_defaults=True):
+    """One trial, from the start of its operation."""
+
+    began: int
+    ended: int = 0
+    outcome: str = ""
+    """How its operation ended: "ok", "fail" or "info"."""
+    result: str = ""
+    """What that returned, or its error, as JSON without the key."""
+    struck: int = 0
+    """How many of its faults were reached."""
+    messages: list[Message] = []
+    unread: list[UnreadLink] = []
+    unjudged: str = ""
+    """Why it proves nothing, although its faults struck."""
+    is_unfinished: bool = False
+    """Whether its job had not ended. The run then goes on to its drain."""
+    passed: bool = False
+    """Whether every property of the run was checked right after it, and held."""
+    broken: list[str] = []
+    """The kinds of violation that this check found. The run's verdict has the last word."""
+
+
+class TrialLog(Struct, kw_only=True):
+    """The trials that were begun, in the plan's order. `idle` has the messages of the cluster at rest."""
+
+    version: Literal[1] = 1
+    trials: list[TrialRecord] = []
+    idle: list[Message] = []
+    rehearsed: bool = False
+    """Whether the workload's final operations also ran between trials. Those are not in the history."""
+
+
+def write_trials(directory: RunDirectory, log: TrialLog) -> None:
+    directory.write(TRIALS, to_json(log))
+
+
+def read_trials(directory: RunDirectory) -> TrialLog:
+    """Return the log of a run, which is empty if the run ended without one.
+
+    Raises:
+        UsageError: the file is damaged.
+    """
+    if not (directory.path / TRIALS).exists():
+        return TrialLog()
+    return from_json(TrialLog, directory.read(TRIALS), str(directory.path / TRIALS))

@@ -1,0 +1,90 @@
+"""A verdict states what was lost and when each violation showed. Only a trial names a cause."""
+
+import json
+from contextlib import closing
+from datetime import UTC, datetime
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from splitbrain.checkers.result import CheckResult, Violation
+from splitbrain.faults.occurrence import FaultRecord
+from splitbrain.findings import catalog
+from splitbrain.findings.fingerprint import fingerprints
+from splitbrain.histories import build_history
+from splitbrain.judging.remarks.disk_faults import last_strike
+from splitbrain.judging.signatures import first_in_time
+from splitbrain.main import main
+from splitbrain.shrink.files import harmful_files
+from splitbrain.store.index import Index
+
+
+def cut(name, time, *files):
+    lost = [{"file": file, "bytes": 9, "left": 0, "age": 0.5} for file in files]
+    seen = {"action": "PowerCut", "node": "n1", "outcome": {"lost": lost}}
+    return FaultRecord(name, "power-cut", nodes=("n1",), began=time, evidence=(seen,))
+
+
+def violation(kind, seen, shape="", **signature):
+    return Violation(kind, kind, {"signature": {"shape": shape, "seen": seen, **signature}})
+
+
+CUTS = [
+    cut("first", 1, "FORMAT", "a", "b", "c"),
+    cut("second", 2, "spool-1", "spool-2"),
+    cut("late", 9, "later"),
+]
+
+
+def test_every_file_that_lost_data_before_a_violation_is_listed_and_none_is_blamed():
+    told = " ".join(last_strike(CUTS, [violation("LIN", 5)], build_history([]))["lost"])
+    assert all(f"`{name}`" in told for name in ("FORMAT", "a", "b", "c", "spool-*"))
+    assert "later" not in told
+    assert "No trial has shown" in told
+
+
+def test_once_a_trial_has_found_the_file_only_its_loss_is_told():
+    (told,) = last_strike(CUTS, [violation("LIN", 5, files=["FORMAT"])], build_history([]))["lost"]
+    assert told.startswith("On n1, in first, `FORMAT` lost 9 bytes and was left empty")
+
+
+@given(st.permutations("abcdefg"))
+def test_the_harmful_file_is_found_however_bad_the_first_guess(lost):
+    assert harmful_files(lambda losing: "d" in losing, lost) == ["d"]
+
+
+@pytest.mark.parametrize(("outcome", "files"), [(True, []), (False, None), (None, None)])
+def test_no_file_is_named_if_the_runs_fail_or_pass_whatever_is_lost(outcome, files):
+    assert harmful_files(lambda _losing: outcome, ["log"]) == files
+
+
+def test_the_first_violation_in_time_leads_and_each_distinct_one_is_a_finding():
+    stale = [
+        violation("LIN", 5, "read"),
+        violation("LIN", 6, "read list"),
+        violation("LIN", 7, "cas applied"),
+    ]
+    checks = [
+        CheckResult("", valid=False, method="", reason="", violations=found)
+        for found in ([violation("CRASH", 8)], stale)
+    ]
+    ordered = [found.to_json() for check in first_in_time(checks) for found in check.violations]
+    findings = [(finding.kind, finding.shape) for finding in fingerprints("db", ordered)]
+    assert findings == [("LIN", "read"), ("LIN", "cas applied"), ("CRASH", "")]
+
+
+def test_the_store_lists_a_run_under_each_of_its_findings(tmp_path):
+    main(["run", "kv", "--on=sim", "--faults=none", "--time-limit=1", "--store", str(tmp_path)])
+    stored = tmp_path / "kv/latest/verdict.json"
+    violations = [violation("STALE", 1).to_json(), violation("TWICE", 2).to_json()]
+    stored.write_text(
+        json.dumps({**json.loads(stored.read_text()), "valid": False, "violations": violations})
+    )
+    with closing(Index(tmp_path)) as index:
+        index.refresh(0)
+        listed = catalog.findings(index, datetime.now(UTC).date())
+    assert [(finding.kind, finding.runs, finding.of) for finding in listed] == [
+        ("STALE", 1, 1),
+        ("TWICE", 1, 1),
+    ]

@@ -1,0 +1,102 @@
+"""What `--fail-fast` looks at while a run goes."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from splitbrain.checkers.models import Register
+from splitbrain.checkers.protocols.atomic_commit import AtomicCommitment
+from splitbrain.checkers.protocols.consensus import Consensus
+from splitbrain.checkers.protocols.mutual_exclusion import MutualExclusion
+from splitbrain.judging.live_check import LiveChecker
+from splitbrain.systems.promise import Broken, NodeNote, Promise
+
+
+class Suspicious(Promise):
+    """A promise that any note breaks."""
+
+    name = "suspicious"
+
+    def check(self, run):
+        return [Broken("SAID", "a node said something.", ())] if run.notes else []
+
+    check_so_far = check
+
+
+def live_checker(*promises):
+    return LiveChecker(
+        SimpleNamespace(
+            workload=SimpleNamespace(initial=None),
+            model=Register(),
+            promises=promises,
+            of_history=("linearizable",),
+        ),
+        members=(),
+        timeout=60,
+    )
+
+
+def line(process, kind, f, value):
+    return {"process": process, "type": kind, "f": f, "value": value}
+
+
+WRITTEN = [line(0, "invoke", "write", 7), line(0, "ok", "write", 7)]
+READ = [line(1, "invoke", "read", None), line(1, "ok", "read", 8)]
+
+
+def never():
+    raise AssertionError("the notes are not needed")
+
+
+def test_a_violation_of_the_history_is_told_without_a_look_at_the_notes():
+    live = live_checker(Suspicious())
+    live.add(WRITTEN + READ)
+    assert "read 8" in live.look(never)
+
+
+def test_a_history_that_grows_is_judged_as_far_as_it_goes():
+    live = live_checker()
+    live.add(WRITTEN + READ[:1])
+    assert live.look(dict) is None
+    live.add(READ[1:])
+    assert "read 8" in live.look(dict)
+
+
+def test_notes_show_a_violation_in_a_run_whose_history_is_linearizable():
+    live = live_checker(Suspicious())
+    live.add(WRITTEN)
+    assert live.look(dict) is None
+    assert live.look(lambda: {"n1": []}) == "a node said something."
+
+
+def noted(*notes):
+    """One note for each node, ten nanoseconds apart."""
+    return lambda: {f"n{at}": [NodeNote(f"n{at}", 0, 10 * at, *note)] for at, note in enumerate(notes)}
+
+
+COMMIT, ABORT = (("decided", {"txn": "t", "outcome": outcome}) for outcome in ("commit", "abort"))
+
+
+@pytest.mark.parametrize(
+    ("promise", "note", "contradiction", "incomplete"),
+    [
+        (Consensus, ("chosen", {"value": 1}), ("chosen", {"value": 2}), ("proposed", {"value": 2})),
+        (AtomicCommitment, COMMIT, ABORT, ("voted", {"txn": "t", "yes": False})),
+    ],
+)
+def test_a_contradiction_ends_a_run_and_a_note_that_may_still_come_does_not(
+    promise, note, contradiction, incomplete
+):
+    assert live_checker(promise()).look(noted(note, contradiction)) is not None
+    assert live_checker(promise()).look(noted(note, incomplete)) is None
+
+
+def test_notes_of_two_hosts_end_a_run_only_if_their_order_is_certain():
+    notes = noted(("holds", {"lock": "a", "token": 2}), ("holds", {"lock": "a", "token": 1}))
+    assert "acted as the holder" in live_checker(MutualExclusion()).look(notes, {"n1": 5})
+    assert live_checker(MutualExclusion()).look(notes, {"n1": 15}) is None
+
+
+def test_a_note_that_cannot_be_read_stops_no_run():
+    notes = {node: [NodeNote(node, 0, 0, "holds", {"lock": "x", "token": "7"})] for node in ("n1", "n2")}
+    assert live_checker(MutualExclusion()).look(lambda: notes) is None

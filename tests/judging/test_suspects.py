@@ -1,0 +1,30 @@
+"""Which fault `shrink` tries first."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from splitbrain.faults.occurrence import FaultRecord
+from splitbrain.judging.remarks.disk_faults import suspects
+
+
+def fault(name, began, ended, action="Kill"):
+    return FaultRecord(name, name, began=began, ended=ended, evidence=({"action": action},))
+
+
+def likeliest(records, evidence, *operations):
+    history = [SimpleNamespace(invoke=time, time=time, f=f, value=time) for time, f in operations]
+    return suspects(records, evidence, history)[0].id
+
+
+@pytest.mark.parametrize(("action", "first"), [("Kill", "next"), ("SetLinks", "on")])
+def test_for_a_lost_job_that_is_what_could_harm_it_after_its_submission(action, first):
+    records = [fault("on", 1, 20, action), fault("next", 30, 40), fault("later", 50, 60)]
+    assert likeliest(records, {"cited_operations": [{"position": 10}]}, (10, "submit")) == first
+
+
+@pytest.mark.parametrize("f", ["add", "enqueue"])
+def test_for_lost_elements_that_is_the_fault_after_the_last(f):
+    evidence = {"lost": [10, 25], "stuck": 90, "operations": [{"position": 10}, {"position": 90}]}
+    records = [fault("first", 11, 12), fault("second", 30, 31)]
+    assert likeliest(records, evidence, (10, f), (25, f), (90, "read")) == "second"

@@ -1,0 +1,195 @@
+"""Labels name a request without its values, however its bytes arrive, and no bytes make a reader raise."""
+
+import hashlib
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from splitbrain.runner.trials.labels.base import ANYTHING, Reply, without_values
+from splitbrain.runner.trials.labels.connection import MAX_LABEL_CHARACTERS, PROTOCOLS, ConnectionReader
+from splitbrain.runner.trials.labels.sql import label_of, tables_of
+
+SECRET = b"swordfish"
+
+
+def postgres(kind, body):
+    return kind + (len(body) + 4).to_bytes(4) + body
+
+
+def resp(*words):
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
+
+
+SSL_REQUEST = postgres(b"", (80877103).to_bytes(4))
+STARTUP = postgres(b"", b"\0\3\0\0user\0" + SECRET + b"\0\0")
+BIND = postgres(b"B", b"\0s1\0\0\0\0\1\0\0\0\x09" + SECRET + b"\0\0") + postgres(b"E", bytes(5))
+CONVERSATIONS = {
+    "PostgreSQL": [
+        (SSL_REQUEST, None),
+        (STARTUP, None),
+        (postgres(b"p", SECRET + b"\0"), None),
+        (postgres(b"Q", b"ALTER USER app PASSWORD '" + SECRET + b"';\0"), "ALTER USER app PASSWORD ?"),
+        (postgres(b"P", b"s1\0SELECT n FROM stock WHERE key = $1\0\0\0"), None),
+        (BIND, "SELECT n FROM stock WHERE key = ?"),
+        (BIND, "SELECT n FROM stock WHERE key = ?"),
+    ],
+    "Redis": [
+        (resp(b"HELLO", b"3", b"AUTH", b"app", SECRET), None),
+        (resp(b"GET", b"celery-task-meta-1f3a"), "GET celery-task-meta-?"),
+        (resp(b"GET", SECRET + b".ann@example.org"), "GET ?"),
+        (resp(b"auth", SECRET), None),
+        (resp(b"set", b"user:42:word", SECRET + b"\r\n*1\r\n"), "SET user:?:word"),
+        (
+            resp(b"EVAL", SECRET, b"1", b"lock:7", SECRET),
+            f"EVAL {hashlib.sha1(SECRET).hexdigest()[:6]} lock:?",
+        ),
+    ],
+    "HTTP/1": [
+        (
+            b"GET /v1/carts/42?word=%s HTTP/1.1\r\nHost: a\r\nCookie: %s\r\n\r\n" % (SECRET, SECRET),
+            "GET /v1/carts/?",
+        ),
+        (b"PUT http://app:%s@a/word HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n" % SECRET, None),
+        (SECRET, "PUT /word"),
+        (
+            b"POST /pay HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n0\r\n\r\n",
+            "POST /pay",
+        ),
+    ],
+}
+"""For each protocol, what a client writes, and the label of each write. `SECRET` stands for any value."""
+NAMES = [protocol.name for protocol in PROTOCOLS]
+
+
+def stream_of(name):
+    return b"".join(data for data, _ in CONVERSATIONS[name])
+
+
+def reader_after(name):
+    reader = ConnectionReader()
+    reader.request(stream_of(name))
+    return reader
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_each_write_gets_its_label_and_no_value_is_kept(name):
+    reader = ConnectionReader()
+    for data, label in CONVERSATIONS[name]:
+        request = reader.request(data)
+        assert (request and request.label) == label
+        assert SECRET.decode() not in repr(request)
+    assert not reader.unreadable
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_a_stream_that_comes_byte_by_byte_has_the_same_labels(name):
+    reader = ConnectionReader()
+    requests = [reader.request(bytes([byte])) for byte in stream_of(name)]
+    assert [request.label for request in requests if request] == [
+        label for _, label in CONVERSATIONS[name] if label
+    ]
+
+
+@pytest.mark.parametrize("name", NAMES)
+@given(st.lists(st.tuples(st.integers(0, 300), st.integers(0, 4), st.binary(max_size=8))), st.integers(1, 90))
+def test_a_damaged_stream_raises_nothing_and_gives_only_printable_labels(name, edits, piece):
+    stream, reader = bytearray(stream_of(name)), ConnectionReader()
+    for position, removed, inserted in edits:
+        stream[position : position + removed] = inserted
+    for start in range(0, len(stream), piece):
+        data = bytes(stream[start : start + piece])
+        if request := reader.request(data):
+            assert request.label.isprintable()
+            assert reader.reply(data).summary.isprintable()
+    assert SECRET.decode() not in reader.unreadable
+
+
+@pytest.mark.parametrize(
+    ("writes", "protocol"),
+    [
+        ([b"\x16\x03\x01\x02\x00\x01\x00\x01"], "TLS"),
+        ([SSL_REQUEST, b"\x16\x03\x01\x02\x00"], "TLS"),
+        ([b"PRI * HTTP/2.0\r\n"], "HTTP/2"),
+        ([b"AMQP\0\0\x09\x01"], "an unknown protocol"),
+        ([STARTUP, b"Q\xff\xff\xff\xff"], "malformed PostgreSQL"),
+        ([b"*1\r\n$-5\r\n"], "malformed Redis"),
+    ],
+)
+def test_what_can_not_be_read_is_named(writes, protocol):
+    reader = ConnectionReader()
+    assert not any(map(reader.request, writes))
+    assert reader.unreadable == protocol
+
+
+@pytest.mark.parametrize(
+    ("statement", "label"),
+    [
+        ("SELECT 'it''s', E'a\\'b', $$a'b$$, $x$ $$ $x$ FROM t", "SELECT ? FROM t"),
+        (
+            "UPDATE t /* by ann */ SET n = n - 1.5e3, m = -2 -- ann's\n WHERE id IN (1, 2)",
+            "UPDATE t SET n = n - ?, m = ? WHERE id IN (?)",
+        ),
+        ('SAVEPOINT "s1403_x7"', 'SAVEPOINT "s?_x?"'),
+        ("SELECT 'never closed", "SELECT ?"),
+        ("SELECT date'\\', 'ann'", "SELECT date?"),
+    ],
+)
+def test_a_statement_loses_its_values_and_comments(statement, label):
+    assert label_of(statement) == label
+
+
+@given(st.text())
+def test_no_text_gets_out_of_its_quotes(text):
+    quoted = text.replace("'", "''")
+    assert label_of(f"SET word = '{quoted}' ") == "SET word = ?"
+
+
+@pytest.mark.parametrize(
+    ("statement", "tables"),
+    [
+        ('SELECT a FROM public."Stock" JOIN prices ON ? FOR UPDATE NOWAIT', {"stock", "prices"}),
+        ("INSERT INTO a VALUES (?) ON CONFLICT (k) DO UPDATE SET n = ?", {"a"}),
+        ("SELECT restock(?)", {ANYTHING}),
+        ("SELECT ? FROM a x, b", {"a", ANYTHING}),
+        ("COMMIT", set()),
+    ],
+)
+def test_a_statement_whose_tables_are_not_plain_may_touch_any(statement, tables):
+    assert tables_of(statement) == tables
+
+
+@pytest.mark.parametrize(
+    "value", [b"42", b"order-7", b"ann@example.org", b"dGhpcyBpcyBh", b"deadbeef", b"\xff"]
+)
+def test_a_part_of_a_name_that_is_not_plain_words_is_a_value(value):
+    assert without_values(b"shopping_cart:%s/lineItems" % value) == "shopping_cart:?/lineItems"
+
+
+def test_commands_that_come_together_are_one_step_which_knows_its_lease():
+    request = ConnectionReader().request(
+        resp(b"MULTI") + resp(b"SET", b"a", b"1", b"px", b"500", b"nx") + resp(b"EXEC")
+    )
+    assert (request.label, request.lease) == ("MULTI; SET a; EXEC", 0.5)
+
+
+def test_long_statements_that_differ_in_the_middle_keep_different_labels():
+    reader, columns = reader_after("PostgreSQL"), b"column, " * 100
+    labels = {reader.request(postgres(b"Q", columns + word + columns)).label for word in (b"a", b"b")}
+    assert len(labels) == 2
+    assert max(map(len, labels)) <= MAX_LABEL_CHARACTERS
+
+
+@pytest.mark.parametrize(
+    ("name", "data", "reply"),
+    [
+        ("PostgreSQL", postgres(b"D", SECRET) + postgres(b"C", b"SELECT 1\0"), Reply("1 row", has_data=True)),
+        ("PostgreSQL", postgres(b"E", b"SERROR\0C40001\0M" + SECRET + b"\0\0"), Reply("error 40001")),
+        ("Redis", resp(SECRET), Reply("data", has_data=True)),
+        ("Redis", b"*-1\r\n", Reply("nil")),
+        ("Redis", b"-ERR " + SECRET + b"\r\n", Reply("ERR")),
+        ("HTTP/1", b"HTTP/1.1 200 OK\r\n\r\n[]", Reply("200")),
+    ],
+)
+def test_a_reply_is_told_without_its_values(name, data, reply):
+    assert reader_after(name).reply(data) == reply
