@@ -108,8 +108,13 @@ class JobsEnd(_JobPromise):
 
     def untested(self, run: Run) -> str:
         """Also require that every accepted job had its time."""
-        missing = len(_Jobs(run).unfinished())
-        return super().untested(run) or (f"The run ended before {missing:,} jobs did" if missing else "")
+        jobs = _Jobs(run)
+        if untested := super().untested(run):
+            return untested
+        if missing := len(jobs.unfinished()):
+            return f"The run ended before {missing:,} jobs did"
+        accepted = sum(job.startswith(DRAIN) and call.status == "ok" for job, call in jobs.submitted.items())
+        return f"None of the {accepted:,} jobs of the drain ended" if accepted and not jobs.drained else ""
 
     def kept(self, run: Run) -> str:
         jobs = _Jobs(run)

@@ -7,15 +7,18 @@ before that dequeue ended must have come out by the end of the history.
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ..values import freeze
 from .report import Anomaly, Report, Subject, counted, end_of, named, some_of, unexplained
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable
+    from collections.abc import Hashable, Sequence
 
     from splitbrain.histories.history import Operation
+
+MIN_REPEATS_OF_A_BLOCKER = 20
+"""Faults may leave a few copies of an element. One that comes so often without a fault is never removed."""
 
 
 def check_total_queue(subject: Subject, excused: int = 0, since: int = -1) -> Report:
@@ -54,12 +57,26 @@ def check_total_queue(subject: Subject, excused: int = 0, since: int = -1) -> Re
         )
     if not taken:
         return Report(anomalies, untested="no dequeue returned an element, so nothing was tested")
+    if not empty and (blocker := _blocker([each for each in taken if each.index in subject.final])):
+        element, times = blocker
+        others = f" and blocks {counted(len(missing), 'other')}" if missing else ""
+        repeats = f"the element {some_of([element])} came out {times:,} times at the end{others}"
+        return Report(anomalies, untested=f"{repeats}, so the queue could not be drained")
     if len(missing) > min(excused, len(lost)):  # without a drain, they may as well be in the queue
         left = f"{counted(len(missing), 'acknowledged element')} never came out"
         return Report(anomalies, untested=f"{left}, and the queue was not drained afterwards")
     summary = f"{len(acknowledged) - len(missing):,} of {counted(len(acknowledged), 'acknowledged element')}"
     rest = " Dequeues without an answer may have taken the others." if missing else ""
     return Report(anomalies, f"{summary} were dequeued, and no unknown element appeared.{rest}")
+
+
+def _blocker(final: Sequence[Operation]) -> tuple[Any, int] | None:
+    """Return the element that the last dequeues keep returning, and how often they did, if there is one."""
+    deliveries = Counter(freeze(each.result) for each in final)
+    most = max(final, key=lambda each: deliveries[freeze(each.result)], default=None)
+    if most is None or deliveries[freeze(most.result)] < MIN_REPEATS_OF_A_BLOCKER:
+        return None
+    return most.result, deliveries[freeze(most.result)]
 
 
 def check_drained_queue(subject: Subject) -> Report:

@@ -42,6 +42,8 @@ _CRASH = re.compile(
 # The numbers are those that a shell reports for these signals.
 _CRASH_STATUS = re.compile(r"\(SIG(SEGV|BUS|ILL|FPE)\)|^exit status (132|135|136|139)$")
 _ABORT_STATUS = re.compile(r"\(SIG(ABRT|TRAP|SYS)\)|^exit status 134$")
+_CAUGHT_SIGNAL = re.compile(r"^#  SIG(SEGV|BUS|ILL|FPE)\b", re.MULTILINE)
+"""A JVM uses these signals for itself. If it can't handle one, it prints this and aborts."""
 _PANIC = re.compile(r"panic: |fatal error: |thread .* panicked at ")
 _INTERRUPTION = re.compile(r"[\w.]*(Interrupt|Exit|Cancel|Shutdown|Terminat|Signal)\w*\b")
 """The names of the exceptions by which Python programs leave on a signal."""
@@ -100,12 +102,12 @@ def reason(log: str) -> str:
 
 def is_crash(status: str, log: str) -> bool:
     """Tell from an exit status in words and an excerpt whether the exit can't have been deliberate."""
-    return is_fatal_signal(status) or bool(_CRASH.search(log))
+    return is_fatal_signal(status, log) or bool(_CRASH.search(log))
 
 
-def is_fatal_signal(status: str) -> bool:
+def is_fatal_signal(status: str, log: str = "") -> bool:
     """Tell whether an exit status in words is a signal that the processor raised, such as SIGSEGV."""
-    return bool(_CRASH_STATUS.search(status))
+    return bool(_CRASH_STATUS.search(status) or (_ABORT_STATUS.search(status) and _CAUGHT_SIGNAL.search(log)))
 
 
 def is_unclean_stop(status: str, log: str) -> bool:

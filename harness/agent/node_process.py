@@ -155,6 +155,10 @@ class NodeProcess:
             if number == signal.SIGKILL:
                 self.devices.tell_disk("killed")
 
+    def program_pid(self, incarnation: Incarnation) -> int | None:
+        """Return the process of the program under test, once it has been started."""
+        return incarnation.pid
+
     def evidence(self) -> dict[str, Any]:
         """Return further observations of the last signal, for the outcome of an action."""
         return {}

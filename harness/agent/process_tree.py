@@ -27,6 +27,9 @@ TIMEOUT_SECONDS = 3.0
 DEAD = frozenset("ZX")
 STOPPED = frozenset("Tt") | DEAD
 
+REAPED_PAGE_FAULTS = 6
+"""The place of `cminflt` in /proc/PID/stat, counted from the field after the parent."""
+
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 
 
@@ -51,6 +54,23 @@ def descendants(root: int) -> list[int]:
     for pid in found:
         found.extend(children[pid])
     return found
+
+
+def parent_of(pid: int) -> int | None:
+    """Return the parent of a process, or None if that is gone."""
+    fields = _stat(Path(f"/proc/{pid}"))
+    return int(fields[1]) if fields else None
+
+
+def has_had_children(pid: int) -> bool:
+    """Return whether a process has a child, or has reaped one: it is then charged that child's page faults."""
+    fields = _stat(Path(f"/proc/{pid}"))
+    if fields and int(fields[2].split()[REAPED_PAGE_FAULTS]):
+        return True
+    try:
+        return any((task / "children").read_bytes() for task in Path(f"/proc/{pid}/task").iterdir())
+    except OSError:  # not every kernel has that file
+        return bool(descendants(pid))
 
 
 def is_alive(pid: int) -> bool:

@@ -39,6 +39,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.contract import SECOND
 
 from .actions import Actions
+from .children import Children
 from .event_loop import CHILD_POLL_INTERVAL_NS, Loop, changed_children
 from .guard import Guard
 from .json_pipe import JsonPipe
@@ -70,6 +71,7 @@ class Supervisor:
         self.links: Links
         self.pipe = JsonPipe(self.loop.selector, os.dup(0), os.dup(1), self._command, self._abandoned)
         self._actions = Actions(self)
+        self._children: Children | None = None
         self._opened = False
         self._closing = False
         self._refused = False
@@ -120,6 +122,8 @@ class Supervisor:
             blame = "user" if isinstance(error, LaunchError) else "faults"
             self._refuse({"refused": {"sentence": str(error), "blame": blame}})
             return
+        if protocol != "steps":  # a node of steps is one process
+            self._children = Children(self.loop, self.pipe.write)
         for node in self.nodes.values():
             if node.devices.disk is not None:
                 node.devices.disk.listen(self.loop.selector, partial(self._actions.forward_disk_event, node))
@@ -145,6 +149,8 @@ class Supervisor:
             return
         self._guard.changed(incarnation.pid)
         self.pipe.write({"started": {"node": node.name, "pid": incarnation.pid}})
+        if self._children is not None:
+            self._children.started(node, incarnation)
         self._allow_startup(node, incarnation)
 
     def _allow_startup(self, node: NodeProcess, incarnation: Incarnation) -> None:
@@ -217,6 +223,8 @@ class Supervisor:
         node.signal(signal.SIGKILL)  # whatever else runs in its group
         self._guard.changed(incarnation.pid)
         node.reaped()
+        if self._children is not None:
+            self._children.ended(node)
         self.links.locate(node.name, None)
         self.pipe.write({"down": {"node": node.name}})
         if self._closing:

@@ -17,6 +17,16 @@ KILL, STOP = "kill", "stop"
 _FOREVER = 2**63 - 1
 
 
+class ChildCrash(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A process that a node's program had started, and that ended by a signal of its own making."""
+
+    time: int
+    status: str
+    log: str
+    was_up: bool
+    """Whether the node had come up by then."""
+
+
 class Life(Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown_fields=True):
     """One process of a node."""
 
@@ -40,6 +50,7 @@ class Life(Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown
     """Whether a fault made its disk full or failing while it ran."""
     error: str = ""
     """A cause outside the node's code: a failed call of our runtime, or a signal that we did not send."""
+    child_crashes: tuple[ChildCrash, ...] = ()
 
     @property
     def end(self) -> int:
@@ -60,6 +71,8 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
     startup: float
     up_when: str = "ready"
     lives: list[Life] = []
+    has_hidden_children: bool = False
+    """Whether it has started processes whose exits this machine does not report."""
 
     @property
     def is_server(self) -> bool:
@@ -93,9 +106,14 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
         self.lives[-1] = replace(self.lives[-1], **fields)
         return self.lives[-1]
 
+    def add_crash(self, crash: ChildCrash) -> None:
+        """Record that a child of the current process crashed. That may be heard of after its parent's end."""
+        self.lives[-1] = replace(self.lives[-1], child_crashes=(*self.lives[-1].child_crashes, crash))
+
     def count_from(self, origin: int) -> None:
         """Date everything from a later time, at which the run begins."""
         for number, life in enumerate(self.lives):
             times = {"started": life.started, "up": life.up, "ended": life.ended}
             shifted = {name: time - origin for name, time in times.items() if time is not None}
-            self.lives[number] = replace(life, **shifted)
+            crashes = tuple(replace(crash, time=crash.time - origin) for crash in life.child_crashes)
+            self.lives[number] = replace(life, **shifted, child_crashes=crashes)

@@ -43,7 +43,7 @@ from .events import (
 from .hosts.failures import check_setup_factor
 from .idle.restarts import needs_true_time
 from .idle.skipper import Skipper
-from .lives import NodeRecord
+from .lives import ChildCrash, NodeRecord
 from .orders import Orders
 from .parts import Placement, Setup
 from .probes import Probes
@@ -431,6 +431,10 @@ class ProcessCluster:
                     self.skipper.launchers[what["node"]] = what["pid"]
             case "ended":
                 self._ended(what.pop("node"), what)
+            case "children" if "crash" in what:
+                self.records[what["node"]].add_crash(ChildCrash(time=self.now(), **what["crash"]))
+            case "children":
+                self.records[what["node"]].has_hidden_children = True
 
     def _ended(self, node: str, how: Mapping[str, Any]) -> None:
         life = self.records[node].update({**how, "ended": self.now()})

@@ -136,6 +136,7 @@ TOPICS = {
             "--bug --without-bug --revision --system --time",
             "shrunk-LIN.json --revision v1.0",
         ),
+        Topic("A run that skipped idle time", "--true-time", "store/celery/latest --true-time"),
         Topic("A real run in simulation", "--on --search --kind", "store/raft/latest --on sim --search"),
         Topic(
             "Output",

@@ -25,6 +25,7 @@ from ..report.spacetime.diagram import render_lamport
 from ..report.verdict import render_verdict
 from ..runner.prepare import prepare_again
 from ..search.reproduce_run import real_case, search, violated
+from ..servers.skip_idle import TRUE_TIME
 from ..shrink.shrinker import processors, shrink
 from ..spec.record import read_record
 from ..spec.resolve import resolve
@@ -59,6 +60,7 @@ REPLAY_FILE_OPTIONS = ("bugs", "fixed", "system", "revision", "narrative", "svg"
 @click.option(
     "--search", is_flag=True, help="With --on sim, search similar simulated runs for RUN's violation."
 )
+@click.option("--true-time", is_flag=True, help="Wait in true time wherever RUN skipped idle time.")
 @click.option("--kind", metavar="K", help="The kind of violation to search for [default: RUN's first].")
 @time_option("Seconds to search [default: 25 for FILE, 60 for RUN].")
 @click.option("--output", type=PATH, help="Record the failing run in this replay file.")
@@ -87,14 +89,16 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
     """
     run = without_latest(run)
     directory = RunDirectory(run.parent if run.name in RUN_FILES else run)
-    in_simulation = ("on", "search", "kind")
+    in_simulation = ("on", "search", "kind", "true_time")
     if is_run(directory.path):
         if options["search"]:
             _no_options(options, ("bugs", "fixed", "system", "revision"), "is for replay files")
             return _search(directory, options, json_output=json_output)
         _no_options(options, ("kind", "output"), "is for --on sim --search")
         _no_options(options, REPLAY_FILE_OPTIONS, "is for replay files")
-        return _run_again(directory, options["on"], store, json_output=json_output)
+        return _run_again(
+            directory, options["on"], store, true_time=options["true_time"], json_output=json_output
+        )
     if options["revision"] is not None:
         _no_options(options, ("output",), "can't record the code of another revision")
     _no_options(options, in_simulation, "is for run directories")
@@ -102,7 +106,7 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
 
 
 def _no_options(options: dict[str, Any], names: tuple[str, ...], why: str) -> None:
-    flags = {"bugs": "--bug", "fixed": "--without-bug"}
+    flags = {"bugs": "--bug", "fixed": "--without-bug", "true_time": "--true-time"}
     for name in names:
         if options[name]:
             raise UsageError(f"{flags.get(name, '--' + name)} {why}.")
@@ -185,14 +189,21 @@ def _show(
 # Run directories.
 
 
-def _run_again(directory: RunDirectory, on: str | None, store: Path, *, json_output: bool) -> int:
+def _run_again(
+    directory: RunDirectory, on: str | None, store: Path, *, true_time: bool, json_output: bool
+) -> int:
     record = read_record(directory)
+    spec = record.spec
+    if true_time and not spec.skip_idle:
+        raise UsageError(f"{directory.path} ran without --skip-idle, so it needs no --true-time.")
+    if true_time:
+        spec = structs.replace(spec, settings={**spec.settings, TRUE_TIME: True})
     if on is not None and on != record.spec.on:
         raise UsageError(
             f"{directory.path} ran on {record.spec.on!r}, and its schedule can't be repeated on {on!r}; "
             f"`splitbrain replay {directory.path} --on sim --search` looks for one like it."
         )
-    verdict, again = show_run(prepare_again(record.spec, record.require), store, json_output=json_output)
+    verdict, again = show_run(prepare_again(spec, record.require), store, json_output=json_output)
     if is_simulated(record.spec.on):
         one, other = record.outcome, read_record(again).outcome
         same = one is not None and other is not None and one.trace == other.trace

@@ -45,6 +45,7 @@ from ..servers.launch import TIMEOUT_SHARE, Deployment, describe
 from ..servers.local_files import adapter_files, files_beside, texts_of
 from ..servers.role_sources import role_source
 from ..servers.roles import roles_of
+from ..servers.skip_idle import TRUE_TIME
 from ..spec.members import read_settings
 
 if TYPE_CHECKING:
@@ -280,7 +281,12 @@ def cluster_for(
     else:  # agents on this machine save large files where they belong, instead of sending them
         setup = setup._replace(config={**setup.config, "nodes_folder": str(directory.absolute())})
     return ProcessCluster(
-        placement, setup, directory=directory, seed=spec.seed, needs=needs, skippable=spec.skip_idle
+        placement,
+        setup,
+        directory=directory,
+        seed=spec.seed,
+        needs=needs,
+        skippable=0 if spec.settings.get(TRUE_TIME) else spec.skip_idle,
     )
 
 

@@ -104,7 +104,7 @@ class Interpreter:
         self.remarks: list[str] = []
         """Messages about errors in the harness or in a client's code."""
         self.is_held = False
-        """Whether no operation may begin for now, because idle time is being skipped."""
+        """Whether no operation may begin for now: idle time is being skipped, or clients reconnect."""
         self.skipped = 0
         """How much of the run's time so far was skipped."""
         self.discarded = 0
@@ -142,6 +142,11 @@ class Interpreter:
     def open_operations(self) -> tuple[Invocation, ...]:
         """The operations that have not ended, by thread."""
         return tuple(each.invocation for each in self._sessions.open if each.invocation is not None)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no operation is open."""
+        return self._free == self._everyone
 
     @property
     def done(self) -> bool:

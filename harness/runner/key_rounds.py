@@ -1,13 +1,15 @@
 """The last phase of a real run: a round that reads every key, and one for each way to change it.
 
+The round of writes also creates keys, which are then read.
 `read_back.py` has what a client does in one round, and `judging/rules/keys.py` judges the result.
 """
 
 from __future__ import annotations
 
+import string
 from dataclasses import dataclass
 from functools import partial
-from itertools import count
+from itertools import count, islice
 from typing import TYPE_CHECKING, Any
 
 from ..generators import Liftable, on_threads
@@ -19,7 +21,7 @@ from ..workloads.final import FIRST_PROBE
 from .read_back import Round, visit_keys
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Mapping, Sequence
 
     from ..judging.rules.facts import Facts
     from ..workloads.base import Workload
@@ -43,15 +45,17 @@ class KeyRounds:
         """Return the keys of the run that its workload knows how to read."""
         return [key for key in self._recorder.keys.values() if self._workload.read_back(key, self._options)]
 
-    def run(self, keys: list[Any]) -> None:
+    def run(self, keys: list[Any]) -> int:
+        """Run all rounds, and return how many keys were to be read."""
         workload, options = self._workload, self._options
         self._visit(keys, lambda key: workload.read_back(key, options), reads=True)
         # A user's subclass may write values of another type than the workload that it is made of.
         if is_ours(type(workload)) and workload.write_back(keys[0], options, 0) is not None:
-            self._write_back(keys)
+            return len(keys) + self._write_back(keys)
+        return len(keys)
 
-    def _write_back(self, keys: list[Any]) -> None:
-        """Write every key, and then change it in each other way that has worked."""
+    def _write_back(self, keys: list[Any]) -> int:
+        """Write every key, and then change it in each other way that has worked. Count the new keys."""
         numbers, attempts = count(FIRST_PROBE), self._recorder.attempts
 
         def write(key: Any) -> Any:
@@ -61,8 +65,14 @@ class KeyRounds:
             return {"f": f, "key": key, "value": self._workload.other_writes(next(numbers))[f]}
 
         if not waiting.wants_keys_written(self._facts()):
-            return
-        self._visit(keys, write, reads=False)
+            return 0
+        facts = self._facts()
+        created = unused_keys(keys, len(facts.system.served_by(facts.members)))
+        self._visit(keys, write, reads=False, new_keys=created)
+        if not waiting.wants_keys_written(self._facts()):
+            return 0
+        if created:
+            self._visit(created, lambda key: self._workload.read_back(key, self._options), reads=True)
         for f in self._workload.other_writes(0):
             last = attempts.by_function[f].last_served()
             if last is None or not waiting.wants_keys_written(self._facts()):
@@ -70,6 +80,7 @@ class KeyRounds:
             # Some adapters raise when the comparison of a cas fails, as it does here for every key.
             if self._is_answered(partial(change, f, last.key)):
                 self._visit(keys, partial(change, f), reads=False)
+        return len(created)
 
     def _is_answered(self, operation: Callable[[], Any]) -> bool:
         """Try an operation through one node after another, until one answers it."""
@@ -82,7 +93,9 @@ class KeyRounds:
                 return True
         return False
 
-    def _visit(self, keys: list[Any], operation: Callable[[Any], Any], *, reads: bool) -> None:
+    def _visit(
+        self, keys: list[Any], operation: Callable[[Any], Any], *, reads: bool, new_keys: Sequence[Any] = ()
+    ) -> None:
         """Perform an operation on every key, through each node."""
         facts, interpreter = self._facts(), self._phases.interpreter
         kind = operation(keys[0])["f"]
@@ -103,6 +116,17 @@ class KeyRounds:
                 self._recorder.moves.append(self._phases.backend.now())
                 self._phases.act(interpreter.move_clients())
             self._final(
-                visit_keys(keys, visits, concurrency=interpreter.concurrency, nodes=nodes),
+                visit_keys(keys, visits, concurrency=interpreter.concurrency, nodes=nodes, new_keys=new_keys),
                 lambda: visits.last_progress,
             )
+
+
+def unused_keys(keys: Sequence[Any], how_many: int) -> list[Any]:
+    """Return the keys that a built-in workload would have used next: it numbers them, after some prefix."""
+    last = keys[-1]
+    prefix = str(last).rstrip(string.digits)
+    if prefix == str(last):
+        return []  # it has a fixed set of keys
+    numbers = count(int(str(last).removeprefix(prefix)))
+    following = (number if isinstance(last, int) else f"{prefix}{number}" for number in numbers)
+    return list(islice((key for key in following if key not in keys), how_many))

@@ -138,11 +138,17 @@ class Scripts(Generator):
         return self
 
 
-def visit_keys(keys: Sequence[Any], visits: Round, *, concurrency: int, nodes: int) -> Scripts:
-    """Return the generator. Thread i uses node i mod n, whose threads share the keys among them."""
+def visit_keys(
+    keys: Sequence[Any], visits: Round, *, concurrency: int, nodes: int, new_keys: Sequence[Any] = ()
+) -> Scripts:
+    """Return the generator. Thread i uses node i mod n, whose threads share the keys among them.
+
+    The first thread of each node begins with another one of the `new_keys`, so that each node creates one.
+    """
 
     def script(thread: int) -> Script[None]:
         sharing = len(range(thread % nodes, concurrency, nodes))
-        return Visitor(visits).visit(keys[thread // nodes :: sharing])
+        new = [*new_keys[thread + 1 :], *new_keys[: thread + 1]] if thread < nodes else []
+        return Visitor(visits).visit([*keys[thread // nodes :: sharing], *new])
 
     return Scripts(script, concurrency)

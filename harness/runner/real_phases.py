@@ -2,7 +2,7 @@
 
     warm-up    operations, until the nodes are at work
     faults     the plan. A paced one waits for a recovery between its faults (`pacing.py`)
-    recovery   operations, until each node has served again and stayed up
+    recovery   operations, until each node has served again, also on new connections, and stayed up
     final      the workload's final operations, for as long as they bring new results
     read-back  every key is read and written through each node (`key_rounds.py`)
 
@@ -144,7 +144,7 @@ class RealRun:
         is_starting = any(life.up is None and life.started + SETTLE < now < life.end for life in lives)
         if is_starting or (self._phases.nemesis.settled and self._recorder.attempts.has_lapsed(now - SETTLE)):
             self._measure_machine(now)
-        if any(life.ended is not None and life.asked != KILL for life in lives):
+        if any(life.child_crashes or (life.ended is not None and life.asked != KILL) for life in lives):
             objection = waiting.fatal_exit(self._facts())
             if isinstance(objection, Violation):
                 self.crash, self._stopped = objection, HAD_A_VIOLATION
@@ -253,7 +253,23 @@ class RealRun:
             has_recovered(max(0, self._now() - SETTLE))
         elif has_recovered(began):
             # It must serve now, and not only have served: a node may come back and hang a moment later.
+            self._reconnect()
             has_recovered(self._now())
+
+    def _reconnect(self) -> None:
+        """Give each client a new connection, since a server may keep its old ones and accept no more."""
+        phases, facts = self._phases, self._facts()
+        has_servers = any(node.is_server for node in self._nodes.values())
+        if facts.has_load_command or not (
+            has_servers and facts.claims_to_serve and self._workload.may_reconnect()
+        ):
+            return
+        interpreter = phases.interpreter
+        interpreter.is_held = True
+        phases.phase("recovery", lambda now: self._watch(now) or interpreter.is_idle, by=())
+        if interpreter.is_idle:
+            phases.act(interpreter.reconnect())
+        interpreter.is_held = False
 
     # The end.
 
@@ -308,4 +324,4 @@ class RealRun:
         )
         if keys := rounds.readable_keys():
             self._record(read_back=self._now(), keys=len(keys))
-            rounds.run(keys)
+            self._record(keys=rounds.run(keys))

@@ -15,7 +15,7 @@ from .builds import describe_builds, is_build_setting, plain_container, signal_n
 from .disk_model import DISK_SETTINGS
 from .node_path import NodePath
 from .roles import command_faults, roles_of
-from .skip_idle import SKIP_IDLE
+from .skip_idle import SKIP_IDLE, TRUE_TIME
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -50,7 +50,7 @@ class Deployment:
         settings = {
             name: value
             for name, value in self.settings.items()
-            if not is_build_setting(name) and name not in (*DISK_SETTINGS, SKIP_IDLE)
+            if not is_build_setting(name) and name not in (*DISK_SETTINGS, SKIP_IDLE, TRUE_TIME)
         }
         vars(adapter).update(settings=settings, workload=self.workload, timeout=self.timeout)
         return adapter

@@ -12,6 +12,8 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 SKIP_IDLE = "server.skip_idle"
+TRUE_TIME = "server.true_time"
+"""Set by `replay --true-time`: the run waits as long as `--skip-idle` allows, and skips nothing."""
 UNIT_SECONDS = {"s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400}
 _NUMBER = r"\d+(?:\.\d+)?"
 _PART = rf"({_NUMBER}) ?(min|[smhd]) ?"

@@ -130,8 +130,12 @@ class _Drain(Operations):
         if drain.is_over or not (drain.awaited or drain.submitting):
             return None, drain
         if now >= drain.deadline:
-            last = VERY_LAST if drain.is_closing else LAST
-            return context.invocation("submit", None, last), replace(drain, is_over=True)
+            if drain.is_closing or self.ledger.accepted - self.ledger.ended:
+                last = VERY_LAST if drain.is_closing else LAST
+                return context.invocation("submit", None, last), replace(drain, is_over=True)
+            # Only workers are missing, which may be standbys. The drain's own jobs still have to end.
+            closing = replace(drain.closing(now), submitting=drain.submitting + 1)
+            return context.invocation("submit", None, LAST), closing
         if now >= drain.next_burst:
             # More would build a backlog, behind which a job that is delivered again would seem lost.
             submitted = self.ledger.fillers if drain.is_closing else self.ledger.probes
@@ -143,13 +147,16 @@ class _Drain(Operations):
         prefix = FILLER if drain.is_closing else DRAIN
         return context.invocation("submit", None, f"{prefix}{drain.count}"), drain
 
+    def closing(self, now: int) -> "_Drain":
+        return replace(self, is_closing=True, awaited=None, burst=0, next_burst=now + BURST_INTERVAL_NS)
+
     def _with_news(self, now: int) -> "_Drain":
         """Return the drain with its deadline moved for what the workers have done meanwhile."""
         ledger, drain = self.ledger, self
         if drain.awaited is None:  # the drain begins
             ledger.ends_in_drain.clear()
         if not drain.is_closing and not ledger.awaited():
-            drain = replace(drain, is_closing=True, awaited=None, burst=0, next_burst=now + BURST_INTERVAL_NS)
+            drain = drain.closing(now)
         awaited = len(ledger.probes - ledger.ended) if drain.is_closing else ledger.awaited()
         if (awaited, ledger.old_ends) != (drain.awaited, drain.old_ends):
             drain = replace(

@@ -34,6 +34,25 @@ if TYPE_CHECKING:
 
     from ..generators import Liftable
 
+WITHOUT_SESSIONS = frozenset(
+    {
+        "read",
+        "write",
+        "cas",
+        "get",
+        "put",
+        "append",
+        "delete",
+        "list",
+        "add",
+        "enqueue",
+        "dequeue",
+        "txn",
+        "transfer",
+    }
+)
+"""The functions of built-in models that leave nothing in a client's connection."""
+
 
 class Workload(ABC):
     """Operations to run, described by class attributes and made by `generator`.
@@ -84,6 +103,13 @@ class Workload(ABC):
 
     def wait_at_least_until(self, time: int) -> None:  # noqa: B027  as above
         """Hear that the system has until this time of the run to recover, as `--skip-idle` allows."""
+
+    def may_reconnect(self) -> bool:
+        """Return whether a run may close a client's connection between two of its operations.
+
+        It does so once after the faults. Override this if a connection holds something, such as a lock.
+        """
+        return not self.model or WITHOUT_SESSIONS.issuperset(self.functions)
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """Return the operation with which a real run reads a key at its very end, or None for none."""

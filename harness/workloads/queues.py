@@ -1,10 +1,12 @@
 """Enqueue and dequeue while faults are injected, then drain the queue: was an acknowledged message lost?"""
 
+from collections import Counter
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Any
 
+from splitbrain.checkers.workloads.queues import MIN_REPEATS_OF_A_BLOCKER
 from splitbrain.systems.contract import SECOND
 
 from .. import generators as gen
@@ -14,6 +16,8 @@ from .final import RETRY_SECONDS, after_recovery
 from .numbered import numbered
 
 KEY = "queue"
+STUCK_AFTER = 3 * SECOND
+"""For how long a drain accepts only messages that it has had already, on top of its patience."""
 
 
 class QueueWorkload(Workload):
@@ -41,12 +45,18 @@ class QueueWorkload(Workload):
 
 @dataclass(frozen=True, slots=True)
 class Drain(Operations):
-    """Dequeues until one finds nothing although `patience` nanoseconds have passed without a message."""
+    """Dequeues until one finds nothing although `patience` nanoseconds have passed without a message.
+
+    It also ends if the same messages keep coming and no other does. The checker then names them.
+    """
 
     patience: int
     last_message: int | None = None
     not_before: int = 0
     drained: bool = False
+    last_new_message: int = 0
+    deliveries: Counter[str] = field(default_factory=Counter)
+    """How often each message came. All states of one drain share it."""
 
     def next(self, context: Context) -> Answer:
         if self.drained:
@@ -61,8 +71,17 @@ class Drain(Operations):
         if self.last_message is None:
             return self
         if done.type == "ok" and done.value is not None:
-            return Drain(self.patience, done.time)
+            return self._after_message(repr(done.value), done.time)
         drained = done.type == "ok" and done.invocation.time >= self.last_message + self.patience
         # The wait grows with the silence, so one client that can't connect hardly slows down the others.
         wait = min(done.time - self.last_message, round(RETRY_SECONDS * SECOND))
         return replace(self, not_before=done.time + wait, drained=self.drained or drained)
+
+    def _after_message(self, message: str, now: int) -> Generator:
+        self.deliveries[message] += 1
+        last_new = now if self.deliveries[message] == 1 else self.last_new_message
+        is_stuck = (
+            self.deliveries[message] >= MIN_REPEATS_OF_A_BLOCKER
+            and now - last_new >= self.patience + STUCK_AFTER
+        )
+        return replace(self, last_message=now, not_before=0, drained=is_stuck, last_new_message=last_new)

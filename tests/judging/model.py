@@ -38,6 +38,7 @@ WORKLOADS = {
     "transactions": ("txn",),
     "own": ("buy", "browse"),
     "jobs": ("submit",),
+    "load": ("load",),
 }
 LAYOUTS = ("equals", "leader", "leader-writes", "standby", "shards")
 RESTARTING = ("kill", "stop", "wiped-disk", "disk-error")
@@ -45,6 +46,9 @@ FAULTS = (*RESTARTING, "pause", "partition")
 ACTIONS = {"wiped-disk": {"action": "SpoilDisk", "how": "wipe"}, "disk-error": {"action": "FailCall"}}
 SILENT = ("refuses", "hangs", "aborts")
 SYMPTOMS = (*SILENT, "exits", "segfaults", "quits", "segfaults-on-stop", "never-comes-up")
+PARTIAL = "sometimes-refuses"
+NEEDED = ("others-refuse-without-it", "others-hang-without-it")
+"""While a fault holds the node, the others serve only until its lease of `delay` ticks has run out."""
 SEGFAULT = "signal 11 (SIGSEGV)"
 
 
@@ -55,6 +59,16 @@ class Modelled(System):
     @classmethod
     def served_by(cls, members):
         return tuple(member.name for member in members if member.role == "api")
+
+
+class UnderLoad(Modelled):
+    workloads = ("load",)
+    skipped_gates = (
+        "operations-overlapped",
+        "served-during-faults",
+        "served-after-faults",
+        "served-while-healthy",
+    )
 
 
 @dataclass(frozen=True)
@@ -68,6 +82,8 @@ class Defect:
     f: str | None = None
     key: int | None = None
     is_cured_by_restart: bool = False
+    share: float = 1.0
+    """Of the operations that a partial failure refuses."""
 
 
 @dataclass(frozen=True)
@@ -110,6 +126,8 @@ class Run:
     ending: Ending = field(default_factory=Ending)
     has_shown: bool = False
     """Whether the defect has made any difference."""
+    partial_failures: int = 0
+    """How many of the usual operations a partial failure has refused, since the last fault."""
 
     def __post_init__(self):
         cluster = self.cluster
@@ -127,7 +145,7 @@ class Run:
             for name, role in cluster.roles.items()
         }
         self.leader, self.elected, self.luck = 0, 0, Random(cluster.seed + 1)
-        self.held, self.has_bad_disk = None, None
+        self.held, self.held_since, self.has_bad_disk = None, 0, None
         self.defect_from = None
         self.is_over = False
 
@@ -178,9 +196,36 @@ class Run:
         followers = [other for other in self.apis if other not in (node, self.apis[self.leader])]
         return self.attempts.by_node[node].last_served() is not None and any(map(self.works, followers))
 
+    def lacks_needed_node(self, f):
+        defect = self.cluster.defect
+        if (
+            defect is None
+            or defect.symptom not in NEEDED
+            or self.held != defect.node
+            or defect.f not in (None, f)
+        ):
+            return False
+        without = self.now - self.held_since
+        self.has_shown |= without >= (RECOVERY + 1) * SECOND  # a second of it is owed, and lasting
+        return without >= defect.delay * TICK
+
+    def fails_this_time(self, node, f):
+        defect = self.cluster.defect
+        if self.defect_from is None or self.now < self.defect_from or defect.symptom != PARTIAL:
+            return False
+        if defect.node not in (node, "db") or defect.f not in (None, f) or self.luck.random() >= defect.share:
+            return False
+        self.partial_failures += self.ending.final is None
+        return True
+
     def ask(self, node, f, key=None):
         status, lasts, error = "ok", TICK // 10, "500 internal error"
         if not (self.works(node) and self.works("db") and self.is_in_charge(node, f, key)):
+            status = "fail"
+        elif self.lacks_needed_node(f):
+            hangs = self.cluster.defect.symptom == "others-hang-without-it"
+            status, lasts = ("info", TICK - 1) if hangs else ("fail", lasts)
+        elif self.fails_this_time(node, f):
             status = "fail"
         elif self.shows(node, "hangs", f=f, key=key):
             status, lasts = "info", TICK - 1
@@ -238,7 +283,8 @@ class Run:
         if self.now // TICK == self.cluster.early_election:
             self.elect()
         self.move_processes()
-        for node in self.apis if is_asking else ():
+        is_due = self.cluster.workload != "load" or not self.now % SECOND
+        for node in self.apis if is_asking and is_due else ():
             for f in WORKLOADS[self.cluster.workload]:
                 self.ask(node, f, self.random.choice(KEYS) if f in ("read", "write") else None)
         if is_asking and self.cluster.workload == "jobs" and self.works("db"):
@@ -267,10 +313,10 @@ class Run:
         self.strike(kind, node)
         if node == self.apis[self.leader]:
             self.elect()
-        self.held = node
+        self.held, self.held_since = node, self.now
         for _ in range(ticks):
             self.tick()
-        self.held, ended = None, self.now
+        self.held, ended, self.partial_failures = None, self.now, 0
         if kind in RESTARTING and defect is not None and defect.is_cured_by_restart and defect.node == node:
             self.defect_from = None
         if is_trigger:
@@ -289,7 +335,7 @@ class Run:
 
     def facts(self):
         return Facts(
-            system=Modelled,
+            system=UnderLoad if self.cluster.workload == "load" else Modelled,
             members=self.members,
             functions=WORKLOADS[self.cluster.workload],
             attempts=self.attempts,

@@ -6,7 +6,20 @@ import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
-from .model import FAULTS, KEYS, LAYOUTS, SILENT, SYMPTOMS, WORKLOADS, Cluster, Defect, Run
+from .model import (
+    FAULTS,
+    KEYS,
+    LAYOUTS,
+    NEEDED,
+    PARTIAL,
+    RECOVERY,
+    SILENT,
+    SYMPTOMS,
+    WORKLOADS,
+    Cluster,
+    Defect,
+    Run,
+)
 
 CLUSTERS = 100
 seldom = st.sampled_from([False, False, False, True])
@@ -31,7 +44,13 @@ def correct_clusters(draw):
         is_starved=draw(seldom),
         seed=draw(st.integers(0, 2**16)),
     )
-    fault = st.tuples(st.sampled_from(FAULTS), st.sampled_from(list(cluster.roles)), st.integers(1, 16))
+    if workload == "load":  # one command, which passes without faults
+        cluster = replace(cluster, gateways=1, layout="equals", hiccups=0.0)
+    fault = st.tuples(
+        st.sampled_from(FAULTS),
+        st.sampled_from(list(cluster.roles)),
+        st.integers(4 if workload == "load" else 1, 24),
+    )
     return replace(cluster, faults=tuple(draw(st.lists(fault, min_size=1, max_size=3))))
 
 
@@ -55,6 +74,42 @@ def broken_clusters(draw):
     if defect.symptom in SILENT and defect.key is None and draw(seldom):
         defect = replace(defect, delay=0, is_cured_by_restart=True)
     return replace(cluster, defect=defect)
+
+
+@st.composite
+def clusters_that_fail_in_part(draw):
+    """One node, or the database behind all, refuses a share of the operations from the last fault on."""
+    cluster = replace(draw(correct_clusters()), gives_up_on_bad_disk=False, is_starved=False)
+    node = draw(st.sampled_from([name for name, role in cluster.roles.items() if role != "worker"]))
+    f = draw(st.sampled_from([None, *WORKLOADS[cluster.workload]]))
+    share = draw(st.sampled_from([0.3, 0.5, 0.8]))
+    return replace(cluster, defect=Defect(node, PARTIAL, len(cluster.faults) - 1, f=f, share=share))
+
+
+@st.composite
+def clusters_that_need_one_node(draw):
+    """They claim to serve without any one gateway, and a fault holds the one that they can't do without."""
+    cluster = draw(correct_clusters().filter(lambda cluster: cluster.workload != "load"))
+    cluster = replace(cluster, gateways=draw(st.integers(3, 4)), gives_up_on_bad_disk=False, is_starved=False)
+    node = f"api{draw(st.integers(1, 3))}"
+    fault = (
+        draw(st.sampled_from(["kill", "pause", "partition"])),
+        node,
+        4 * RECOVERY + draw(st.integers(5, 12)),
+    )
+    f = draw(st.sampled_from([None, *WORKLOADS[cluster.workload]]))
+    defect = Defect(node, draw(st.sampled_from(NEEDED)), delay=draw(st.integers(0, 4 * RECOVERY)), f=f)
+    return replace(cluster, faults=(*cluster.faults[:-1], fault), defect=defect)
+
+
+def check_partial(cluster):
+    run = Run(cluster)
+    verdict = run.verdict()
+    # Among the refusals of a cluster that makes them anyway, some more need not be clear.
+    is_noisy = cluster.hiccups or cluster.early_election is not None or cluster.layout == "shards"
+    is_clear = run.partial_failures >= 3 and not is_noisy
+    event(f"clear: {is_clear}, {verdict.valid}")
+    assert not (is_clear and verdict.valid is True), verdict.reason
 
 
 def check_correct(cluster):
@@ -83,3 +138,13 @@ def test_a_cluster_without_a_defect_is_never_invalid(many):
 @pytest.mark.parametrize("many", [CLUSTERS, pytest.param(10_000, marks=pytest.mark.nightly)])
 def test_a_cluster_whose_defect_has_shown_is_never_valid(many):
     settings(max_examples=many)(given(broken_clusters())(check_broken))()
+
+
+@pytest.mark.parametrize("many", [CLUSTERS // 4, pytest.param(2_500, marks=pytest.mark.nightly)])
+def test_a_cluster_that_goes_on_failing_in_part_is_never_valid(many):
+    settings(max_examples=many)(given(clusters_that_fail_in_part())(check_partial))()
+
+
+@pytest.mark.parametrize("many", [CLUSTERS // 4, pytest.param(2_500, marks=pytest.mark.nightly)])
+def test_a_cluster_that_does_not_serve_under_a_fault_that_it_tolerates_is_never_valid(many):
+    settings(max_examples=many)(given(clusters_that_need_one_node())(check_broken))()

@@ -23,13 +23,13 @@ from typing import TYPE_CHECKING
 from splitbrain.systems.contract import SECOND
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
     from pathlib import Path
 
 COMPILERS = ("cc", "gcc", "clang")
 FLAGS = ("-O1", "-shared", "-fPIC", "-nostdlib", "-fno-stack-protector", "-U_FORTIFY_SOURCE")
 """Nothing is linked, so that the library also loads in an image with an older glibc, or with musl."""
-SHIM = ("setting.c", "shim.c", "sleepers.c", "waits.c", "timers.c")
+SHIM = ("setting.c", "shim.c", "sleepers.c", "files.c", "waits.c", "timers.c")
 LIBRARY = "clocks.so"
 
 VDSO = ("setting.c", "vdso.c")
@@ -63,14 +63,25 @@ SETTING = struct.Struct("=qqqd")
 """since, ahead, offset, rate: see `setting.c`."""
 
 # Places of 64-bit words: at the end of `struct clocks`, and in `struct evidence` of `shim.c`.
-SKIPPED, MODE = 9, 10
-CHANGES, OBSTACLE, USED, SLEEPERS, EVIDENCE_WORDS = 1, 2, 3, 4, 4 + 3 * 2048 + 512
+SKIPPED, MODE, MARKS_USED, MARKS = 9, 10, 11, 12
+CHANGES, OBSTACLE, USED, SLEEPERS = 1, 2, 3, 4
+SLOT_WORDS = 5
+EVIDENCE_WORDS = SLEEPERS + SLOT_WORDS * 2048 + 512
+MAX_MARKS = 1 << 22
+"""There is one for each tick of the kernel's clock in which time is skipped. The file is sparse."""
+CLOCK_REALTIME_COARSE = 5
+"""The clock by which the kernel stamps files."""
 SKIPPABLE, BEING_SKIPPED = 1, 2
 OBSTACLES = (
     "",
     "a socket has a timeout that the kernel keeps (SO_RCVTIMEO)",
     "a timer of the kernel's can't be moved",
     "more than 2,048 threads wait with a timeout",
+)
+DOUBTS = (
+    "",
+    "waits for a time that it did not read through the C library, as Java 11 does",
+    "keeps waiting, but was never seen to read its clock",
 )
 ABANDONED_AFTER = SECOND // 4
 """A slot that is not renewed for this long, while all threads sleep, is of one that is dead or stopped."""
@@ -86,6 +97,7 @@ class Clock:
         self.path = path
         path.write_bytes(bytes(MODE * WHICH.size) + WHICH.pack(SKIPPABLE if may_skip else 0))
         with path.open("r+b") as file:
+            file.truncate((MARKS + 2 * MAX_MARKS * may_skip) * WHICH.size)
             self._map = mmap(file.fileno(), 0)
         self._which = 0
         self.watched = False
@@ -133,8 +145,14 @@ class SkippedClock:
         """Have waits look at the clock often, or seldom again."""
         self._clock[MODE] = BEING_SKIPPED if is_on else SKIPPABLE
 
-    def skip_to(self, skipped: int) -> None:
-        self._clock[SKIPPED] = skipped
+    def skip_to(self, skipped: int, stamped_from: int) -> None:
+        """Move the clocks. So are the times of files that the kernel stamps with a true wall time from then on."""
+        clock, used = self._clock, self._clock[MARKS_USED]
+        is_new = not used or clock[MARKS + 2 * (used - 1)] != stamped_from
+        last = MARKS + 2 * (used if is_new else used - 1)
+        clock[SKIPPED] = skipped
+        clock[last], clock[last + 1] = stamped_from, skipped
+        clock[MARKS_USED] = used + is_new
 
     @property
     def changes(self) -> int:
@@ -144,19 +162,27 @@ class SkippedClock:
     @property
     def obstacle(self) -> str:
         """What the library has met that skipping would not reach, if anything."""
+        if self._clock[MARKS_USED] == MAX_MARKS:
+            return "the times of files can follow no further skips"
         return OBSTACLES[self._evidence[OBSTACLE]]
 
     def room(self, true_now: int) -> int:
         """Return how much time may be skipped before a wait has to end. None may while one is due."""
         now, room = true_now + self._clock[SKIPPED], sys.maxsize
-        words = iter(self._evidence[SLEEPERS : SLEEPERS + 3 * self._evidence[USED]])
-        for expires, due, slack in zip(words, words, words, strict=True):
-            if expires < true_now - ABANDONED_AFTER:
-                continue
+        for _, due, slack, _, _ in self._slots(true_now):
             if due <= now:
                 return 0
             room = min(room, due + slack - now)
         return room
+
+    def sleepers(self, true_now: int) -> dict[int, str]:
+        """Return the threads that have announced a deadline, each with any doubt about its clock."""
+        return {thread: DOUBTS[doubt] for _, _, _, thread, doubt in self._slots(true_now)}
+
+    def _slots(self, true_now: int) -> Iterator[tuple[int, ...]]:
+        words = iter(self._evidence[SLEEPERS : SLEEPERS + SLOT_WORDS * self._evidence[USED]])
+        slots = zip(*[words] * SLOT_WORDS, strict=True)
+        return (slot for slot in slots if slot[0] >= true_now - ABANDONED_AFTER)
 
 
 def clock_file(folder: Path, node: str) -> Path:

@@ -24,6 +24,11 @@ struct clocks {
     uint64_t which;
     struct setting settings[2];
     volatile int64_t skipped, mode; /* the controller writes these, for all nodes alike */
+    /* Only where time may be skipped: how much had been, from each true wall time on. It is for `files.c`. */
+    int64_t marks_used;
+    struct mark {
+        int64_t from, skipped;
+    } marks[];
 };
 
 enum { NEVER_SKIPPED, SKIPPABLE, BEING_SKIPPED };

@@ -26,7 +26,7 @@ enum { SOCKET_TIMEOUT = 1, KERNEL_TIMER, TOO_MANY_WAITS };
 static struct evidence {
     int64_t read_under, changes, obstacle, used;
     struct sleeper {
-        int64_t expires, due, slack;
+        int64_t expires, due, slack, thread, doubt;
     } sleepers[SLEEPERS];
     int64_t signals[SIGNAL_COUNTERS];
 } *evidence;
@@ -101,7 +101,14 @@ __attribute__((constructor)) static void find_clocks(void) {
     substitute_vdso();
 }
 
+/* Whether this process has read each of its clocks here. A program may also get the true ones past this library. */
+static int has_read_wall, has_read_steady;
+
 static int own_clock(clockid_t clock, struct timespec *time) {
+    if (!has_read_wall && is_wall(clock))
+        has_read_wall = 1;
+    if (!has_read_steady && is_steady(clock))
+        has_read_steady = 1;
     return clock == TRUE_STEADY ? true_clock(CLOCK_MONOTONIC, time) : read_clock(setting(), read_under, clock, time);
 }
 

@@ -2,10 +2,12 @@
 
    The kernel doesn't know when time is skipped, so in such a run every timed wait is cut into slices, and looks at the
    clock after each. Meanwhile it has a slot in the evidence file, which tells the controller how far it may skip. Times
-   in slots are the true steady time plus all that was skipped. */
+   in slots are the true steady time plus all that was skipped. The controller skips nothing while a thread is in a
+   timed wait without a slot, or has a doubt in its slot. */
 
 #include <errno.h>
 #include <signal.h>
+#include <sys/syscall.h>
 
 /* While time is skipped, it passes at most this many times as fast as the true one. */
 #define MAX_SPEED 500
@@ -17,8 +19,20 @@
 
 struct wait {
     struct sleeper *slot;
-    int64_t expires, slack;
+    int64_t expires, slack, doubt;
 };
+
+/* Why a waiting process may be going by the true time. */
+enum { UNREAD_DEADLINE = 1, NEVER_READ };
+/* `sleep 5` needs no clock. A process that waits again and again probably has one. */
+#define WAITS_WITHOUT_A_CLOCK 3
+static int waits_ended;
+
+static __typeof__(&syscall) find_syscall(void) {
+    NEXT(syscall);
+    return next;
+}
+#define true_syscall find_syscall()
 
 static int may_skip(void) { return evidence && clocks && clocks->mode != NEVER_SKIPPED; }
 
@@ -39,6 +53,7 @@ static struct sleeper *claim_slot(int64_t now, int64_t expires) {
             continue;
         while ((used = evidence->used) <= i && !exchange(&evidence->used, used, i + 1))
             ;
+        slot->thread = true_syscall(SYS_gettid);
         count_change();
         return slot;
     }
@@ -66,6 +81,8 @@ static int64_t next_slice(struct wait *wait, int64_t left) {
     if (wait->slot) {
         wait->slot->due = now + skipped() + left;
         wait->slot->slack = wait->slack;
+        int has_no_clock = !has_read_wall && !has_read_steady && waits_ended >= WAITS_WITHOUT_A_CLOCK;
+        wait->slot->doubt = has_no_clock ? NEVER_READ : wait->doubt;
     }
     return slice;
 }
@@ -73,6 +90,7 @@ static int64_t next_slice(struct wait *wait, int64_t left) {
 static void end_wait(struct wait *wait) {
     if (wait->slot) {
         exchange(&wait->slot->expires, wait->expires, 0);
+        waits_ended += waits_ended < WAITS_WITHOUT_A_CLOCK;
         count_change();
     }
 }

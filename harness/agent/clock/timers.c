@@ -5,8 +5,9 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdio.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/timerfd.h>
 
 #define MAX_TIMERS 256
 #pragma weak pthread_create /* before glibc 2.34, only a program with threads has it */
@@ -17,7 +18,9 @@ static struct timer {
     enum kind kind;
     intptr_t id;
     int64_t skipped; /* how much of the skipped time it knows of */
-} timers[MAX_TIMERS];
+    clockid_t clock;
+    int signal; /* of a POSIX timer, if it sends one to the process */
+} timers[MAX_TIMERS], created[MAX_TIMERS]; /* those that are armed, and all POSIX timers */
 
 static int64_t locked_by, kept_by; /* process IDs, because neither the lock nor the keeper survives a fork */
 static int timers_set;             /* a futex, by which the keeper is woken */
@@ -56,14 +59,22 @@ static int get_timer(const struct timer *timer, struct itimerspec *value) {
     return result;
 }
 
-static void set_timer(const struct timer *timer, const struct itimerspec *value) {
+static void set_timer(const struct timer *timer, int is_absolute, const struct itimerspec *value) {
     if (timer->kind == FILE_TIMER)
-        true_syscall(SYS_timerfd_settime, timer->id, 0, value, NULL);
+        true_syscall(SYS_timerfd_settime, timer->id, is_absolute ? TFD_TIMER_ABSTIME : 0, value, NULL);
     else if (timer->kind == POSIX_TIMER)
-        true_timer_settime((timer_t)timer->id, 0, value, NULL);
+        true_timer_settime((timer_t)timer->id, is_absolute ? TIMER_ABSTIME : 0, value, NULL);
     else
         true_syscall(SYS_setitimer, ITIMER_REAL,
                      &(struct itimerval){timeval_of(value->it_interval), timeval_of(value->it_value)}, NULL);
+}
+
+/* Whether a timer has fired, and the program has yet to hear of it. Setting the timer would wipe that out. */
+static int has_unread_ticks(const struct timer *timer) {
+    sigset_t pending;
+    if (timer->kind == FILE_TIMER)
+        return poll(&(struct pollfd){timer->id, POLLIN, 0}, 1, 0) > 0;
+    return timer->signal && !sigpending(&pending) && sigismember(&pending, timer->signal);
 }
 
 /* Bring a timer up to date, and return the time until it fires. One that is not armed any more is forgotten. */
@@ -74,20 +85,32 @@ static int64_t catch_up(struct timer *timer) {
         timer->kind = UNUSED;
         return LONGEST;
     }
-    int64_t left = nanoseconds(&value.it_value), behind = skipped() - timer->skipped;
-    timer->skipped += behind;
-    if (!left) /* it is periodic, and goes on when its signal has been delivered */
-        return nanoseconds(&value.it_interval);
-    if (behind && left > MIN_SLICE) { /* or it may fire before it is set, and so fire twice */
-        left = left > behind ? left - behind : 1;
-        value.it_value = timespec_of(left);
-        set_timer(timer, &value);
+    int64_t left = nanoseconds(&value.it_value), interval = nanoseconds(&value.it_interval);
+    int64_t behind = skipped() - timer->skipped;
+    if (interval && has_unread_ticks(timer))
+        return interval < SECOND / 10 ? interval : SECOND / 10; /* it catches up soon after they were read */
+    if (!left) { /* it is periodic, and goes on when its signal has been delivered */
+        timer->skipped += behind;
+        return interval;
     }
-    return left;
+    if (!behind || left <= MIN_SLICE) /* it could fire before it is set, and so fire twice */
+        return left;
+    int is_overdue = interval && behind >= left && timer->kind != ALARM;
+    if (is_overdue) { /* the kernel counts the periods of a timer that is set to the past */
+        int64_t due = true_now(timer->clock) + left;
+        behind = behind < due ? behind : due - 1;
+        value.it_value = timespec_of(due - behind);
+    } else {
+        value.it_value = timespec_of(left > behind ? left - behind : 1);
+    }
+    set_timer(timer, is_overdue, &value);
+    timer->skipped += behind;
+    return left > behind ? left - behind : 1;
 }
 
 static void *keep_timers(void *unused) {
     struct wait wait = {.slack = 1}; /* or a periodic timer would fall behind by more and more */
+    prctl(PR_SET_NAME, "timer-keeper");  /* by which the controller knows that timers are kept */
     for (;;) {
         int64_t first = LONGEST;
         lock_timers();
@@ -103,16 +126,33 @@ static void *keep_timers(void *unused) {
     return unused;
 }
 
-static struct timer *find_timer(enum kind kind, intptr_t id) {
-    for (struct timer *timer = timers; timer < timers + MAX_TIMERS; timer++)
+static struct timer *find_timer(struct timer *among, enum kind kind, intptr_t id) {
+    for (struct timer *timer = among; timer < among + MAX_TIMERS; timer++)
         if (timer->kind == kind && (kind == UNUSED || timer->id == id))
             return timer;
     return NULL;
 }
 
+/* A timerfd may have been inherited or duplicated, so only the kernel knows its clock. */
+static clockid_t clock_of_file(int file) {
+    char text[256] = "";
+    snprintf(text, sizeof text, "/proc/self/fdinfo/%d", file);
+    int info = open(text, O_RDONLY | O_CLOEXEC), size = info < 0 ? -1 : read(info, text, sizeof text - 1);
+    close(info);
+    const char *line = size > 0 ? (text[size] = 0, strstr(text, "clockid:")) : NULL;
+    if (!line)
+        evidence->obstacle = KERNEL_TIMER;
+    return line ? atoi(line + strlen("clockid:")) : CLOCK_MONOTONIC;
+}
+
 /* The lock is held and all signals are blocked, which a new keeper inherits. */
 static void keep(enum kind kind, intptr_t id) {
-    struct timer kept = {kind, id, skipped()};
+    const struct timer *known = kind == POSIX_TIMER ? find_timer(created, kind, id) : NULL;
+    struct timer kept = known ? *known : (struct timer){kind, id};
+    struct itimerspec value;
+    kept.skipped = skipped();
+    if (kind == FILE_TIMER && !get_timer(&kept, &value) && nanoseconds(&value.it_interval))
+        kept.clock = clock_of_file(id);
     if (catch_up(&kept) == LONGEST)
         return;
     if (kept_by != getpid()) {
@@ -122,8 +162,8 @@ static void keep(enum kind kind, intptr_t id) {
         if (!pthread_create || pthread_create(&keeper, NULL, keep_timers, NULL))
             evidence->obstacle = KERNEL_TIMER;
     }
-    struct timer *timer = find_timer(kind, id);
-    if (!timer && !(timer = find_timer(UNUSED, 0))) {
+    struct timer *timer = find_timer(timers, kind, id);
+    if (!timer && !(timer = find_timer(timers, UNUSED, 0))) {
         evidence->obstacle = KERNEL_TIMER;
         return;
     }
@@ -162,7 +202,27 @@ int timerfd_settime(int file, int flags, const struct itimerspec *wanted, struct
     KEEPING(FILE_TIMER, file, next(file, flags, value, former));
 }
 
+int timer_create(clockid_t clock, struct sigevent *event, timer_t *id) {
+    NEXT(timer_create);
+    int result = next(clock, event, id);
+    if (result || !clocks)
+        return result;
+    int signal = !event ? SIGALRM : event->sigev_notify == SIGEV_SIGNAL ? event->sigev_signo : 0;
+    HOLD_SIGNALS;
+    lock_timers();
+    struct timer *timer = find_timer(created, POSIX_TIMER, (intptr_t)*id); /* one from before a fork */
+    if (timer || (timer = find_timer(created, UNUSED, 0)))
+        *timer = (struct timer){POSIX_TIMER, (intptr_t)*id, 0, clock, signal};
+    else if (may_skip())
+        evidence->obstacle = KERNEL_TIMER;
+    unlock_timers();
+    return result;
+}
+
 int timer_settime(timer_t timer, int flags, const struct itimerspec *wanted, struct itimerspec *former) {
+    const struct timer *known = find_timer(created, POSIX_TIMER, (intptr_t)timer);
+    if (known && !is_wall(known->clock) && !is_steady(known->clock))
+        return true_timer_settime(timer, flags, wanted, former); /* processor time is neither shifted nor skipped */
     const struct itimerspec *value = true_timer(flags & TIMER_ABSTIME, wanted, &(struct itimerspec){0});
     KEEPING(POSIX_TIMER, timer, true_timer_settime(timer, flags, value, former));
 }
@@ -172,8 +232,10 @@ int timer_delete(timer_t id) {
     NEXT(timer_delete);
     HOLD_SIGNALS;
     lock_timers();
-    struct timer *timer = find_timer(POSIX_TIMER, (intptr_t)id);
-    if (timer)
+    struct timer *timer;
+    if ((timer = find_timer(timers, POSIX_TIMER, (intptr_t)id)))
+        timer->kind = UNUSED;
+    if ((timer = find_timer(created, POSIX_TIMER, (intptr_t)id)))
         timer->kind = UNUSED;
     unlock_timers();
     return next(id);

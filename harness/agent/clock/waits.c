@@ -12,7 +12,8 @@
 #include <stdarg.h>
 #include <sys/epoll.h>
 #include <sys/select.h>
-#include <sys/syscall.h>
+#include <sys/sem.h>
+#include <sys/timerfd.h>
 #include <threads.h>
 
 /* 146 years. A longer timeout means "for ever", and isn't converted. */
@@ -53,12 +54,6 @@ static int true_milliseconds(int timeout) {
     int64_t converted = timeout <= 0 ? timeout : scaled(timeout, 1 / setting()->rate);
     return converted < INT_MAX ? converted : INT_MAX;
 }
-
-static __typeof__(&syscall) find_syscall(void) {
-    NEXT(syscall);
-    return next;
-}
-#define true_syscall find_syscall()
 
 /* Whether a wait of this length is cut into slices, and when it then ends. */
 static int is_sliced(const struct timespec *timeout) { return may_skip() && is_convertible(timeout) && nanoseconds(timeout); }
@@ -168,6 +163,15 @@ int sigtimedwait(const sigset_t *signals, siginfo_t *info, const struct timespec
     return result;
 }
 
+int semtimedop(int set, struct sembuf *operations, size_t count, const struct timespec *timeout) {
+    NEXT(semtimedop);
+    if (!is_sliced(timeout) || !count || operations->sem_flg & IPC_NOWAIT)
+        return next(set, operations, count, TRUE_DURATION(timeout));
+    int64_t result, end = end_of(timeout);
+    IN_SLICES(end, next(set, operations, count, &slice), result < 0 && errno == EAGAIN);
+    return result;
+}
+
 int nanosleep(const struct timespec *wanted, struct timespec *left) {
     NEXT(nanosleep);
     int result;
@@ -216,11 +220,17 @@ static struct timespec true_instant(clockid_t clock, const struct timespec *dead
     return timespec_of(true_now(clock) + (left > 0 ? scaled(left, 1 / setting()->rate) : 0));
 }
 
+/* A deadline comes from a reading. If none was made here, as in Java 11, the deadline is by the true clock. */
+static void doubt_deadline(struct wait *wait, clockid_t clock) {
+    wait->doubt = (is_wall(clock) ? has_read_wall : has_read_steady) ? 0 : UNREAD_DEADLINE;
+}
+
 static const struct timespec *true_deadline(struct wait *wait, clockid_t clock, const struct timespec *deadline,
                                             struct timespec *buffer) {
     if (!is_shifted(clock, deadline))
         return deadline;
     if (may_skip()) {
+        doubt_deadline(wait, clock);
         int64_t slice = next_slice(wait, scaled(time_until(clock, deadline), 1 / setting()->rate));
         *buffer = timespec_of(true_now(clock) + slice);
         return buffer;
@@ -281,7 +291,7 @@ int clock_nanosleep(clockid_t clock, int flags, const struct timespec *deadline,
         return next(clock, flags, deadline, left);
     if (!(flags & TIMER_ABSTIME))
         return nanosleep(deadline, left) ? errno : 0;
-    while (may_skip() && is_early(clock, deadline)) {
+    while (may_skip() && is_early(clock, deadline) && (is_wall(clock) ? has_read_wall : has_read_steady)) {
         struct timespec rest = timespec_of(time_until(clock, deadline));
         if (nanosleep(&rest, NULL))
             return errno;
@@ -358,6 +368,10 @@ long syscall(long number, ...) {
         IN_SLICES(end, next(number, a[0], a[1], a[2], &slice, a[4], a[5]), BY_ERRNO);
         return result;
     }
+    if (number == SYS_timerfd_settime)
+        return timerfd_settime(a[0], a[1], (const struct itimerspec *)a[2], (struct itimerspec *)a[3]);
+    if (number == STATX)
+        return with_shifted_statx(next(number, a[0], a[1], a[2], a[3], a[4]), (void *)a[4]);
     if (number == EPOLL_PWAIT2)
         return epoll_pwait2(a[0], (struct epoll_event *)a[1], a[2], deadline, (const sigset_t *)a[4]);
     if (command == WAIT)

@@ -201,6 +201,8 @@ class Launcher:
             self._child = self._start(command, environment, config["folder"], sys.stderr)
         except (OSError, subprocess.SubprocessError) as error:
             self._fail(f"{command[0]} can't be started: {getattr(error, 'strerror', None) or error}")
+        if is_server:
+            self._pipe.write({"server": self._child.pid})
         if is_server and config["up_when"] == "listening":
             self._await_port()
         elif is_server and config["up_when"] == "running":

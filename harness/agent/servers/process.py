@@ -88,6 +88,7 @@ class ServerProcess(NodeProcess):
         self._versions: dict[int, str] = {}
         self._terminated: Callable[[str], None] | None = None
         self._unhealthy = ""
+        self._server_pid: int | None = None
         self.running = ""
         """The command that the launcher started last: one of the set-up, or the server."""
         self._was_up = self._failed = self._has_finished = self._is_stopping = False
@@ -111,6 +112,7 @@ class ServerProcess(NodeProcess):
         def heard(message: dict[str, Any]) -> None:
             self.running = message.get("running", self.running)
             self._unhealthy = message.get("unhealthy", self._unhealthy)
+            self._server_pid = message.get("server", self._server_pid)
             if "version" in message:
                 self._versions[build] = message["version"]
             if "ended" in message:
@@ -135,7 +137,7 @@ class ServerProcess(NodeProcess):
             "clock": self.devices.clock_environment,
         }
         self.running = shlex.join(self._config["command"])
-        self._is_stopping = False
+        self._is_stopping, self._server_pid = False, None
         return super().start(selector, heard)
 
     def _server_ended(self, code: int | None) -> None:
@@ -324,6 +326,11 @@ class ServerProcess(NodeProcess):
             tree = process_tree.kill(launcher, partial(self.devices.tell_disk, "killed"))
             self._evidence = {"processes": len(tree)}
         super().signal(number)
+
+    def program_pid(self, incarnation: Incarnation) -> int | None:
+        """Return the server's process: the incarnation's own is its launcher."""
+        del incarnation
+        return self._server_pid
 
     def evidence(self) -> dict[str, Any]:
         """Return how many of the server's processes the last signal reached."""

@@ -3,22 +3,28 @@
 A step is taken only when no thread can run and no timer is due. It goes to the earliest deadline that any
 thread has announced (`agent/clock/sleepers.c`). So timers fire in their order, and whatever one of them sets
 off runs to its end before the next. Clocks that simply run fast would let leases lapse under a busy holder.
+
+Each step needs proof that no deadline is missing. The kernel says which threads sleep with a timeout
+(`sleeps.py`), and each of those must have announced it.
 """
 
 from __future__ import annotations
 
 import time
 from collections import Counter
+from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
-from ...agent.clock.process_clocks import Clocks, SkippedClock, clock_file
+from ...agent.clock.process_clocks import CLOCK_REALTIME_COARSE, Clocks, SkippedClock, clock_file
+from ...agent.process_tree import parent_of
 from ...errors import UsageError
 from ..base import CLIENTS
-from .threads import Threads, is_retransmitting, out_of_reach, parent_of
+from .sleeps import IS_KNOWN_MACHINE
+from .threads import RUNNING, Threads, is_retransmitting, out_of_reach
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -29,6 +35,10 @@ MAX_STEP = SECOND // 4
 """Threads are looked at one by one. If two wake each other just then, the harm is that of a short stall."""
 MIN_STEP = SECOND // 5000
 """A deadline that is nearer comes by itself."""
+MAX_SKIP_PER_TICK = SECOND
+"""The kernel stamps files by a clock that ticks every few milliseconds. They seem this much older at most."""
+UNPROVED_FOR = SECOND
+"""A timeout that nobody announced is waited out in true time. If that takes longer, it is an obstacle."""
 REST_SECONDS = 0.00005
 AUDIT_INTERVAL = 2 * SECOND
 """How often, in true time, the known processes are inspected again. One may have executed another program."""
@@ -41,7 +51,7 @@ class Skipper:
         self.skipped = 0
         self.launchers: dict[str, int] = {}
         """The current process of each node that has one, and that of the clients."""
-        self.obstacle = ""
+        self.obstacle = "" if IS_KNOWN_MACHINE else "that works only on x86-64 and ARM64"
         """Why time can't be skipped in this run any more, as a clause."""
         self.busy: Counter[str] = Counter()
         """How often each node was found at work."""
@@ -52,6 +62,9 @@ class Skipper:
         self._threads: Threads | None = None
         self._folder: TemporaryDirectory[str] | None = None
         self._audit_at = 0
+        self._unproved_since: int | None = None
+        self._tick, self._skipped_before_tick = 0, 0
+        self._tick_length = round(time.clock_getres(CLOCK_REALTIME_COARSE) * SECOND)
 
     def environment_of_clients(self, python: str) -> dict[str, str]:
         """Return the variables that give the client process its clock. Raises UsageError if none can."""
@@ -76,11 +89,20 @@ class Skipper:
             if has_news():
                 return
             if step >= MIN_STEP:
-                self.skipped += step
-                for clock in self._clocks.values():
-                    clock.skip_to(self.skipped)
+                step = self._take(step)
             if step < MAX_STEP:
                 time.sleep(REST_SECONDS)  # some thread has work to do now
+
+    def _take(self, step: int) -> int:
+        """Move the clocks by a step, or by as much of it as the times of files can follow. Return that."""
+        tick = time.clock_gettime_ns(CLOCK_REALTIME_COARSE)
+        if tick != self._tick:
+            self._tick, self._skipped_before_tick = tick, self.skipped
+        step = min(step, self._skipped_before_tick + MAX_SKIP_PER_TICK - self.skipped)
+        self.skipped += step
+        for clock in self._clocks.values():
+            clock.skip_to(self.skipped, stamped_from=tick + self._tick_length)
+        return step
 
     def _begin(self) -> Threads:
         if not self._clocks:
@@ -91,9 +113,11 @@ class Skipper:
         roots = {}
         for node, pid in self.launchers.items():
             roots[pid if node == CLIENTS else parent_of(pid) or pid] = node
-        if self._threads is None or self._threads.roots != roots:
+        # The client process is ours, and has no operation open.
+        launchers = {pid for node, pid in self.launchers.items() if node != CLIENTS}
+        if self._threads is None or (self._threads.roots, self._threads.launchers) != (roots, launchers):
             self._close_threads()
-            self._threads = Threads(roots)
+            self._threads = Threads(roots, launchers)
         return self._threads
 
     def _possible_step(self, threads: Threads, now: int) -> int:
@@ -102,9 +126,7 @@ class Skipper:
         step = min(MAX_STEP, *(clock.room(now) for clock in self._clocks.values()))
         if step < MIN_STEP:
             return 0
-        # Twice, because a thread may wake one that was looked at already, and then go to sleep.
-        if node := threads.busy_node() or threads.busy_node():
-            self.busy[node] += 1
+        if self._is_busy(threads):
             return 0
         if threads.refresh():
             self._audit_at = 0
@@ -112,9 +134,29 @@ class Skipper:
         if now >= self._audit_at:
             self._audit()
             return 0
+        # Twice, because a thread may wake one that was looked at already, and then go to sleep.
+        if not self._is_proved(threads, now) or self._is_busy(threads):
+            return 0
         # Again, since a starved thread may have renewed a slot that had seemed abandoned.
         step = min(step, *(clock.room(now) for clock in self._clocks.values()))
         return step if self._changes() == changes else 0
+
+    def _is_busy(self, threads: Threads) -> bool:
+        if node := threads.busy_node():
+            self.busy[node] += 1
+        return node is not None
+
+    def _is_proved(self, threads: Threads, now: int) -> bool:
+        """Return whether each timeout was announced. Name the node if one keeps standing in the way."""
+        found = threads.unproved_sleep(cache(lambda node: self._clocks[node].sleepers(now)))
+        if found is None:
+            self._unproved_since = None
+            return True
+        thread, why = found
+        self._unproved_since = self._unproved_since or now
+        if now - self._unproved_since >= UNPROVED_FOR and why != RUNNING:
+            self.obstacle = f"on {thread.node}, `{thread.program}` {why}"
+        return False
 
     def _changes(self) -> int:
         return sum(clock.changes for clock in self._clocks.values())
@@ -129,7 +171,7 @@ class Skipper:
         """Let waits go back to long slices, until the next `skip`."""
         for clock in self._clocks.values():
             clock.set_skipping(is_on=False)
-        self._audit_at = 0
+        self._audit_at, self._unproved_since = 0, None
 
     def close(self) -> None:
         self._close_threads()

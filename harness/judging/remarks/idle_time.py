@@ -23,6 +23,11 @@ def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[Chec
     if skipped := sum(skip.skipped for skip in outcome.skips):
         total, true = outcome.ended / SECOND, (outcome.ended - skipped) / SECOND
         yield f"Idle time was skipped: {total:,.0f} s passed for the nodes, in {true:,.0f} s of true time."
+    if skipped and any(result.violations for result in results):
+        yield (
+            "The violation was found after time had been skipped. To tell whether that caused it, repeat the run with "
+            f"`splitbrain replay --true-time`, which takes about {outcome.ended / SECOND:,.0f} s."
+        )
     if outcome.not_skipped and not outcome.lost:
         yield f"Idle time could not be skipped: {outcome.not_skipped}."
     could_skip = not spec.skip_idle and not spec.hosts and any(node.is_server for node in outcome.nodes)

@@ -4,6 +4,7 @@ Agents and the runner only record (`facts.py`): each attempt of a client, each s
 each fault's span. `judgement.judge_facts` applies these rules to them:
 
     service.py, keys.py, workers.py   what worked before the faults works after them
+    rates.py                          and it fails no more often than it did, also under a tolerated fault
     exits.py                          every exit is judged, and a node has to stay up
     excuses.py                        an excuse belongs to one fault, and ends when the node has served again
     hits.py                           a fault counts only if it hit something that was working

@@ -2,19 +2,19 @@
 
 They apply to stretches (`timeline.py`) that are at least as long as the system's claim to recover. "Served"
 means invoked and ok within the stretch, and includes a cas whose comparison failed. The claim is that of the
-whole system, so nodes are pooled here; `service.py` looks at each.
+whole system, so nodes are pooled here; `service.py` and `rates.py` look at each.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ...faults.occurrence import FaultRecord
 from ...verdict import Gate
 from .attempts import FOREVER, Attempt, unseen
 from .facts import Facts, Span
+from .service import has_lasted
 from .thresholds import IN_FLIGHT
-from .timeline import Stretch, stretches
+from .timeline import Stretch, absences, stretches
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -31,7 +31,7 @@ class Availability:
         end = max((attempt.invoked for track in self._functions.values() for attempt in track), default=0)
         if facts.ending is not None and facts.ending.final is not None:
             end = min(end, facts.ending.final)
-        self._stretches = stretches([*facts.faults, *_absences(facts)], end, facts.members, facts.system)
+        self._stretches = stretches([*facts.faults, *absences(facts)], end, facts.members, facts.system)
 
     def _is_testable(self, stretch: Stretch) -> bool:
         return stretch.claimed and stretch.end - stretch.start >= self._facts.recovery
@@ -51,7 +51,7 @@ class Availability:
             claimed += any(stretch.claimed for stretch in during)
             for stretch in filter(self._is_testable, during):
                 asked += 1
-                if unserved := self._unserved(stretch):
+                if unserved := self._unserved(stretch) or self._given_up(stretch):
                     missing[fault.id] = unserved
         return gate_with("served-during-faults", {"asked": asked, "claimed": claimed, "of": lasted}, missing)
 
@@ -114,16 +114,26 @@ class Availability:
         }
         return unseen(self._functions, counts)
 
+    def _given_up(self, stretch: Stretch) -> list[str]:
+        """Return the functions that were served only at first, as they are until a dead leader's lease ends."""
+        given_up = []
+        for f, track in self._functions.items():
+            attempts = track.invoked_during(stretch.start, stretch.end)
+            served = [attempt for attempt in attempts if attempt.served and attempt.ended <= stretch.end]
+            if not served or max(attempt.ended for attempt in served) >= stretch.start + self._facts.recovery:
+                continue
+            # An operation that hangs may still succeed when the fault ends, so it counts whatever its result.
+            later = [attempt for attempt in attempts if attempt.invoked > served[-1].invoked]
+            if has_lasted(later, self._facts.recovery // 2) and self._is_no_chance(f, stretch, served[-1]):
+                given_up.append(f)
+        return given_up
 
-def _absences(facts: Facts) -> Iterator[FaultRecord]:
-    """Yield the spans in which a node had stopped by itself, as if a fault had held it down."""
-    for node in facts.nodes.values():
-        for life in node.lives:
-            if life.left_node_down:
-                back = next((later.up for later in node.lives if (later.up or 0) > life.end), None)
-                yield FaultRecord(
-                    f"exit of {node.name}", "exit", silent=(node.name,), began=life.end, cleared=back
-                )
+    def _is_no_chance(self, f: str, stretch: Stretch, last: Attempt) -> bool:
+        """Return whether other functions were not served after the last success of one, or far more often."""
+        counts = {
+            name: track.succeeded_during(last.ended, stretch.end) for name, track in self._functions.items()
+        }
+        return f in unseen(self._functions, counts)
 
 
 def gate_with(name: str, counts: Mapping[str, Any], missing: Mapping[str, Any]) -> Gate:

@@ -8,12 +8,17 @@ A process that ends without being killed has crashed, with these exceptions:
 - Its restart policy covers the exit. The node then has to stay up in the end.
 - It never got to work, before any fault. That is a mistake of set-up, and nothing was tested.
 - This machine ended it, as when memory ran out.
+
+The processes that a node has started may come and go. But one that runs into a segmentation fault or the like
+has crashed, even if the node replaces it.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, field
+
+from msgspec.structs import replace
 
 from splitbrain.checkers.result import Violation
 
@@ -58,7 +63,29 @@ def judge_exits(facts: Facts) -> Rulings:
             rulings.allowed[f"{node.name} {ruling}"].append(life)
         elif ruling is not None:
             rulings.objections.append(ruling)
+    _judge_children(facts, rulings)
     return rulings
+
+
+def _judge_children(facts: Facts, rulings: Rulings) -> None:
+    # A wrapper script ends with the status of its child, and that is one crash.
+    crashed = {each.evidence.get("node") for each in rulings.objections if isinstance(each, Violation)}
+    for node in facts.nodes.values():
+        # Some programs try at each start, in a child, which instructions the processor has.
+        probes = {child.status for life in node.lives[:1] for child in life.child_crashes if not child.was_up}
+        for life in node.lives:
+            for child in life.child_crashes if node.name not in crashed else ():
+                exit_of_child = replace(life, status=child.status, log=child.log)
+                if not child.was_up and child.status in probes and "SIGILL" in child.status:
+                    rulings.allowed[f"{node.name} lost a child process while it started"].append(
+                        exit_of_child
+                    )
+                elif not is_fatal_signal(child.status, child.log):
+                    rulings.allowed[f"{node.name} had a child process that aborted"].append(exit_of_child)
+                elif node.name not in crashed:
+                    crashed.add(node.name)
+                    how = "had a child process that crashed"
+                    rulings.objections.append(crash(node.name, child.status, child.log, child.time, how))
 
 
 def crashes(facts: Facts) -> list[NodeExited]:
@@ -83,7 +110,7 @@ def _ruling(facts: Facts, node: NodeRecord, life: Life) -> Objection | str | Non
         return f"stopped {harm.condition.value}"
     if life.asked == STOP:
         return _stopped(node, life)
-    if life.restarts and not is_fatal_signal(life.status):
+    if life.restarts and not is_fatal_signal(life.status, life.log):
         return None  # `judge_staying_up` sees whether that goes on
     if life.overdue:
         return _overdue(facts, node, life)

@@ -49,9 +49,14 @@ def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) 
 
 
 def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
-    """Name the roles that no fault hit, and the nodes that were not seen to serve after the faults."""
+    """Name unseen processes, the roles that no fault hit, and the nodes that were not seen to serve."""
     if not facts.nodes:
         return
+    if hidden := [name for name, node in facts.nodes.items() if node.has_hidden_children]:
+        yield (
+            f"Not tested: whether a child process of {listed(hidden)} crashed. Linux reports that only to root, "
+            "outside containers."
+        )
     finished = {name for name, node in facts.nodes.items() if node.has_finished}
     members = [member for member in facts.members if member.name not in finished]
     hit = _nodes_hit(facts)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from itertools import islice
+from itertools import chain, islice
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import CheckResult, Violation
@@ -14,6 +14,7 @@ from .exits import judge_exits, judge_staying_up, stay_up_time
 from .hits import remarks_on_what_was_not_tested
 from .keys import final_reads_answered, judge_keys
 from .objections import Doubt, Objection, unless
+from .rates import judge_rates
 from .sanity_checks import remarks_on_faults, sanity_checks
 from .service import judge_service
 from .workers import judge_workers
@@ -56,7 +57,8 @@ def judge_facts(
         if not interrupted and not has_crashed:
             objections = [*objections, *judge_staying_up(facts, stay_up_time(facts))]
         checks = [check for check in checks if check.checker != CRASH_CHECK]
-        checks.append(_check(CRASH_CHECK, "exit status", objections, "No node exited unexpectedly."))
+        if objections or not any(node.has_hidden_children for node in facts.nodes.values()):
+            checks.append(_check(CRASH_CHECK, "exit status", objections, "No node exited unexpectedly."))
     has_crashed = any(check.checker == CRASH_CHECK and check.valid is False for check in checks)
 
     gates = sanity_checks(facts, notes or {})
@@ -82,6 +84,9 @@ def _recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]
     found = {"recovery": service}
     if not any(isinstance(objection, Violation) for objection in service):
         found["readable"] = list(judge_keys(facts))
+    # A node that serves nothing and a key that is broken also raise the rates, and say more.
+    if not any(isinstance(objection, Violation) for objection in chain(*found.values())):
+        found["recovery"] = [*service, *judge_rates(facts)]
     return [_check(name, "operations", objections) for name, objections in found.items() if objections]
 
 

@@ -1,8 +1,8 @@
 """What worked before the faults works after them: each key.
 
 Linearizability allows any operation to fail. So a store that answers a damaged key with an error, for ever,
-would pass unless somebody insisted. A real run therefore ends by reading and writing every key through each
-node (`runner/read_back.py`), and this module judges those attempts.
+would pass unless somebody insisted. A real run therefore ends by reading and writing every key, and some new
+ones, through each node (`runner/read_back.py`), and this module judges those attempts.
 
 A node that serves other keys owes this one too, unless the cluster divides its keys among its nodes. Then any
 one node will do.
@@ -103,18 +103,21 @@ def _objections(
     first, last = refusals[0], refusals[-1]
     earlier = [attempt for attempt in history if attempt.invoked < first.invoked]
     written = _last_write(earlier)
-    if written is None:
-        return
-    if first.kind not in CHANGES and not is_served and _may_be_deleted(earlier, written):
-        return  # an adapter may raise for what is absent
+    if written is None and first.kind not in WRITES:
+        return  # an adapter may raise for what is absent. But a store that took new keys has to take this one
+    if written and first.kind not in CHANGES and not is_served and _may_be_deleted(earlier, written):
+        return  # as above
     kind, verb = "UNREADABLE", "read"
     if first.kind in CHANGES:
         kind, verb = "UNWRITABLE", f"changed by {first.f}" if first.f in ("cas", "append") else "written"
     through = f" through {listed(list(refusing))}" if is_served else ""
     error = next((text for text, _ in commonest_errors(attempt.error for attempt in refusals)), "no error")
     attempts = f"{len(refusals):,} attempts" if len(refusals) > 1 else "1 attempt"
+    claim = f"The key {name_of_key(first.key)} can't be {verb}{through} any more"
+    if written is None:
+        claim = f"The new key {name_of_key(first.key)} can't be {verb}{through}"
     summary = (
-        f"The key {name_of_key(first.key)} can't be {verb}{through} any more: {attempts} in "
+        f"{claim}: {attempts} in "
         f"{seconds(last.ended - first.invoked)} failed while other keys were served, with {error}."
     )
     still_serves = facts.attempts.by_kind[last.kind][last.node].first_served(last.invoked) is not None
@@ -130,7 +133,9 @@ def _objections(
     excuse = excuse_for_errors(refusals) or excuse_for_silence(facts, max(worked, default=0))
     if excuse is None and is_served and not worked and _redirections(facts, first.kind):
         excuse = Excuse(Cause.DID_NOT_SERVE, "the key may belong to another node")
-    cited = [(written, "acknowledged"), (first, str(first.error)), (last, str(last.error))]
+    cited = [(first, str(first.error)), (last, str(last.error))]
+    if written is not None:
+        cited.insert(0, (written, "acknowledged"))
     evidence = {
         "key": first.key,
         "time": first.invoked,

@@ -110,7 +110,7 @@ def _outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups:
     if not refusing:
         return None
     stopped = len(facts.tracks[kind]) - len(tracks)
-    needed = max(1, most_at_once(facts.tracks[kind].values(), _calm_spans(facts)) - stopped)
+    needed = max(1, most_at_once(facts.tracks[kind].values(), calm_spans(facts)) - stopped)
     standbys = _standbys(facts, kind)
     if len(serving) >= needed and len(refusing) <= len(standbys):
         return None
@@ -135,8 +135,8 @@ def has_lasted(refusals: Sequence[Attempt], duration: int, since: int = 0) -> bo
     return len(refusals) >= MIN_REFUSALS and refusals[-1].ended - refusals[0].invoked >= duration
 
 
-def _calm_spans(facts: Facts) -> list[Span]:
-    # Just after a fault an old leader may still serve beside the new one.
+def calm_spans(facts: Facts) -> list[Span]:
+    """Return the spans without a fault, but not their start: an old leader may serve beside the new one."""
     later = [Span(start + facts.recovery, end) for start, end in facts.quiet[1:]]
     return [facts.before_faults, *later]
 
@@ -177,7 +177,7 @@ def holders_of_a_role(facts: Facts) -> int | None:
     """Return how many nodes serve at a time, if the others stand by."""
     if not facts.tracks or not all(_standbys(facts, kind) for kind in facts.tracks):
         return None
-    return max(1, *(most_at_once(tracks.values(), _calm_spans(facts)) for tracks in facts.tracks.values()))
+    return max(1, *(most_at_once(tracks.values(), calm_spans(facts)) for tracks in facts.tracks.values()))
 
 
 def _standbys(facts: Facts, kind: str) -> set[str]:

@@ -18,6 +18,22 @@ ASKED_SHARE_OF_OLD_RUNS = 0.8
 MIN_JOBS_OF_OTHERS = background_jobs.MIN_JOBS_OF_OTHERS
 """The same as for `workers-recover`. A worker that got none of fewer jobs may just have had no turn."""
 
+# Rates of failure.
+
+MIN_RISE = 0.05
+"""A smaller rise may be a habit that the baseline was too short for, such as closing old connections."""
+SUSPECTED_RISE, CLEAR_RISE, PROVED_RISE = 0.1, 0.001, 0.000_001
+"""If chance explains a rise less well than this, the run waits; can't pass; has a violation. A run makes some
+dozens of comparisons, and failures come in bursts, so the last two are far below the usual levels."""
+UNEXPLAINED_SHARE = 0.1
+"""Where nothing failed before the faults, this share is no pass, however few operations there were then."""
+USUAL_REFUSALS = 0.2
+"""Nodes that refuse more than this before the faults may each own only some keys."""
+RECENT_ATTEMPTS = 30
+"""A node has to serve so many in a row to live down a failure. One in six failing does that once in 200."""
+MIN_WINDOW = SECOND // 4
+"""In less time, one burst of errors can't be told from a lasting rise."""
+
 # Processes.
 
 SETTLE = 2 * SECOND

@@ -10,16 +10,19 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
+from msgspec.structs import replace
+
+from ...faults.occurrence import FaultRecord
 from ...spec.reach import Reach
 from .healthy_spans import Serving
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from splitbrain.systems.contract import Member
     from splitbrain.systems.system import System
 
-    from ...faults.occurrence import FaultRecord
+    from .facts import Facts
 
 
 class Stretch(NamedTuple):
@@ -29,6 +32,66 @@ class Stretch(NamedTuple):
     end: int
     active: frozenset[str]
     claimed: bool
+
+
+class OwedSpan(NamedTuple):
+    """From `start` to `end`, these `nodes` had to serve. `faults` were on since the last change."""
+
+    changed: int
+    start: int
+    end: int
+    nodes: frozenset[str]
+    faults: tuple[str, ...]
+
+
+def owed_spans(facts: Facts) -> list[OwedSpan]:
+    """Return the stretches of a real run after its first fault in which the system claims to serve.
+
+    Each `start` is the time for a recovery after the change, so it may lie beyond the `end`.
+    """
+    if not facts.nodes or not facts.had_faults:
+        return []
+    end = facts.now if facts.ending is None or facts.ending.final is None else facts.ending.final
+    records = [_with_full_extent(facts, fault) for fault in facts.faults]
+    records += absences(facts, with_restarts=True)
+    times = {time for record in records for time in (record.began, record.ended, record.cleared)}
+    changes = sorted(time for time in times if time is not None and facts.quiet[0].end <= time < end)
+    serving, spans = Serving(facts.members, facts.system), []
+    for changed, stop in pairwise([*changes, end]):
+        on = _active(records, changed)
+        if not all(_is_served_under(facts, fault, changed) for fault in on):
+            continue
+        # Of several sets with which it could serve, the system may choose any.
+        if sets := serving.sets(disturbed_by(on, changed)):
+            start = changed + facts.recovery + facts.skip_idle
+            nodes = frozenset.intersection(*sets)
+            spans.append(OwedSpan(changed, start, stop, nodes, tuple(fault.id for fault in on)))
+    return spans
+
+
+def _with_full_extent(facts: Facts, fault: FaultRecord) -> FaultRecord:
+    """Let a fault begin with its injection. If its effect is not known, it may silence all that it touches."""
+    silent = fault.silent if fault.silent or fault.impaired else fault.nodes
+    return replace(fault, began=facts.injection_of(fault), silent=silent)
+
+
+def _is_served_under(facts: Facts, fault: FaultRecord, time: int) -> bool:
+    """Return whether a fault that is on at some time leaves the system's claim to serve in force."""
+    is_ending = fault.ended is not None and fault.ended <= time
+    if is_ending or "served-during-faults" in facts.system.skipped_gates:
+        return False
+    return fault.fault in facts.system.tolerated() and bool(fault.silent or fault.impaired)
+
+
+def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultRecord]:
+    """Yield the spans in which a node had stopped by itself, as if a fault had held it down."""
+    for node in facts.nodes.values():
+        for life in node.lives:
+            if life.left_node_down or (with_restarts and life.restarts):
+                back = next((later.up for later in node.lives if (later.up or 0) > life.end), None)
+                yield FaultRecord(
+                    f"exit of {node.name}", "exit", silent=(node.name,), began=life.end, cleared=back
+                )
 
 
 def stretches(

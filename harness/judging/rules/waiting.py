@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.result import Violation
 
 from ...verdict import Cause
-from .attempts import NEVER_REFUSED
 from .exits import judge_exits, judge_staying_up
 from .keys import judge_keys
 from .objections import Doubt, Objection
+from .rates import rise_since_last_fault
 from .service import judge_service, most_at_once, objection_to, outages, owes_service, running_tracks
 from .thresholds import SETTLE, WAIT_FACTOR
 from .workers import idle_workers
@@ -100,26 +100,22 @@ def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = Tr
         if is_asking and (found := outages(view, quiet, since)):
             objections.append(objection_to(view, quiet, found))
             break
+    if is_asking and not objections and (rise := rise_since_last_fault(facts)):
+        objections.append(rise)
     if objections:
         return _after_objections(facts, objections, _waited(facts, since))
     if not (is_asking and owes_service(facts)):
         return Next.GO_ON
-    if _has_more_to_ask(facts, since) or (stay_up and _may_relapse(facts, quiet, since)):
+    if _has_more_to_ask(facts, since) or (stay_up and _may_relapse(facts, quiet)):
         return Next.WAIT
     return Next.GO_ON
 
 
-def _may_relapse(facts: Facts, quiet: Span, since: int) -> bool:
+def _may_relapse(facts: Facts, quiet: Span) -> bool:
     """Return whether it is too early to trust servers that have served again."""
-    if not facts.had_faults or not any(node.is_server for node in facts.nodes.values()):
-        return False
     # A pause or a partition restarts nothing, so no node has had to stay up.
-    if facts.now - quiet.start < SETTLE:
-        return True
-    # A refusal that is a node's last word becomes an outage within this time, unless it was a hiccup.
-    if facts.now - since >= facts.recovery + SETTLE:
-        return False
-    return any(outage.kind in NEVER_REFUSED for outage in outages(facts, quiet, since, allows_hiccups=False))
+    has_servers = any(node.is_server for node in facts.nodes.values())
+    return facts.had_faults and has_servers and facts.now - quiet.start < SETTLE
 
 
 def between_faults(facts: Facts, since: int, *, is_asking: bool = True) -> Next:

@@ -1,0 +1,366 @@
+"""Operations fail no more often than before the faults: through each node, and of each kind.
+
+`service.py` finds the node that serves nothing. This module finds the one that serves less, and the system
+that does not serve under a fault which it claims to tolerate.
+
+    baseline   the attempts before the faults
+    window     the end of a span in which service is owed (`timeline.owed_spans`)
+    group      the attempts that are compared: of one kind or of all, through one node or through all
+    rise       a group whose share of failures is higher in a window than in the baseline
+
+A failure is set aside for two reasons only. Its node has not served yet since a fault hit it, so `service.py`
+is still waiting for it. Or the node has no role, and enough other nodes served meanwhile. A rise counts if it
+lasts, and if chance does not explain it. It is a violation only if it outlasts the patience and leaves no
+doubt. Otherwise it makes the run unknown.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from itertools import groupby
+from statistics import median
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.result import Violation
+from splitbrain.checkers.values import listed
+
+from ...verdict import Cause
+from .attempts import FOREVER, NEVER_REFUSED, Attempt, commonest_errors
+from .excuses import excuse_for_errors, excuse_for_silence
+from .facts import Facts, Span
+from .objections import Doubt, Excuse, Objection, seconds, unless
+from .service import calm_spans, most_at_once, owes_service
+from .shares import Share, chance_of_rise
+from .thresholds import (
+    CLEAR_RISE,
+    MIN_REFUSALS,
+    MIN_RISE,
+    MIN_WINDOW,
+    PROVED_RISE,
+    RECENT_ATTEMPTS,
+    SETTLE,
+    SUSPECTED_RISE,
+    UNEXPLAINED_SHARE,
+    USUAL_REFUSALS,
+)
+from .timeline import OwedSpan, owed_spans
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Sequence
+
+PARTS_OF_A_DOUBT, PARTS_OF_A_PROOF = 2, 4
+"""A rise lasts if it shows in each of so many equal parts of its window. One burst of errors does not."""
+
+
+@dataclass(frozen=True)
+class Rise:
+    """The `attempts` of one group in a `window`, and the shares that they are compared with."""
+
+    attempts: Sequence[Attempt]
+    window: Span
+    node: str | None
+    """None if the group is of all nodes."""
+    before: Share
+    """That of the group's own baseline."""
+    reference: Share
+    """`before`, and for a single node also the other nodes' baseline and window."""
+    least: float
+    """The lowest share of failures that is a rise."""
+    is_unheard_of: bool
+    """Whether no operation at all failed before the faults."""
+
+    @property
+    def share(self) -> Share:
+        return Share.among(self.attempts)
+
+    @property
+    def chance(self) -> float:
+        """The probability of so many failures if nothing had changed."""
+        return chance_of_rise(self.reference, self.share)
+
+    @property
+    def failures(self) -> list[Attempt]:
+        return [attempt for attempt in self.attempts if not attempt.served]
+
+    def lasts(self, parts: int) -> bool:
+        """Return whether it shows throughout its window. A part in which no attempt ended says nothing."""
+        length = self.window.end - self.window.start + 1
+        by_part = defaultdict(list)
+        for attempt in self.attempts:
+            by_part[(attempt.ended - self.window.start) * parts // length].append(attempt)
+        return all(Share.among(attempts).rate >= self.least for attempts in by_part.values())
+
+    @property
+    def is_clear(self) -> bool:
+        """Whether it stands in the way of a pass."""
+        if self.share.failed < MIN_REFUSALS or not self.lasts(PARTS_OF_A_DOUBT):
+            return False
+        # A baseline may be too small to show anything, but then it doesn't show a habit of failing either.
+        return self.chance < CLEAR_RISE or (self.is_unheard_of and self.share.rate >= UNEXPLAINED_SHARE)
+
+    def is_proved(self, patience: int) -> bool:
+        """Return whether it is a violation, but for excuses. The node may always have been unlike others."""
+        return (
+            self.window.end - self.window.start >= patience
+            and self.lasts(PARTS_OF_A_PROOF)
+            and self.chance < PROVED_RISE
+            and chance_of_rise(self.before, self.share) < CLEAR_RISE
+        )
+
+
+def judge_rates(facts: Facts) -> list[Objection]:
+    """Return an objection to the worst rise of each span in which service was owed."""
+    found = (_objection_in(facts, span) for span in owed_spans(facts))
+    return [objection for objection in found if objection is not None]
+
+
+def rise_since_last_fault(facts: Facts) -> Objection | None:
+    """Return the objection to a rise that is going on, or an open doubt if one may be beginning.
+
+    This is what a run waits for. It also looks at the time in which the system may still be recovering, since
+    a run that sees no failure then does not wait for the rest.
+    """
+    spans = owed_spans(facts)
+    if not spans or spans[-1].faults or spans[-1].end < facts.now:
+        return None
+    span = spans[-1]
+    since_change = Span(span.changed, span.end)
+    recent = _recent(_counted(facts, since_change, span.nodes), since_change)
+    rises = _rises(facts, _without_broken_keys(recent), since_change, span.nodes)
+    if not any(rise.is_unheard_of or rise.chance < SUSPECTED_RISE for rise in rises):
+        return None
+    objection = _objection_in(facts, span)
+    if objection is None and span.end - span.start < facts.patience:
+        return Doubt(Cause.DID_NOT_SERVE, "Operations fail more often than before the faults.", is_open=True)
+    return objection
+
+
+def _recent(attempts: Sequence[Attempt], span: Span) -> list[Attempt]:
+    """Return those of the later half of a span, and more of a node that has few, back to its first success."""
+    by_node = defaultdict(list)
+    for attempt in attempts:
+        if attempt.served or attempt.node in by_node:
+            by_node[attempt.node].append(attempt)
+    middle = (span.start + span.end) // 2
+    return [
+        attempt
+        for own in by_node.values()
+        for place, attempt in enumerate(own)
+        if attempt.invoked >= middle or place >= len(own) - RECENT_ATTEMPTS
+    ]
+
+
+def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
+    def patience(rise: Rise) -> int:
+        return facts.patience if rise.node is None else facts.patience_with(rise.node)
+
+    clear = [
+        rise
+        for window in _windows(span)
+        for rise in _rises(facts, _counted(facts, window, span.nodes), window, span.nodes)
+        if rise.is_clear
+    ]
+    if not clear:
+        return None
+    # The least probable one is also the group that describes the failures best.
+    worst = min(clear, key=lambda rise: (not rise.is_proved(patience(rise)), rise.chance, -rise.share.rate))
+    summary = _summary(facts, span, worst)
+    if not worst.is_proved(patience(worst)):
+        has_time = span.end - span.start < max(map(patience, clear)) + facts.recovery
+        is_open = has_time and not span.faults and span.end == facts.now
+        return Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.", is_open)
+    failures = worst.failures
+    errors = commonest_errors(attempt.error for attempt in failures)
+    evidence = {
+        "time": failures[0].invoked,
+        "nodes": sorted({attempt.node for attempt in failures}),
+        "refused": sorted({attempt.kind for attempt in failures}),
+        "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),
+    }
+    return unless(_excuse(facts, worst), Violation("LIVE", summary, evidence))
+
+
+def _windows(span: OwedSpan) -> Iterator[Span]:
+    """Yield a span, then its last half and so on, since a rise may begin late."""
+    length = span.end - span.start
+    if length >= MIN_WINDOW:
+        yield Span(span.start, span.end)
+    while (length := length // 2) >= SETTLE:
+        yield Span(span.end - length, span.end)
+
+
+# Which attempts count.
+
+
+def _counted(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attempt]:
+    """Return the attempts through some nodes in a window, without the failures that are set aside."""
+    counted = []
+    for kind, tracks in facts.tracks.items():
+        if not any(track.last_served(window.end) for track in tracks.values()):
+            continue  # an operation that never worked fails a sanity check of its own
+        by_node = {
+            node: track.within(max(window.start, _back_at(facts, node, window)), window.end)
+            for node, track in tracks.items()
+            if node in nodes
+        }
+        counted += _without_standbys(facts, kind, by_node)
+    return sorted(counted, key=lambda attempt: attempt.invoked)
+
+
+def _back_at(facts: Facts, node: str, window: Span) -> int:
+    """Return when a node first served since the last fault that hit it, or 0 if none has."""
+    hits = [
+        fault.ended
+        for fault in facts.faults
+        if fault.ended is not None and fault.ended <= window.start
+        if node in fault.nodes or any(node in link for link in fault.impaired)
+    ]
+    if not hits:
+        return 0
+    served = facts.attempts.by_node[node].first_served(max(hits))
+    return FOREVER if served is None else served.invoked
+
+
+def _baseline(facts: Facts) -> list[Attempt]:
+    """Return the attempts before the faults, without the failures of a cluster that was still starting."""
+    span, counted = facts.before_faults, []
+    for kind, tracks in facts.tracks.items():
+        firsts = {node: first.invoked for node, track in tracks.items() if (first := track.first_served())}
+        firsts = {node: time for node, time in firsts.items() if time < span.end}
+        by_node = {node: tracks[node].within(time, span.end) for node, time in firsts.items()}
+        counted += _without_standbys(facts, kind, by_node)
+    return counted
+
+
+def _without_standbys(facts: Facts, kind: str, by_node: dict[str, list[Attempt]]) -> Iterator[Attempt]:
+    """Leave out each series of failures during which as many other nodes served as ever do at once."""
+    tracks = facts.tracks[kind]
+    if all(attempt.served for attempts in by_node.values() for attempt in attempts):
+        yield from (attempt for attempts in by_node.values() for attempt in attempts)
+        return
+    absent = sum(not by_node.get(node) and track.last_served() is not None for node, track in tracks.items())
+    at_once = most_at_once(tracks.values(), calm_spans(facts))
+    needed = max(1, at_once - absent) if at_once < len(tracks) else len(tracks)
+    for node, attempts in by_node.items():
+        for is_served, group in groupby(attempts, lambda attempt: attempt.served):
+            series = list(group)
+            if is_served or _others_serving(facts, kind, node, series, by_node) < needed:
+                yield from series
+
+
+def _others_serving(
+    facts: Facts, kind: str, node: str, failures: Sequence[Attempt], by_node: dict[str, list[Attempt]]
+) -> int:
+    """Count the other nodes that served in the window, between a node's successes around some failures."""
+    tracks = facts.tracks[kind]
+    last, following = (
+        tracks[node].last_served(failures[0].invoked),
+        tracks[node].first_served(failures[-1].invoked),
+    )
+    start, end = last.invoked if last else 0, following.invoked if following else FOREVER
+    count = 0
+    for other, attempts in by_node.items():
+        if other != node and attempts:
+            served = tracks[other].first_served(max(start, attempts[0].invoked))
+            count += served is not None and served.invoked <= min(end, attempts[-1].invoked)
+    return count
+
+
+def _without_broken_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
+    """Leave out the keys that only fail while others work. The read-back says more of them (`keys.py`)."""
+    by_key = defaultdict(list)
+    for attempt in attempts:
+        by_key[attempt.node, attempt.kind, repr(attempt.key)].append(attempt)
+    working = {(attempt.node, attempt.kind) for attempt in attempts if attempt.served}
+    return [
+        attempt
+        for (node, kind, _), own in by_key.items()
+        if len(own) < MIN_REFUSALS
+        or kind not in NEVER_REFUSED
+        or (node, kind) not in working
+        or any(attempt.served for attempt in own)
+        for attempt in own
+    ]
+
+
+# Comparing.
+
+
+def _rises(facts: Facts, attempts: Sequence[Attempt], window: Span, nodes: Collection[str]) -> Iterator[Rise]:
+    """Yield each group of some attempts that fails notably more often than before the faults."""
+    failing = {(attempt.node, attempt.kind) for attempt in attempts if not attempt.served}
+    if not failing or not owes_service(facts):
+        return
+    baseline = _baseline(facts)
+    is_unheard_of = all(attempt.served for attempt in baseline)
+    are_all_asked = all(node in nodes for tracks in facts.tracks.values() for node in tracks)
+    for kind in (None, *sorted({kind for _, kind in failing})):
+        now = [attempt for attempt in attempts if kind in (None, attempt.kind)]
+        then = [attempt for attempt in baseline if kind in (None, attempt.kind)]
+        usual = Share.among(then)
+        least = usual.rate + MIN_RISE
+        # Nodes that often refuse may divide the keys among them, and each one's part may change.
+        is_divided = usual.rate >= USUAL_REFUSALS
+        if is_divided and not are_all_asked:
+            least = (1 + usual.rate) / 2
+        if Share.among(now).rate >= least:
+            yield Rise(now, window, None, usual, usual, least, is_unheard_of)
+        if is_divided or len({attempt.node for attempt in now}) == 1:
+            continue
+        for node in sorted({node for node, failed in failing if kind in (None, failed)}):
+            own = [attempt for attempt in now if attempt.node == node]
+            before = Share.among(attempt for attempt in then if attempt.node == node)
+            others = Share.among(attempt for attempt in now if attempt.node != node)
+            reference = usual + others if others.rate < least else usual
+            own_least = max(least, before.rate + MIN_RISE)
+            if Share.among(own).rate >= own_least:
+                yield Rise(own, window, node, before, reference, own_least, is_unheard_of)
+
+
+# From a rise to a sentence.
+
+
+def _summary(facts: Facts, span: OwedSpan, rise: Rise) -> str:
+    share, before = rise.share, rise.before
+    kinds = sorted({attempt.kind for attempt in rise.attempts})
+    what = f"{kinds[0]} operations" if len(kinds) == 1 else "operations"
+    if facts.has_load_command:
+        what = "runs of the load"
+    elif rise.node is not None:
+        what += f" through {rise.node}"
+    counts = (
+        f"{share.failed:,} of {share.total:,} {what} failed in {seconds(rise.window.end - rise.window.start)}"
+    )
+    usual = f"Before the faults, {before.failed:,} of {before.total:,} did."
+    if span.faults:
+        return (
+            f"The system did not serve as it claims during {listed(span.faults)}: {counts}, although it had had "
+            f"its {facts.system.recovery:g} s to recover. {usual}"
+        )
+    return f"{rise.node or 'The system'} did not recover fully: {counts} without a fault. {usual}"
+
+
+def _excuse(facts: Facts, rise: Rise) -> Excuse | None:
+    failures = rise.failures
+    nodes = () if rise.node is None else (rise.node,)
+    if excuse := excuse_for_errors(failures) or excuse_for_silence(facts, 0, nodes):
+        return excuse
+    refusable = [attempt.kind for attempt in failures if attempt.kind not in NEVER_REFUSED]
+    if 2 * len(refusable) > len(failures):
+        what = listed(sorted(set(refusable)), "or")
+        return Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")
+    if _are_only_slow(rise.attempts):
+        return Excuse(
+            Cause.DID_NOT_SERVE, "the system may only have become slow, which is for --require to judge"
+        )
+    return None
+
+
+def _are_only_slow(attempts: Sequence[Attempt]) -> bool:
+    """Return whether the failures took longer than the answers, and some answers took nearly as long."""
+    answers = [attempt.ended - attempt.invoked for attempt in attempts if attempt.served]
+    failure = median(attempt.ended - attempt.invoked for attempt in attempts if not attempt.served)
+    if not answers or failure < MIN_WINDOW:
+        return False
+    return sum(2 * answer >= failure for answer in answers) >= MIN_RISE * len(answers)

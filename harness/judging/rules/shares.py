@@ -1,0 +1,52 @@
+"""Shares of failed attempts, and whether chance explains the difference between two."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import exp, lgamma
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from .attempts import Attempt
+
+
+@dataclass(frozen=True)
+class Share:
+    """How many attempts `failed`, out of a `total`."""
+
+    failed: int
+    total: int
+
+    @classmethod
+    def among(cls, attempts: Iterable[Attempt]) -> Share:
+        served = [attempt.served for attempt in attempts]
+        return cls(len(served) - sum(served), len(served))
+
+    @property
+    def rate(self) -> float:
+        return self.failed / self.total if self.total else 0.0
+
+    def __add__(self, other: Share) -> Share:
+        return Share(self.failed + other.failed, self.total + other.total)
+
+
+def chance_of_rise(before: Share, after: Share) -> float:
+    """Return how probable at least so many failures are `after`, if both shares have one cause.
+
+    This is Fisher's exact test, one-sided: the failures of both are dealt out to all attempts at random.
+    """
+    both = before + after
+    deals = _log_choices(both.total, both.failed)
+    return min(
+        1.0,
+        sum(
+            exp(_log_choices(after.total, late) + _log_choices(before.total, both.failed - late) - deals)
+            for late in range(after.failed, min(both.failed, after.total) + 1)
+        ),
+    )
+
+
+def _log_choices(n: int, k: int) -> float:
+    return lgamma(n + 1) - lgamma(k + 1) - lgamma(n - k + 1)
