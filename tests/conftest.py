@@ -24,6 +24,7 @@ DEBIAN_PACKAGES = {
     "busybox": "busybox-static",
     "etcd": "etcd-server",
     "ip": "iproute2",
+    "javac": "default-jdk-headless",
     "modprobe": "kmod",
     "musl-gcc": "musl-tools",
     "nft": "nftables",

@@ -113,8 +113,8 @@ class JobsEnd(_JobPromise):
             return untested
         if missing := len(jobs.unfinished()):
             return f"The run ended before {missing:,} jobs did"
-        accepted = sum(job.startswith(DRAIN) and call.status == "ok" for job, call in jobs.submitted.items())
-        return f"None of the {accepted:,} jobs of the drain ended" if accepted and not jobs.drained else ""
+        had_jobs = any(job.startswith(DRAIN) and call.status == "ok" for job, call in jobs.submitted.items())
+        return "No job that was accepted in the drain ended" if had_jobs and not jobs.drained else ""
 
     def kept(self, run: Run) -> str:
         jobs = _Jobs(run)

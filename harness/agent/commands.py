@@ -22,6 +22,9 @@ if TYPE_CHECKING:
 JOURNAL = "undo.jsonl"
 """One command a line, in the run's folder."""
 
+DELETE_IF_EMPTY = "delete-nftables-table-if-empty"
+"""Stands in the journal like a command, with the family and the name of a table. No tool has that option."""
+
 WHERE = "/usr/sbin:/sbin"
 """The folders of administrative commands. Over ssh, they are not on every user's PATH."""
 
@@ -96,4 +99,16 @@ def undo_all(folder: Path) -> None:
         return
     for line in reversed(lines):
         with suppress(OSError, ValueError):  # a torn last line was written for a command that never ran
-            run(json.loads(line))
+            name, *arguments = json.loads(line)
+            if name == DELETE_IF_EMPTY:
+                _delete_if_empty(*arguments)
+            else:
+                run([name, *arguments])
+
+
+def _delete_if_empty(family: str, table: str) -> None:
+    """Delete a table unless somebody has given it a rule, a chain of their own or a policy meanwhile."""
+    listing = json.loads(run(["nft", "-j", "list", "table", family, table]))["nftables"]
+    contents = [entry for entry in listing if not entry.keys() & {"metainfo", "table"}]
+    if all(entry.get("chain", {}).get("policy") == "accept" for entry in contents):
+        run(["nft", "delete", "table", family, table])

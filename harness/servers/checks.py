@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import platform
+import re
 import signal
 from collections.abc import Mapping
 from graphlib import CycleError, TopologicalSorter
@@ -140,6 +141,11 @@ def _check_form(where: str, name: str, value: Any) -> None:
 def _check_roles(system: type[Servers], where: str) -> None:
     declared, roles = declared_roles(system.nodes), roles_of(system)
     for name, role in roles.items():
+        if not isinstance(name, str) or re.search(r"[\s/]", name):
+            raise UsageError(
+                f"{where}: the role {name!r} gives its nodes their names, so it can't have a blank or a slash; "
+                "use a hyphen."
+            )
         whose = f" for the role {name}" if len(roles) > 1 else ""
         if type(role.count) is not int:
             raise UsageError(

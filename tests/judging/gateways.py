@@ -4,9 +4,11 @@ import ctypes
 import fcntl
 import json
 import os
+import random
 import signal
 import socket
 import socketserver
+import subprocess
 import sys
 import threading
 import time
@@ -27,9 +29,17 @@ def access(file, f, *values):
 
 
 def serve(address, folder, defect):
+    first_keys, clients = {f"k{number}" for number in range(5)}, []
+
     def answer(f, key, *values):
         if defect in ("refuses", f"refuses-{f}", f"refuses-{f}-{key}"):
             return {"error": "500 internal error"}
+        if defect == "refuses-some" and random.random() < 0.3:
+            return {"error": "500 internal error"}
+        if defect == "refuses-new-keys" and f == "write" and key not in first_keys:
+            return {"error": "507 no room for a key"}
+        if defect == "child-segfaults" and f == "write":
+            subprocess.run([sys.executable, "-S", "-c", "import ctypes; ctypes.string_at(0)"], check=False)
         if defect == "hangs":
             threading.Event().wait()
         if defect == f"aborts-{f}":
@@ -40,8 +50,13 @@ def serve(address, folder, defect):
 
     class Handler(socketserver.StreamRequestHandler):
         def handle(self):
+            is_first = True
             for line in self.rfile:
-                self.wfile.write(json.dumps(answer(*json.loads(line))).encode() + b"\n")
+                if is_first:
+                    clients.append(self)
+                    is_first, is_refused = False, defect == "leaks-connections" and len(clients) > 2
+                reply = {"error": "too many clients"} if is_refused else answer(*json.loads(line))
+                self.wfile.write(json.dumps(reply).encode() + b"\n")
 
     socketserver.ThreadingTCPServer.allow_reuse_address = True
     socketserver.ThreadingTCPServer((address, PORT), Handler).serve_forever()

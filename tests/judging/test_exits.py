@@ -1,8 +1,9 @@
 """Every exit is judged, a node has to stay up, and an excuse ends."""
 
 import pytest
+from msgspec.structs import replace
 
-from splitbrain.backends.lives import KILL, STOP
+from splitbrain.backends.lives import KILL, STOP, ChildCrash
 from splitbrain.judging.rules.exits import crashes, judge_exits, judge_staying_up, stay_up_time
 
 from .stories import ROT, WIPE, Store, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
@@ -275,3 +276,24 @@ def test_a_health_check_of_a_container_that_has_none_is_no_work():
 def test_the_age_of_a_recycled_server_counts_from_its_own_start():
     record = node("n2", life(-1, 9, asked=KILL), life(10, 31, restarts=True, obeyed=True))
     assert stays_up(record, 31, asked("n2", 0, 11), faults=[fault(9, 10)]) == ""
+
+
+def with_child(status=SEGFAULT, log="", *, was_up=True):
+    return life(-1, child_crashes=(ChildCrash(time=ns(7), status=status, log=log, was_up=was_up),))
+
+
+@pytest.mark.parametrize(
+    ("parent", "expected"),
+    [
+        (with_child(), "CRASH"),
+        (with_child(was_up=False), "CRASH"),
+        (with_child("signal 6 (SIGABRT)", "#  SIGSEGV (0xb) at pc=0x1, pid=7"), "CRASH"),
+        (with_child("signal 6 (SIGABRT)"), "n2 had a child process that aborted, which is not a violation"),
+        (with_child("signal 4 (SIGILL)"), "CRASH"),
+        (with_child("signal 4 (SIGILL)", was_up=False), "n2 lost a child process while it started"),
+        (replace(with_child(), ended=ns(7), status="exit status 139"), "CRASH"),
+    ],
+)
+def test_a_child_that_the_processor_stopped_has_crashed_and_that_is_said_once(parent, expected):
+    ruling = ruled(node("n2", parent))
+    assert ruling == expected or (expected != "CRASH" and ruling.startswith(expected))

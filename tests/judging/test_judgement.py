@@ -245,3 +245,11 @@ def test_damage_excuses_a_late_job_only_if_none_has_ended_since():
 def test_a_standby_that_has_taken_over_is_not_named_among_the_idle_workers():
     (doubt,) = judge_workers(facts(SOUND, jobs={"w1": [1], "w2": [1], "w3": [11]}, **DRAIN))
     assert doubt.sentence.startswith("w1 and w2 ended no job")
+
+
+def test_a_verdict_does_not_vouch_for_children_that_it_could_not_see():
+    master = node("n2")
+    master.has_hidden_children = True
+    judgement = judge_facts(facts(asked("n1 n2 n3", 0, 12), changed=[master]))
+    assert "crash" not in [check.checker for check in judgement.checks]
+    assert judgement.remarks[0].startswith("Not tested: whether a child process of n2 crashed.")

@@ -3,6 +3,7 @@
 import pytest
 
 from splitbrain.judging.rules.keys import final_reads_answered, judge_keys
+from splitbrain.runner.key_rounds import unused_keys
 
 from .stories import CONFLICT, ROT, asked, ending, facts, fault, outcome
 
@@ -181,3 +182,15 @@ def test_a_key_that_was_not_tried_again_once_its_node_served_is_a_doubt():
     attempts = [*asked("n2", 10, 11.5, "fail", "read", key="bad", error="down"), *refused(12)[-1:]]
     (doubt,) = judge_keys(facts(BEFORE, attempts, asked("n2", 13, 14, key="good"), ending=END))
     assert "1 attempt in 0.5 s failed while other keys were served, with refused." in doubt.sentence
+
+
+def test_a_key_that_is_new_has_to_be_writable_too_but_need_not_be_readable():
+    (violation,) = judge_keys(facts(OTHER_KEY, refused(f="write"), ending=END))
+    assert violation.summary.startswith("The new key bad can't be written: 28 attempts")
+    assert judged(OTHER_KEY, refused()) == ""
+
+
+def test_new_keys_are_those_that_the_workload_would_have_used_next():
+    assert unused_keys(["k0", "k3", "k1"], 2) == ["k2", "k4"]
+    assert unused_keys(["hot/9"], 1) == ["hot/10"]
+    assert (unused_keys([0, 1], 1), unused_keys(["queue"], 1)) == ([2], [])

@@ -1,6 +1,8 @@
 """A sample of the model's defects, on real processes."""
 
 import json
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -44,6 +46,9 @@ def test_a_standby_passes_and_what_was_not_tested_is_said(run):
         pytest.param("api2", "refuses-read-k0", "UNREADABLE", "through api2", marks=nightly),
         pytest.param("api2", "refuses-write-k0", "UNWRITABLE", "through api2", marks=slow),
         pytest.param("api2", "refuses-cas-k0", "UNWRITABLE", "by cas through api2", marks=nightly),
+        pytest.param("api2", "refuses-some", "LIVE", "api2 did not recover fully", marks=slow),
+        pytest.param("api2", "leaks-connections", "LIVE", "api2 did not recover", marks=nightly),
+        pytest.param("api2", "refuses-new-keys", "UNWRITABLE", "written through api2", marks=nightly),
         pytest.param("api2", "exits", "CRASH", "api2 is in a crash loop", marks=nightly),
         pytest.param("worker", "exits", "CRASH", "worker is in a crash loop", marks=slow),
         pytest.param("worker", "quits", "CRASH", "exit status 0", marks=slow),
@@ -77,3 +82,39 @@ def test_a_segfault_on_sigterm_is_a_crash(run):
 def test_a_worker_that_never_gets_to_work_is_a_mistake_of_set_up(run):
     with pytest.raises(UsageError, match=r"worker (never came up|exited before it served)"):
         run("worker", "quits", at_once=True)
+
+
+@slow
+def test_a_child_that_segfaults_is_a_crash_or_else_the_verdict_does_not_vouch_for_it(run):
+    verdict = run("api2", "child-segfaults")
+    if can_see_children():
+        assert verdict["reason"].startswith("api2 had a child process that crashed: signal 11")
+    else:
+        assert "crash" not in [check["checker"] for check in verdict["checks"]]
+        assert "whether a child process of api2 crashed" in " ".join(verdict["remarks"])
+
+
+@nightly
+@pytest.mark.needs("nginx", "gunicorn", "javac")
+@pytest.mark.parametrize("crash", [False, True])
+@pytest.mark.parametrize("program", ["postgres", "nginx", "gunicorn", "java"])
+def test_the_children_of_real_programs_come_and_go_and_only_a_crash_counts(tmp_path, program, crash):
+    target = "db" if program == "postgres" else "master"
+    faults = [
+        {"id": fault, "fault": fault, "at": at, "for": 0.5, "target": target}
+        for fault, at in (("stop", 3), ("kill", 14))
+    ]
+    (tmp_path / "plan.json").write_text(json.dumps({"seed": 1, "duration": 15, "faults": faults}))
+    verdict = splitbrain.run(
+        f"{Path(__file__).with_name('masters.py')}:Masters",
+        plan=tmp_path / "plan.json",
+        settings={"program": program, "crash": crash},
+        store=tmp_path / "store",
+    )
+    assert verdict.valid is not crash, verdict.reason
+    assert ("had a child process that crashed" if crash else "No node exited unexpectedly") in verdict.reason
+
+
+def can_see_children():
+    probe = "from splitbrain.agent.process_events import ProcessEvents; ProcessEvents()"
+    return not subprocess.run([sys.executable, "-c", probe], capture_output=True, check=False).returncode

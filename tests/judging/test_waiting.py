@@ -75,8 +75,8 @@ def test_after_the_last_fault_servers_are_watched_for_a_while_and_until_their_la
         return waiting.after_faults(facts(asked("n1 n2 n3", 0, end), *last, **more), ns(6), stay_up=ns(4))
 
     assert (at(7.5), at(8), at(7.5, faults=[]), at(7.5, nodes={})) == (WAIT, GO_ON, GO_ON, GO_ON)
-    steps = [at(end, asked("n2", end, end + 0.5, "fail")) for end in (11, 11.5, 12)]
-    assert steps == [WAIT, GO_ON, GO_ON]
+    steps = [at(end, asked("n2", end, end + 0.5, "fail")) for end in (11, 12, 30)]
+    assert steps == [WAIT, WAIT, GO_ON]  # by then it has had all its time, and one hiccup is no rise
 
 
 def test_a_doubt_that_nothing_can_settle_ends_the_wait_too():

@@ -40,6 +40,7 @@ class Mine(Servers):
         ("def read(self, key): ...", r"line 10.*read\(self, db, key\)"),
         ("del port", "needs `port`"),
         ("nodes, port = {'a': 1, 'b': 1}, {'a': 1}", "needs `port` for the role b"),
+        ("nodes = {'front end': 1}", "the role 'front end' .* can't have a blank"),
         ("nodes = '3'", "`nodes` must be a number"),
         ("clients_use = 'proxy'", "`clients_use` has to be one of the roles server"),
         ("tolerates = 'kill'", r"`tolerates` must be a tuple; write \('kill',\)"),

@@ -37,3 +37,15 @@ def test_the_drain_waits_for_its_own_jobs(dropped, last):
             if answer.value != dropped:
                 workload.take_note("worker1", "job-end", {"job": answer.value})
     assert (answer, submitted[-1]) == (None, last)
+
+
+def test_a_drain_whose_jobs_never_end_waits_for_them_although_a_worker_is_missing():
+    workload, context, submitted = BackgroundJobs(), Context.start(1), []
+    workload.take_note("worker1", "job-end", {"job": "job-1"})
+    drain = workload.final_generator({"patience": 5}, Random(0))
+    for second in range(1, 20):
+        answer, drain = drain.next(context._replace(time=second * SECOND))
+        if isinstance(answer, Invocation):
+            submitted.append(answer.value)
+            drain = drain.after(Completion(answer, "ok", None, 0))
+    assert [job for job in submitted if "last" in job] == ["last", "very-last"]

@@ -5,8 +5,10 @@ from random import Random
 
 import pytest
 
+from splitbrain import build_history, check
 from splitbrain.generators import Completion, Invocation
 from splitbrain.generators.dry_run import imperfect, simulate
+from splitbrain.workloads.final import FIRST_PROBE
 from splitbrain.workloads.queues import QueueWorkload
 from splitbrain.workloads.sets import SetWorkload
 
@@ -67,3 +69,18 @@ def test_the_drain_outlasts_errors_and_waits_for_a_message_that_is_delivered_aga
     assert [each.value for each in ended if each.value is not None] == list(range(501))
     assert (ended[-1].type, ended[-1].value) == ("ok", None)
     assert len(ended) < 700
+
+
+def test_a_drain_that_gets_one_message_again_and_again_ends_and_the_verdict_names_it():
+    ended = finally_(
+        QueueWorkload(), lambda invocation: ("ok", None if invocation.f == "enqueue" else FIRST_PROBE)
+    )
+    assert ended[-1].time < 10 * SECOND
+    lines = [
+        {"process": 0, "type": kind, "f": each.invocation.f, "value": each.invocation.value or value}
+        for each in ended[:100]
+        for kind, value in (("invoke", None), ("ok", each.value))
+    ]
+    verdict = check(build_history(lines), model="drained-queue")
+    assert verdict.valid == "unknown"
+    assert f"element {FIRST_PROBE} came out 97 times at the end and blocks 2 others" in verdict.reason

@@ -18,7 +18,7 @@ from collections import Counter
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
-from ..commands import UndoJournal, run
+from ..commands import DELETE_IF_EMPTY, UndoJournal, run
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -180,6 +180,8 @@ class Iptables(Firewall):
             for rule in rules:
                 if rule.ipv6 == ipv6:
                     chains.setdefault(rule.leaving, []).append(rule)
+            if chains and not had:
+                self._plan_to_delete_new_table("ip6" if ipv6 else "ip")
             for hook, chain in map(self._chain, chains):
                 # Undone in reverse order: a chain can be deleted only when it is unreferenced and empty.
                 for undo in (["-X", chain], ["-F", chain], ["-D", hook, "-j", chain]):
@@ -188,6 +190,12 @@ class Iptables(Firewall):
                 run([f"{command}-restore", "-w", "--noflush"], self._script(chains, chains.keys() - hooked))
                 self._installed[command] = chains
         self._before = before
+
+    def _plan_to_delete_new_table(self, family: str) -> None:
+        """Where iptables is a front end of nftables, it creates its table on first use and never deletes it."""
+        with suppress(OSError):  # without `nft`, nobody sees that table
+            if f"table {family} {self._table}" not in run(["nft", "list", "tables"]).splitlines():
+                self._journal.add([DELETE_IF_EMPTY, family, self._table])
 
     def _chain(self, leaving: bool) -> tuple[str, str]:  # noqa: FBT001  a key
         """Return the hook and the name of our chain for one direction."""

@@ -83,6 +83,13 @@ class Rise:
     def failures(self) -> list[Attempt]:
         return [attempt for attempt in self.attempts if not attempt.served]
 
+    @property
+    def nodes_to_blame(self) -> set[str]:
+        """The nodes that fail while others don't. None if it is the whole system."""
+        failing = {attempt.node for attempt in self.failures}
+        is_general = self.node is None and failing == {attempt.node for attempt in self.attempts}
+        return set() if is_general else failing
+
     def lasts(self, parts: int) -> bool:
         """Return whether it shows throughout its window. A part in which no attempt ended says nothing."""
         length = self.window.end - self.window.start + 1
@@ -153,7 +160,7 @@ def _recent(attempts: Sequence[Attempt], span: Span) -> list[Attempt]:
 
 def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
     def patience(rise: Rise) -> int:
-        return facts.patience if rise.node is None else facts.patience_with(rise.node)
+        return max(map(facts.patience_with, rise.nodes_to_blame), default=facts.patience)
 
     clear = [
         rise
@@ -167,7 +174,8 @@ def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
     worst = min(clear, key=lambda rise: (not rise.is_proved(patience(rise)), rise.chance, -rise.share.rate))
     summary = _summary(facts, span, worst)
     if not worst.is_proved(patience(worst)):
-        has_time = span.end - span.start < max(map(patience, clear)) + facts.recovery
+        lasted = max(rise.window.end - rise.window.start for rise in clear)
+        has_time = lasted < max(map(patience, clear)) + facts.recovery
         is_open = has_time and not span.faults and span.end == facts.now
         return Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.", is_open)
     failures = worst.failures
@@ -343,8 +351,7 @@ def _summary(facts: Facts, span: OwedSpan, rise: Rise) -> str:
 
 def _excuse(facts: Facts, rise: Rise) -> Excuse | None:
     failures = rise.failures
-    nodes = () if rise.node is None else (rise.node,)
-    if excuse := excuse_for_errors(failures) or excuse_for_silence(facts, 0, nodes):
+    if excuse := excuse_for_errors(failures) or excuse_for_silence(facts, 0, rise.nodes_to_blame):
         return excuse
     refusable = [attempt.kind for attempt in failures if attempt.kind not in NEVER_REFUSED]
     if 2 * len(refusable) > len(failures):

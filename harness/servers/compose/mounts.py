@@ -14,11 +14,13 @@ from typing import TYPE_CHECKING, Any
 from .keys import init_program, is_in_memory, replicas
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping
 
     from ..adapter import ServerNode
 
 INIT = "/sbin/docker-init"
+PLAIN_FOLDER = "x-plain-folder"
+"""Marks a bind mount whose target is not where its image keeps data."""
 
 
 def inherit_volumes(services: Mapping[str, dict[str, Any]], name: str, declared: Mapping[str, Any]) -> None:
@@ -33,6 +35,17 @@ def inherit_volumes(services: Mapping[str, dict[str, Any]], name: str, declared:
             if mount["type"] != "tmpfs" and all(mount["target"] != other["target"] for other in own):
                 mount.setdefault("source", _name_for(f"{lender}{mount['target']}"))
                 own.append({**mount, "read_only": mode == "ro" or mount.get("read_only", False)})
+
+
+def mark_plain_folders(keys: Mapping[str, Any], declared: Collection[str]) -> None:
+    """Mark the bind mounts of a service that have nothing to do with the volumes that its image declares."""
+    for mount in keys.get("volumes", ()):
+        target = PurePosixPath(mount["target"])
+        holds_data = any(
+            target.is_relative_to(path) or PurePosixPath(path).is_relative_to(target) for path in declared
+        )
+        if mount["type"] == "bind" and not holds_data:
+            mount[PLAIN_FOLDER] = True
 
 
 @dataclass(frozen=True)
@@ -103,8 +116,8 @@ class Mounts:
         if entry["type"] != "bind" or Path(source).is_file():
             return source
         binds = [other for _, other in self._all_entries() if other["type"] == "bind"]
-        is_written = any(other["source"] == source and not other.get("read_only") for other in binds)
-        if is_written and _is_for_data(Path(source)):
+        writers = [other for other in binds if other["source"] == source and not other.get("read_only")]
+        if any(not other.get(PLAIN_FOLDER) for other in writers) and _is_for_data(Path(source)):
             return source  # a database's ./data stays its own, for disk faults, although another mounts `.`
         return min(
             (str(other["source"]) for other in binds if Path(source).is_relative_to(other["source"])), key=len

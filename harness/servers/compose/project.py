@@ -21,7 +21,7 @@ from ..images import Image, check_tools
 from .building import build_images
 from .cache import digest_of, image_of, projects_folder, repository, run_tool, unpacked
 from .keys import refusals, remarks, replicas
-from .mounts import inherit_volumes
+from .mounts import inherit_volumes, mark_plain_folders
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -132,6 +132,8 @@ def resolve_project(
     }
     for name in services:
         inherit_volumes(services, name, declared)
+    for name, keys in services.items():
+        mark_plain_folders(keys, declared[name])
     for entry in (*project.get("secrets", {}).values(), *project.get("configs", {}).values()):
         if "environment" in entry:
             entry["content"] = os.environ.get(entry["environment"], "")

@@ -150,3 +150,16 @@ def test_rules_that_something_else_removed_are_noticed_and_later_ones_work(netwo
         assert losses == ["firewall rules"]
         assert not connects(network, "a", "c", PORT, 0.1)
         undo_all(tmp_path)
+
+
+@pytest.mark.parametrize("is_used_meanwhile", [False, True])
+def test_a_table_that_iptables_made_for_us_goes_unless_it_has_got_other_rules(
+    network, tmp_path, is_used_meanwhile
+):
+    with network.inside("a" if is_used_meanwhile else "c"):
+        firewall = Iptables("splitbrain-test", UndoJournal(tmp_path), queue=1)
+        firewall.replace([Rule(network.addresses["b"], PORT, 1.0)])
+        if is_used_meanwhile:
+            subprocess.run(["iptables", "-t", "mangle", "-A", "OUTPUT", "-j", "ACCEPT"], check=True)
+        undo_all(tmp_path)
+        assert ("mangle" in "".join(rules()[0])) is is_used_meanwhile

@@ -23,7 +23,7 @@ DETAILS = """services:
     healthcheck: {test: "wget -qO- 127.0.0.1/hostname", interval: 4s}
   writer:
     image: busybox
-    command: sh -c 'wget -qO- db/hostname | tee /word /app/static/made /lent/file | grep db'
+    command: sh -c 'wget -qO- db/hostname | tee /word /app/static/made /app/uploads/made /lent/file | grep db'
     volumes: ["./word.txt:/word", "./bound:/app", "/lent"]
     depends_on: {db: {condition: service_healthy}}
   job: {image: busybox, command: "true", healthcheck: {test: "false", interval: 5s}}
@@ -34,13 +34,13 @@ DETAILS = """services:
     configs: [start]
     group_add: ["0"]
     security_opt: ["no-new-privileges:true"]
-    volumes: ["./word.txt:/word", "./bound/static:/www:ro"]
+    volumes: ["./word.txt:/word", "./bound/static:/www:ro", "./bound/uploads:/uploads"]
     volumes_from: [writer]
     depends_on: {writer: {condition: service_completed_successfully}}
 configs: {start: {file: start}}
 """
 START = """#!/bin/sh -ex
-for file in /word /www/made /lent/file; do grep db $file; done
+for file in /word /www/made /uploads/made /lent/file; do grep db $file; done
 grep 'NoNewPrivs:.1' /proc/self/status
 exec sleep infinity
 """
@@ -64,6 +64,7 @@ def verdict_of(folder, *words):
 @pytest.mark.slow
 def test_health_checks_terminals_and_shared_files_work_as_in_docker(busybox, project):
     write(project, {"compose.yaml": DETAILS, "start": START, "bound/static/old": ""})
+    (project / "bound/uploads").mkdir()
     verdict = verdict_of(project, "--faults", "none", "--time-limit", "1")
     assert verdict["valid"] is True, verdict["reason"]
     assert (project / "word.txt").read_text() == "swordfish"

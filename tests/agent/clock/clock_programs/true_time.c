@@ -1,0 +1,24 @@
+/* Waits for 1,000 s. Unless it is honest, it gets the time from a handle of the C library, as Java 11 does. */
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <semaphore.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+int main(int count, char **words) {
+    int (*read_clock)(clockid_t, struct timespec *) = clock_gettime;
+    if (strcmp(words[1], "honest"))
+        read_clock = dlsym(dlopen("libc.so.6", RTLD_LAZY), "clock_gettime");
+    struct timespec end;
+    read_clock(CLOCK_REALTIME, &end);
+    end.tv_sec += 1000;
+    int polls = !strcmp(words[1], "polling");
+    for (int i = 0; i < 5 * polls; i++)
+        usleep(1);
+    puts(""), fflush(stdout);
+    sem_t never;
+    sem_init(&never, 0, 0);
+    return polls ? sleep(1000) : sem_timedwait(&never, &end);
+}
