@@ -30,6 +30,7 @@ from .isolation.levels import (
 from .isolation.levels import DEFAULT as STRICT
 from .linearizability.check import UNSET, check_linearizable
 from .models.base import ModelMismatch
+from .models.predicates import ClosedPredicate
 from .models.register import MultiRegister
 from .models.variants import Variant, to_decide
 from .models.workloads import WorkloadModel
@@ -68,6 +69,11 @@ def check_history(  # noqa: C901, PLR0912 - one branch for each way to decide
     """
     model = to_decide(model)
     budget = budget or Budget(timeout, max_memory_mb, clock)
+    if isinstance(model, ClosedPredicate):
+        has_start = options.get("initials") or (initial is not UNSET and initial)
+        is_usual = not (assume or has_start) and nil_reads == "exact" and method == "auto"
+        level = _level(history, model, consistency)
+        return _check_predicates(history, model, level, budget, options.get("keyed"), is_usual=is_usual)
     if isinstance(model, WorkloadModel):
         stated = consistency or assume or options.get("initials") or (initial is not UNSET and initial)
         is_usual = not stated and nil_reads == "exact" and method == "auto"
@@ -145,9 +151,10 @@ def _level(history: History, model: Model, asked: str | None) -> str:
         ModelMismatch: it is about real time, and the history has no clock.
     """
     tested = history.tested
-    named = tested.levels if tested and model.dependencies else ()
+    has_levels = model.dependencies or isinstance(model, ClosedPredicate)
+    named = tested.levels if tested and has_levels else ()
     level = asked or next((each for each in reversed(LEVELS) if each in named), None)
-    level = level or (STRICT if model.dependencies else LINEARIZABLE)
+    level = level or (STRICT if has_levels else LINEARIZABLE)
     if tested and not tested.real_time and (level == LINEARIZABLE or (level in LEVELS and is_strong(level))):
         raise ModelMismatch(
             f"The level {level} depends on real time, which the file does not record. The strongest level "
@@ -167,6 +174,22 @@ def _check_workload(
             "--initial, --nil-reads and --method, or name another model."
         )
     return check_workload(history, model, budget, keyed=history.keyed and keyed not in ("no", False))
+
+
+def _check_predicates(
+    history: History, model: Model, level: str, budget: Budget, keyed: object, *, is_usual: bool
+) -> CheckResult:
+    from .isolation.predicates.check import check_predicates  # noqa: PLC0415  as above
+
+    level = {LINEARIZABLE: STRICT, SEQUENTIAL: SEQUENTIAL_TRANSACTIONS}.get(level, level)
+    if level == SESSIONS:
+        raise ModelMismatch(f"The level {level} applies to registers, not to transactions.")
+    if not is_usual:
+        raise ModelMismatch(
+            f"The model {model.name} takes its first rows from an operation `init`: leave out --initial,"
+            " --assume, --nil-reads and --method."
+        )
+    return check_predicates(history, model, level, budget, keyed=history.keyed and keyed not in ("no", False))
 
 
 def _no_such_level(model: Model, level: str) -> str:

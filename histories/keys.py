@@ -117,6 +117,8 @@ def _shows_key(function: str, second: Any) -> bool:
     """Return whether `second` is a complete argument of the function, so the first part is a key."""
     if function in COMPARE_AND_SET:
         return isinstance(second, list) and len(second) == 2
+    if function == "insert" and isinstance(second, list) and len(second) == 2:
+        return second.count(None) == 1  # the two ids of Jepsen's G2 test
     if function in ("txn", "send", "poll") and isinstance(second, list):
         return all(isinstance(action, list) for action in second)
     return is_transaction(second) or second is None or second == [None, None] or function == "echo"

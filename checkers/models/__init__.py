@@ -17,8 +17,7 @@ from .base import (
     ModelError,
     ModelMismatch,
 )
-from .guess import BUILT_IN, choose, fitting
-from .workloads import WORKLOADS
+from .guess import BUILT_IN, WORKLOADS, choose, fitting
 
 __all__ = [
     "BUILT_IN",

@@ -9,13 +9,15 @@ modules and of classes within a module. So
   since a history that violates it violates all others. Stronger locks must be requested;
 - the unordered `queue` must be requested as well;
 - a workload that promises less than linearizability (`workloads.py`) is chosen if the test's own files name
-  it, if reads are marked as final, or if no other model has its operations.
+  it, if reads are marked as final, or if no other model has its operations;
+- transactions with predicates, and the tests of Jepsen's suites (`jepsen_tests.py`), are recognised by their
+  values before all others.
 """
 
 from __future__ import annotations
 
 from importlib import import_module
-from itertools import islice
+from itertools import compress, islice
 from pkgutil import iter_modules
 from typing import TYPE_CHECKING, Any, TypeAlias
 
@@ -24,13 +26,17 @@ from splitbrain.histories.kafka import is_kafka
 from ..budget import Budget, Watch
 from ..values import show_name
 from .base import Call, Model, ModelMismatch
+from .jepsen_tests import JEPSEN_TESTS
+from .predicates import ClosedPredicate
 from .versioned_register import VersionedRegister
-from .workloads import WORKLOADS
+from .workloads import WORKLOADS as BY_FUNCTIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from splitbrain.histories.history import History
+
+    from .workloads import WorkloadModel
 
 _Placed: TypeAlias = "tuple[int, Call]"
 """An operation and its position."""
@@ -41,6 +47,9 @@ _OF_ELEMENTS = ("grow-set", "g-set", "broadcast")
 """Models whose reads return a value that was written, or a list of such values."""
 SAMPLED_OPERATIONS = 100
 """The number of leading operations that usually narrows the choice to one model."""
+JEPSEN_FORMATS = ("edn", "jepsen-log")
+WORKLOADS = (*BY_FUNCTIONS, ClosedPredicate, *JEPSEN_TESTS)
+"""The models that are not sequential."""
 
 
 def _built_in() -> tuple[type[Model], ...]:
@@ -77,6 +86,8 @@ def choose(history: History, budget: Budget | None = None, *, sequential: bool =
         return "list-append" if history.actions.lists else "rw-register"
     watch = Watch(budget or Budget())
     functions = {history.functions[f] for f in _happened(history) or range(len(history.functions))}
+    if recognised := _by_values(history, functions, watch, sequential=sequential):
+        return recognised
     candidates = [model for model in GUESSED if functions <= set(model.functions)]
     first = next((value for value in islice(history.values, SAMPLED_OPERATIONS) if value is not None), None)
     if isinstance(first, list) and first[:1] == [None] and functions <= set(VersionedRegister.functions):
@@ -98,6 +109,38 @@ def choose(history: History, budget: Budget | None = None, *, sequential: bool =
     for model in (*(model for model in candidates if model.is_meant(calls)), *candidates):
         return model.name
     raise ModelMismatch(_none_fits(history, placed, watch))
+
+
+def _by_values(history: History, functions: set[str], watch: Watch, *, sequential: bool) -> str | None:
+    """Return the model of a history with predicates, or of one of Jepsen's tests.
+
+    Raises:
+        ModelMismatch: writes don't say what they write, so no built-in model could explain a read.
+    """
+    if "txn" in functions and functions <= set(ClosedPredicate.functions):
+        # Nothing else would accept such a transaction, so one anywhere decides.
+        is_meant = ClosedPredicate.is_meant([call for _, call in _calls(history, watch)])
+        return ClosedPredicate.name if is_meant else None
+    test = None if sequential else jepsen_test(history, functions)
+    if test and (history.format in JEPSEN_FORMATS or not test.is_ambiguous):
+        return test.name
+    is_blind = functions == {"read", "write"} and not any(value is not None for value in history.values)
+    if is_blind and any(isinstance(result, dict) for result in history.results):
+        raise ModelMismatch("No write says what it writes, so no built-in model can explain the reads.")
+    return None
+
+
+def jepsen_test(history: History, functions: set[str]) -> type[WorkloadModel] | None:
+    """Return the one of Jepsen's tests whose shapes the first operations of each function have."""
+    tests = [test for test in JEPSEN_TESTS if functions <= set(test.functions)]
+    calls = []
+    for name in functions if tests else ():
+        own = compress(range(len(history)), map(history.functions.index(name).__eq__, history.f))
+        for index in islice((index for index in own if history.status[index] != _FAIL), SAMPLED_OPERATIONS):
+            converted = history.values[index], history.results[index], history.status[index]
+            value, result, status = history.written.get(index, converted)
+            calls.append(Call(name, value, result, status == 0))
+    return next((test for test in tests if not any(map(test().complaint, calls)) and test.is_meant(calls)), None)
 
 
 def _happened(history: History) -> set[int]:
@@ -123,7 +166,7 @@ def _workload(
         if model.name == stated and _fits(model(), list(_calls(history, watch)), watch):
             return stated
     named = set(history.functions)  # even failed broadcasts identify the workload
-    workloads = [model for model in WORKLOADS if (named if has_other else functions) <= set(model.functions)]
+    workloads = [model for model in BY_FUNCTIONS if (named if has_other else functions) <= set(model.functions)]
     is_marked = bool(history.final) and named <= {"add", "read"} and not sequential
     is_other = any(named <= set(model.functions) for model in GUESSED)
     if not workloads or (is_other and not is_marked and not is_kafka(history)):
@@ -157,10 +200,11 @@ def poor_fit(history: History, model: Model) -> str:
     written, read = written - {""}, read - {""}
     if not written or not read:
         return ""
+    test = jepsen_test(history, set(history.functions))
     return (
         f"The history is no valid {model.name}, but that model was guessed and fits badly: only"
         f" {' and '.join(sorted(written))} were written, and only {' and '.join(sorted(read))} were read."
-    )
+    ) + (f" It has the shape of Jepsen's test {test.name}: --model {test.name} checks that." if test else "")
 
 
 def _shape(value: Any) -> str:

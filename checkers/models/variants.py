@@ -52,6 +52,8 @@ def original(model: Model) -> Model:
 def history_for(model: Model, history: History) -> History:
     """Return the history in the form that the model expects: converted, or as its file has it."""
     model = original(model)
+    if isinstance(model, WorkloadModel) and model.as_written:
+        return history.as_written()
     complaint = type(model).complaint
     is_like_built_in = complaint is not Model.complaint and complaint.__module__.startswith(BUILT_IN_PREFIX)
     if not history.written or is_like_built_in or model.takes_conventions:

@@ -28,6 +28,10 @@ class WorkloadModel(Model):
     """Finds the anomalies of one key, as "module:function"; see `checkers/workloads/check.py`."""
     spans_keys: ClassVar[bool] = False
     """Whether some operations are about all keys, so that the history can't be checked key by key."""
+    as_written: ClassVar[bool] = False
+    """Whether it needs the results that the reader's conventions drop, such as the row that an add made."""
+    is_ambiguous: ClassVar[bool] = False
+    """Whether other programs may log the same shapes, so that it is guessed only for Jepsen's own files."""
 
     def starting(self, initial: Any) -> NoReturn:
         """Refuse: only the search for a linearization asks for an initial state."""

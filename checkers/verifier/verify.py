@@ -19,6 +19,7 @@ from .answer import RejectedError, Verification
 from .fields import word
 from .isolation.anomalies import verify_anomaly
 from .isolation.commit_orders import verify_commit_order
+from .isolation.executions import verify_execution, verify_no_execution
 from .isolation.no_interleaving import verify_no_interleaving
 from .isolation.no_order import verify_no_order
 from .linearizations import verify_linearizations
@@ -42,6 +43,8 @@ OF_HISTORIES = {
     "commit-order": verify_commit_order,
     "no-order": verify_no_order,
     "no-interleaving": verify_no_interleaving,
+    "execution": verify_execution,
+    "no-execution": verify_no_execution,
     "workload-valid": verify_workload_valid,
     "workload-anomaly": verify_workload_anomaly,
     "stall": verify_stall,

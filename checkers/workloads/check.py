@@ -13,10 +13,11 @@ from ..values import show, show_name
 from .report import Anomaly, Report, Subject, counted
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from splitbrain.histories.history import History, Operation
 
+    from ..models.base import Model
     from ..models.workloads import WorkloadModel
 
 FINAL_FUNCTIONS = frozenset({"final-read", "final-dequeue", "rewind"})
@@ -33,6 +34,7 @@ def check_workload(history: History, model: WorkloadModel, budget: Budget, *, ke
         ModelMismatch: an operation has a shape that the model doesn't know.
     """
     began, keyed = time.monotonic(), keyed and not model.spans_keys
+    history = history.as_written() if model.as_written else history
     violations: list[Violation] = []
     claim = {"model": model.name, "keyed": keyed}
     certificate: Certificate | None = None
@@ -62,9 +64,26 @@ def check_workload(history: History, model: WorkloadModel, budget: Budget, *, ke
 def _reports(
     history: History, model: WorkloadModel, budget: Budget, *, keyed: bool
 ) -> Iterator[tuple[Any, Report]]:
-    check, watch, final = load(model.checked_by), Watch(budget), set(history.final)
+    check, scanned = load(model.checked_by), Watch(budget).over(history, "scanning the operations")
+    by_name = {number for number, name in enumerate(history.functions) if name in FINAL_FUNCTIONS}
+    final = {*history.final, *(index for index, f in enumerate(history.f) if f in by_name)}
+    for operations in operations_by_key(history, model, scanned, keyed=keyed):
+        yield (
+            operations[0].key,
+            check(Subject(operations, final, bool(history.nemesis), budget, history.versions)),
+        )
+
+
+def operations_by_key(
+    history: History, model: Model, operations: Iterable[Operation], *, keyed: bool
+) -> list[list[Operation]]:
+    """Group a history's operations by key. Failed ones with a function that the model lacks are left out.
+
+    Raises:
+        ModelMismatch: an operation has a shape that the model doesn't know.
+    """
     groups: dict[int, list[Operation]] = defaultdict(list)
-    for operation in watch.over(history, "scanning the operations"):
+    for operation in operations:
         ok = operation.status == "ok"
         problem = model.complaint(Call(operation.f, operation.value, operation.result, ok, operation.applied))
         if problem and (operation.status != "fail" or operation.f in model.functions):
@@ -72,29 +91,24 @@ def _reports(
                 f"The operation at {operation.place} doesn't fit the model {model.name}:"
                 f" {show_name(operation.f)} {problem}."
             )
-        if operation.f in FINAL_FUNCTIONS:
-            final.add(operation.index)
         if not problem:
             groups[history.key[operation.index] if keyed else 0].append(operation)
-    for operations in groups.values():
-        yield (
-            operations[0].key,
-            check(Subject(operations, final, bool(history.nemesis), budget, history.versions)),
-        )
+    return list(groups.values())
 
 
 def _untested(reports: Sequence[tuple[Any, Report]], *, keyed: bool) -> str:
     """Return why the absence of anomalies proves nothing for some key, or ""."""
     if not reports:
         return "The history has no operations, so nothing was tested."
+    any_tested = not all(report.untested for _, report in reports)
     for key, report in reports:
-        if report.untested:
+        if report.untested and not (report.is_optional and any_tested):
             return f"On key {show(key)}, {report.untested}." if keyed else f"{_capital(report.untested)}."
     return ""
 
 
 def _summary(reports: Sequence[tuple[Any, Report]], model: WorkloadModel) -> str:
-    key, first = reports[0]
+    key, first = next(each for each in reports if not each[1].untested)
     if len(reports) == 1:
         return _capital(first.summary)
     keys = counted(len(reports), "key")

@@ -52,6 +52,8 @@ class Report(NamedTuple):
     anomalies: Sequence[Anomaly] = ()
     summary: str = ""
     untested: str = ""
+    is_optional: bool = False
+    """Whether it is enough that another key was tested. Some tests use up thousands of keys."""
 
 
 def named(operation: Operation) -> str:

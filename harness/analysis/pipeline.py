@@ -117,7 +117,7 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         results[0], unread = account_for_unread(results[0], case)
         remarks += unread
     result = results[0]
-    if result.valid is False and converted.written and not history.written:
+    if result.valid is False and converted.written and not history.written and not isinstance(model, WorkloadModel):
         remarks.append(
             "the model got arguments and results as the file has them; if it expects them as built-in "
             "models get them, set `takes_conventions = True` in it"

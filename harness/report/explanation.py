@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.isolation.evidence import described
 from splitbrain.checkers.isolation.levels import DEFAULT, LEVELS, OF_REGISTERS
+from splitbrain.checkers.verifier.isolation.executions import MODEL as PREDICATES
 from splitbrain.checkers.verifier.models import MODELS
 from splitbrain.checkers.verifier.workloads.check import WORKLOADS
 
@@ -95,7 +96,7 @@ def where_the_proof_is(verdict: Mapping[str, Any]) -> str:
     """Say where the certificate is, or how to get it."""
     file = verdict.get("run") or verdict.get("file")
     certificates = [check["certificate"] for check in verdict["checks"] if check.get("certificate")]
-    if "model" in verdict and verdict["model"] not in (*MODELS, *WORKLOADS):
+    if "model" in verdict and verdict["model"] not in (*MODELS, *WORKLOADS, PREDICATES):
         return OWN_MODEL
     if verdict.get("run") and certificates:
         paths = " and ".join(f"{file}/{each}" for each in certificates)

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ..answer import RejectedError, Verification, plural
 from ..fields import word
 from ..models.steps import identity, show
-from . import rules
+from . import jepsen_tests, rules
 from .kafka import kafka
 from .leases import leases
 from .watches import watches
@@ -23,7 +23,20 @@ if TYPE_CHECKING:
 _READS = ("read", "final-read")
 _OF_QUEUES = ("enqueue", "dequeue", "final-dequeue")
 _OF_KAFKA = ("send", "poll", "txn", "assign", "rewind", "subscribe", "crash", "debug-topic-partitions")
-WORKLOADS: Mapping[str, tuple[Callable[[rules.Facts], Iterator[rules.Found]], tuple[str, ...]]] = {
+_Rules: TypeAlias = "Mapping[str, tuple[Callable[[rules.Facts], Iterator[rules.Found]], tuple[str, ...]]]"
+_JEPSEN_TESTS: _Rules = {
+    "g2": (jepsen_tests.g2, ("insert",)),
+    "sequential-writes": (jepsen_tests.sequential_writes, ("write", "read")),
+    "dirty-reads": (jepsen_tests.dirty_reads, ("write", "read")),
+    "comments": (jepsen_tests.comments, ("write", "read")),
+    "strong-read": (jepsen_tests.strong_reads, ("write", "read", "refresh", "strong-read")),
+    "monotonic-rows": (jepsen_tests.monotonic_rows, ("add", "read")),
+    "monotonic-keys": (jepsen_tests.monotonic_keys, ("inc", "add", "read")),
+    "monotonic-reads": (jepsen_tests.monotonic_reads, ("inc", "add", "read", "read-at")),
+}
+"""These take the results as the file has them."""
+WORKLOADS: _Rules = {
+    **_JEPSEN_TESTS,
     "echo": (rules.echo, ("echo",)),
     "unique-ids": (rules.unique_ids, ("generate",)),
     "g-set": (rules.eventual_set, ("add", *_READS)),
@@ -39,6 +52,7 @@ WORKLOADS: Mapping[str, tuple[Callable[[rules.Facts], Iterator[rules.Found]], tu
 }
 """The rule and the functions of each model."""
 _ACROSS_KEYS = ("watch", "lease")
+_TESTED_BY_ANY_KEY = ("g2", "comments")
 
 
 def verify_workload_valid(certificate: Mapping[str, Any], history: History, budget: Budget) -> Verification:
@@ -80,7 +94,7 @@ def _found(certificate: Mapping[str, Any], history: History, budget: Budget) -> 
         raise RejectedError("The certificate's `keyed` must be true or false.")
     rule, functions = WORKLOADS[model]
     keys, final = defaultdict(list), set(history.final)
-    for operation in history:
+    for operation in history.as_written() if model in _JEPSEN_TESTS else history:
         budget.spend()
         if operation.f in functions:
             keys[identity(operation.key) if keyed and model not in _ACROSS_KEYS else None].append(operation)
@@ -89,5 +103,9 @@ def _found(certificate: Mapping[str, Any], history: History, budget: Budget) -> 
         if operation.f.startswith("final-") or operation.f == "rewind":
             final.add(operation.index)
     marked = frozenset(final)
+    untested = 0
     for operations in keys.values() or [[]]:
-        yield from rule(rules.Facts(operations, marked, bool(history.nemesis), budget, history.versions))
+        for found in rule(rules.Facts(operations, marked, bool(history.nemesis), budget, history.versions)):
+            untested += found is rules.UNTESTED
+            if found is not rules.UNTESTED or model not in _TESTED_BY_ANY_KEY or untested >= len(keys):
+                yield found

@@ -1,0 +1,142 @@
+"""Decides one level of a history with predicates, group by group, and makes its evidence and certificate."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from ...budget import Budget, BudgetExceeded
+from ...result import CheckResult, Violation
+from ...values import listed, show
+from ...workloads.check import operations_by_key
+from .. import levels
+from ..evidence import described
+from .cores import MAX_STEPS, GroupCheck, Refuted
+from .names import ANOMALIES, in_words
+from .rules import RULES
+from .statements import WRITES, group_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from splitbrain.histories.history import History
+
+    from ...models import Model
+    from .search import Commit
+    from .statements import Group, Transaction
+
+METHOD = "execution"
+MAX_VIOLATIONS, MAX_UNDECIDED = 5, 5
+"""After this many invalid groups the check ends. After this many hard ones, only quick searches go on."""
+
+
+def check_predicates(history: History, model: Model, level: str, budget: Budget, *, keyed: bool) -> CheckResult:
+    """Decide a level. One that `RULES` lacks is settled by a stronger or a weaker level, or is unknown.
+
+    Raises:
+        ModelMismatch: an operation is not of this model.
+    """
+    began = time.monotonic()
+    by_key = operations_by_key(history, model, history, keyed=keyed)
+    groups = [(operations[0].key if keyed else None, group_of(operations)) for operations in by_key]
+    claim = {"model": model.name, "keyed": keyed}
+    if level in RULES:
+        result = _decide(groups, level, claim, budget)
+    else:
+        stronger = "strong-session-snapshot-isolation" if level == levels.CAUSAL else "snapshot-isolation"
+        result = _decide(groups, stronger, claim, budget)
+        if result.valid is False:
+            anomaly, result = result.violations[0].summary, _decide(groups, "read-committed", claim, budget)
+            if result.valid is True:
+                reason = (
+                    f"With predicates, {level} is not decided: it lies between read-committed, which holds,"
+                    f" and {stronger}, which does not. {anomaly}"
+                )
+                result = CheckResult(level, "unknown", METHOD, reason)
+    return replace(result, checker=level, operations=len(history), seconds=time.monotonic() - began)
+
+
+def _decide(groups: Sequence[tuple[Any, Group]], level: str, claim: dict[str, Any], budget: Budget) -> CheckResult:
+    orders: list[Commit] = []
+    violations: list[Violation] = []
+    undecided: list[str] = []
+    try:
+        for key, group in groups:
+            found = GroupCheck(group, RULES[level], budget).decide(MAX_STEPS if len(undecided) < MAX_UNDECIDED else 0)
+            if found is None:
+                where = "The" if key is None else f"On key {show(key)}, the"
+                undecided.append(
+                    f"{where} {len(group.transactions):,} transactions were not decided: predicates on shared"
+                    " rows can be checked only in short groups. Give each dozen of transactions its own rows"
+                    " and key."
+                )
+            elif isinstance(found, Refuted):
+                violations.append(_violation(group, found, key, level))
+                if len(violations) == MAX_VIOLATIONS:
+                    break
+            else:
+                orders += found
+    except BudgetExceeded as exceeded:
+        undecided.insert(0, f"The history was not decided: {exceeded} was reached.")
+    claim = {**claim, "consistency": level}
+    if violations:
+        proof = {"kind": "no-execution", **claim, "transactions": violations[0].evidence["core"]}
+        reason = f"{violations[0].summary} That rules out {level}."
+        return CheckResult(level, False, METHOD, reason, violations, proof)
+    if reason := next(iter(undecided), "") or _untested(orders):
+        return CheckResult(level, "unknown", METHOD, reason)
+    steps = [[own.operation.invoke, outcome.snapshot, list(map(list, outcome.writes))] for own, outcome in orders]
+    reason = (
+        f"The history satisfies {level}: {len(orders):,} transactions have an order of commits that gives"
+        " every statement its result."
+    )
+    return CheckResult(level, True, METHOD, reason, certificate={"kind": "execution", **claim, "commits": steps})
+
+
+def _untested(order: Sequence[Commit]) -> str:
+    committed = (each for own, _ in order if own.committed for each in own.statements)
+    if all(each.kind in WRITES and each.count is None for each in committed):
+        return "No read succeeded, so nothing was tested."
+    return "" if any(outcome.writes for _, outcome in order) else "No write committed, so nothing was tested."
+
+
+def _violation(group: Group, refuted: Refuted, key: Any, level: str) -> Violation:
+    operations = [each.operation for each in refuted.core]
+    positions = [each.invoke for each in operations]
+    which = f"transaction{'s' * (len(positions) > 1)} {listed(list(map(str, positions)))}"
+    which += "" if key is None else f" on key {show(key)}"
+    name = refuted.anomaly
+    what = f"{in_words(name)} in {which}: {ANOMALIES[name].meaning}" if name else f"no order explains {which}"
+    evidence = {
+        "anomaly": name or "no-order",
+        **({} if key is None else {"key": key}),
+        "core": positions,
+        "operations": list(map(described, operations)),
+        "explanation": list(dict.fromkeys(line for each in refuted.core for line in _facts(group, each, positions))),
+    }
+    return Violation("LIN" if level == levels.DEFAULT else "ISO", f"{what[0].upper()}{what[1:]}.", evidence)
+
+
+def _facts(group: Group, transaction: Transaction, core: Sequence[int]) -> Iterator[str]:
+    """Yield whose writes a transaction saw, and which writes of the core its predicates did not return."""
+    own = transaction.operation
+    for statement in transaction.statements:
+        returned = dict(statement.found)
+        for row in statement.rows:
+            others = [each for each in group.writes.get(row, ()) if each.by is not own or each.undone]
+            seen = [each for each in others if row in returned and each.value == returned[row]]
+            near = [each for each in others if each.by.invoke in core and not each.undone and each not in seen]
+            read = f"Transaction {own.invoke} read {show(returned.get(row))} in row {row}"
+            if len(seen) == 1:
+                fate = " and rolled back" if seen[0].undone else ""
+                yield f"{read}, which transaction {seen[0].by.invoke} wrote{fate}."
+            for other in near if statement.kind not in WRITES and statement.count is None else ():
+                did = "deleted" if other.value is None else f"wrote {show(other.value)} to"
+                if row in returned:
+                    yield f"{read}; transaction {other.by.invoke} {did} that row."
+                elif statement.matches(other.value):
+                    yield (
+                        f"A predicate of transaction {own.invoke} did not return row {row}; transaction"
+                        f" {other.by.invoke} {did} it, which matches."
+                    )

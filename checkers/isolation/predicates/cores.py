@@ -1,0 +1,126 @@
+"""Decides one group: finds an order of its transactions, or a *core* of a few that have none.
+
+A core has no order even among outsiders, so the whole group has none. Cores are looked for where the search
+got stuck. The search is exponential, and a long group may show neither within the steps that it is given.
+"""
+
+from __future__ import annotations
+
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
+
+from ...budget import BudgetExceeded
+from .names import name_of
+from .rules import Order
+from .search import Commit, Search
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ...budget import Budget
+    from .rules import Rules
+    from .statements import Group, Transaction
+
+QUICK_STEPS, QUICK_STEPS_PER_TRANSACTION = 2_000, 200
+"""The steps of the first searches of a group, which decide nearly all valid ones."""
+MAX_STEPS = 500_000
+"""The steps of its last search: a few seconds. A core gets a tenth."""
+CORE_SIZES = (3, 5, 8, 12)
+"""How many transactions around a dead end are tried as a core, with the writers of what they read."""
+MAX_NAMED_WHOLE = 6
+"""Up to this many transactions, the anomaly is named before the core is made smaller."""
+
+_Searched: TypeAlias = "list[Commit] | Literal['none', 'gave up']"
+
+
+class Refuted(NamedTuple):
+    """Some transactions that have no order, and their anomaly, unless naming it took too long."""
+
+    core: Sequence[Transaction]
+    anomaly: str | None
+
+
+class GroupCheck:
+    """The check of one group under some rules. Its methods raise `BudgetExceeded` when the budget is spent."""
+
+    def __init__(self, group: Group, rules: Rules, budget: Budget) -> None:
+        self._group, self._rules, self._budget = group, rules, budget
+        self._dead_ends: list[int] = []
+
+    def decide(self, steps: int = MAX_STEPS) -> list[Commit] | Refuted | None:
+        """Return an order or a core, or None if neither was found."""
+        everyone, rules = self._group.transactions, self._rules
+        quick = QUICK_STEPS + QUICK_STEPS_PER_TRANSACTION * len(everyone)
+        # Real databases mostly keep real time too, and that leaves far fewer orders to try.
+        for under in dict.fromkeys([replace(rules, order=Order.REAL_TIME), rules]):
+            found = self._search(everyone, under, quick)
+            if isinstance(found, list):
+                return found
+        if found == "gave up" or len(everyone) > CORE_SIZES[-1]:
+            for core in self._likely_cores(self._dead_ends[::-1]):
+                if self._search(core, rules, QUICK_STEPS + steps // 10) == "none":
+                    return self._smallest(core)
+        if found == "gave up":
+            found = self._search(everyone, rules, quick + steps)
+        if isinstance(found, list):
+            return found
+        return self._smallest(everyone) if found == "none" else None
+
+    @contextmanager
+    def _within(self, steps: int) -> Iterator[Budget]:
+        """Give a block a share of the budget, and end it when that is spent."""
+        share = self._budget.part(steps)
+        with suppress(BudgetExceeded):
+            yield share
+        self._budget.charge(share.spent)
+
+    def _search(self, members: Sequence[Transaction], rules: Rules, steps: int) -> _Searched:
+        found: _Searched = "gave up"
+        with self._within(steps) as share:
+            search = Search(self._group, members, rules, share)
+            try:
+                order = search.order()
+            finally:
+                self._dead_ends += [search.stuck.operation.invoke] if search.stuck else []
+            found = "none" if order is None else order
+        return found
+
+    def _likely_cores(self, dead_ends: Sequence[int]) -> Iterator[list[Transaction]]:
+        """Yield the transactions around each dead end, with the nearest that wrote what they read."""
+        group = self._group
+        for size in CORE_SIZES:
+            for centre in dict.fromkeys(dead_ends):
+                near = sorted(group.transactions, key=lambda each: abs(each.operation.invoke - centre))[:size]
+                chosen = {each.operation.invoke for each in near}
+                writers = {
+                    write.by.invoke
+                    for row, value in {seen for own in near for each in own.statements for seen in each.found}
+                    for write in group.writes.get(row, ())
+                    if write.value == value
+                }
+                chosen.update(sorted(writers - chosen, key=lambda each: (abs(each - centre), each))[:size])
+                yield [each for each in group.transactions if each.operation.invoke in chosen]
+
+    def _smallest(self, core: Sequence[Transaction]) -> Refuted:
+        """Name the anomaly of a core, and leave out the transactions that it doesn't need."""
+        name = self._anomaly(core) if len(core) <= MAX_NAMED_WHOLE else None
+        length = max(1, len(core) // 2)
+        while length:
+            for start in range(len(core) - length, -length, -length):
+                fewer = [*core[: max(0, start)], *core[start + length :]]
+                if self._fails(fewer, self._rules.order) and (name is None or self._anomaly(fewer) == name):
+                    core = fewer
+            length //= 2
+        return Refuted(core, name or self._anomaly(core))
+
+    def _fails(self, members: Sequence[Transaction], order: Order) -> bool:
+        return self._search(members, replace(self._rules, order=order), MAX_STEPS // 10) == "none"
+
+    def _anomaly(self, members: Sequence[Transaction]) -> str | None:
+        if self._rules.order is not Order.ANY and not self._fails(members, Order.ANY):
+            return "session-order" if self._fails(members, Order.SESSION) else "real-time-order"
+        name = None
+        with self._within(MAX_STEPS) as share:
+            name = name_of(self._group, members, share)
+        return name

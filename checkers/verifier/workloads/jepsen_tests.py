@@ -1,0 +1,185 @@
+"""The rules of the tests that recur in Jepsen's suites, each written as its definition (see `rules`)."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from itertools import pairwise
+from typing import TYPE_CHECKING, Any
+
+from ..answer import RejectedError
+from ..models.steps import identity, show
+from .rules import UNTESTED, end, origin, shaped
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterator
+
+    from splitbrain.histories.history import Operation
+
+    from .rules import Facts, Found
+
+
+def _writes(facts: Facts) -> dict[Hashable, list[Operation]]:
+    found = defaultdict(list)
+    for each in facts.of("write"):
+        found[identity(each.value)].append(each)
+    return found
+
+
+def _elements(facts: Facts, read: Operation) -> set[Hashable]:
+    facts.budget.charge(len(shaped(read, read.result, list)))
+    return set(map(identity, read.result))
+
+
+def g2(facts: Facts) -> Iterator[Found]:
+    """At most one insert succeeds."""
+    inserts = facts.ok("insert")
+    yield from (("G2", each) for each in inserts[1:])
+    if not inserts:
+        yield UNTESTED
+
+
+def sequential_writes(facts: Facts) -> Iterator[Found]:
+    """No null follows a part in a read."""
+    tested = False
+    for read in facts.ok("read"):
+        parts = shaped(read, (None, *shaped(read, read.result, list))[-1], list)
+        tested |= any(part is not None for part in parts)
+        if any(first is not None and second is None for first, second in pairwise(parts)):
+            yield "missing-earlier-write", read
+    if not tested:
+        yield UNTESTED
+
+
+def dirty_reads(facts: Facts) -> Iterator[Found]:
+    """No read returns a value of which every write failed."""
+    writes, tested = _writes(facts), False
+    for read in facts.ok("read"):
+        for value in _elements(facts, read) & writes.keys():
+            tested = True
+            if all(each.status == "fail" for each in writes[value]):
+                yield "aborted-read", read
+    if not tested:
+        yield UNTESTED
+
+
+def comments(facts: Facts) -> Iterator[Found]:
+    """A read has only what was written, and all that had been acknowledged when one of those writes began."""
+    writes, tested = _writes(facts), False
+    acknowledged = [(end(each), identity(each.value)) for each in facts.ok("write")]
+    for read in facts.ok("read"):
+        seen, newest = _elements(facts, read), -1
+        for value in seen:
+            attempts = writes.get(value, [])
+            yield from origin(read, attempts)
+            began = [each.invoke for each in attempts if each.status != "fail"] or [each.invoke for each in attempts]
+            newest = max(newest, min(began, default=-1))
+        tested |= newest >= 0
+        facts.budget.charge(len(acknowledged))
+        if any(ended < newest and value not in seen for ended, value in acknowledged):
+            yield "causal-reverse", read
+    if not tested:
+        yield UNTESTED
+
+
+def strong_reads(facts: Facts) -> Iterator[Found]:
+    """A strong read after all writes has what was acknowledged, was read before, or is in another such read."""
+    quiet = max((each.complete or each.invoke for each in facts.of("write")), default=-1)
+    finals = [(each, _elements(facts, each)) for each in facts.ok("strong-read") if each.invoke > quiet]
+    written = {identity(each.value) for each in facts.ok("write")}
+    reads = [each for each in facts.ok("read") if each.result is not None]
+    anywhere = set().union(*(found for _, found in finals))
+    for final, found in finals:
+        facts.budget.charge(len(reads) + len(anywhere))
+        if written - found:
+            yield "lost-write", final
+        if any(end(each) < final.invoke and identity(each.result) not in found for each in reads):
+            yield "dirty-read", final
+        if anywhere - found:
+            yield "strong-reads-differ", final
+    if not (finals and (written or reads or anywhere)):
+        yield UNTESTED
+
+
+def monotonic_rows(facts: Facts) -> Iterator[Found]:
+    """The values in a read rise, and include those of the adds that had completed."""
+
+    def value(operation: Operation, row: Any) -> int:
+        number: int = shaped(operation, shaped(operation, row, dict).get("val"), int)
+        return number
+
+    tested = False
+    for read in facts.ok("read"):
+        values = [value(read, row) for row in shaped(read, read.result, list)]
+        tested |= bool(values)
+        for first, second in pairwise(values):
+            if first >= second:
+                yield "duplicate-elements" if first == second else "non-monotonic", read
+        if {value(add, add.result) for add in facts.ok("add") if end(add) < read.invoke} - set(values):
+            yield "lost-write", read
+    if not tested:
+        yield UNTESTED
+
+
+def monotonic_keys(facts: Facts) -> Iterator[Found]:
+    """Operations can be taken away in turn, each with no lower count and no earlier return among the rest.
+
+    Those that remain lie on a cycle, or after one.
+    """
+    operations = facts.ok("inc", "add", "read")
+    counts = {
+        each.index: {k: shaped(each, n, int) for k, n in shaped(each, each.result, dict).items() if n is not None}
+        for each in operations
+    }
+    left: dict[str, dict[int, int]] = defaultdict(dict)
+    for count, key in sorted((count, key) for own in counts.values() for key, count in own.items()):
+        left[key][count] = left[key].get(count, 0) + 1
+    if all(len(each) < 2 for each in left.values()):
+        yield UNTESTED
+    waiting, begun = operations[::-1], list[Operation]()
+    while waiting or begun:
+        first_return = min(map(end, begun), default=math.inf)
+        while waiting and waiting[-1].invoke < first_return:
+            first_return = min(first_return, end(waiting[-1]))
+            begun.append(waiting.pop())
+        facts.budget.charge(len(begun))
+        free = [each for each in begun if all(n == next(iter(left[k])) for k, n in counts[each.index].items())]
+        if not free:
+            yield from (("non-monotonic", each) for each in (*begun, *waiting))
+            return
+        begun.remove(free[0])
+        for key, count in counts[free[0].index].items():
+            left[key][count] -= 1
+            if not left[key][count]:
+                del left[key][count]
+
+
+def monotonic_reads(facts: Facts) -> Iterator[Found]:
+    """Counts and time stamps never fall for a client, and no later time stamp has a lower count."""
+    last: dict[int, tuple[str, int]] = {}
+    stamped, counts = [], set()
+    for each in facts.ok("inc", "add", "read", "read-at"):
+        match each.result:
+            case None:
+                continue
+            case int(count):
+                stamp = ""
+            case [str(stamp), int(count)]:
+                pass
+            case _:
+                raise RejectedError(f"Operation {each.invoke} has {show(each.result)}, which is no count.")
+        counts.add(count)
+        if each.f != "read-at":
+            earlier_stamp, earlier_count = last.get(each.process, (stamp, count))
+            if count < earlier_count or (stamp and stamp < earlier_stamp):
+                yield "non-monotonic", each
+            last[each.process] = stamp, count
+        if each.f != "read" and stamp:
+            stamped.append((stamp, count, each.invoke, each))
+    highest = -math.inf
+    for _, count, _, each in sorted(stamped):
+        if count < highest:
+            yield "non-monotonic", each
+        highest = max(highest, count)
+    if len(counts) < 2:
+        yield UNTESTED
