@@ -35,6 +35,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if is_brief:
         gc.set_threshold(GC_THRESHOLD)
     elif arguments is None:
+        if words[:1] in (["sql"], ["replay"]):
+            from .support.guests import hide_passwords  # noqa: PLC0415  only these take URLs
+
+            hide_passwords()
         from .support.hash_seed import allow_restart  # noqa: PLC0415  a check simulates nothing
 
         allow_restart()

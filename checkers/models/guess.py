@@ -140,7 +140,9 @@ def jepsen_test(history: History, functions: set[str]) -> type[WorkloadModel] | 
             converted = history.values[index], history.results[index], history.status[index]
             value, result, status = history.written.get(index, converted)
             calls.append(Call(name, value, result, status == 0))
-    return next((test for test in tests if not any(map(test().complaint, calls)) and test.is_meant(calls)), None)
+    return next(
+        (test for test in tests if not any(map(test().complaint, calls)) and test.is_meant(calls)), None
+    )
 
 
 def _happened(history: History) -> set[int]:
@@ -166,7 +168,9 @@ def _workload(
         if model.name == stated and _fits(model(), list(_calls(history, watch)), watch):
             return stated
     named = set(history.functions)  # even failed broadcasts identify the workload
-    workloads = [model for model in BY_FUNCTIONS if (named if has_other else functions) <= set(model.functions)]
+    workloads = [
+        model for model in BY_FUNCTIONS if (named if has_other else functions) <= set(model.functions)
+    ]
     is_marked = bool(history.final) and named <= {"add", "read"} and not sequential
     is_other = any(named <= set(model.functions) for model in GUESSED)
     if not workloads or (is_other and not is_marked and not is_kafka(history)):

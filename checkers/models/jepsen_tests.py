@@ -58,7 +58,9 @@ class G2(_JepsenTest):
     """Adya's G2: each of two transactions inserts a row if a predicate finds neither."""
 
     name: ClassVar[str] = "g2"
-    summary: ClassVar[str] = "Jepsen's G2 test: of insert [a, null] and insert [null, b], one at most succeeds"
+    summary: ClassVar[str] = (
+        "Jepsen's G2 test: of insert [a, null] and insert [null, b], one at most succeeds"
+    )
     functions: ClassVar[tuple[str, ...]] = ("insert",)
     checked_by: ClassVar[str] = f"{_CHECKERS}:check_g2"
 
@@ -94,7 +96,9 @@ class DirtyReads(_JepsenTest):
     """`write v` sets all rows to v in one transaction, and `read` returns all rows."""
 
     name: ClassVar[str] = "dirty-reads"
-    summary: ClassVar[str] = "Jepsen's dirty-reads test: write v to all rows; read -> rows, none of a failed write"
+    summary: ClassVar[str] = (
+        "Jepsen's dirty-reads test: write v to all rows; read -> rows, none of a failed write"
+    )
     functions: ClassVar[tuple[str, ...]] = ("write", "read")
     checked_by: ClassVar[str] = f"{_CHECKERS}:check_dirty_reads"
     is_ambiguous: ClassVar[bool] = True
@@ -112,7 +116,9 @@ class Comments(_JepsenTest):
     """Blind inserts, and reads of all of them. Jepsen also calls it causal-reverse."""
 
     name: ClassVar[str] = "comments"
-    summary: ClassVar[str] = "Jepsen's comments test: write v; read -> set, with all that preceded what it has"
+    summary: ClassVar[str] = (
+        "Jepsen's comments test: write v; read -> set, with all that preceded what it has"
+    )
     functions: ClassVar[tuple[str, ...]] = ("write", "read")
     checked_by: ClassVar[str] = f"{_CHECKERS}:check_comments"
     is_ambiguous: ClassVar[bool] = True
@@ -179,7 +185,9 @@ class MonotonicKeys(_JepsenTest):
     def is_meant(calls: Sequence[Call]) -> bool:
         """Recognise reads that are invoked with the keys which they return."""
         reads = [call for call in calls if call.f == "read"]
-        return bool(_results(calls, "inc", "add") and reads) and all(_are_counts(each.value) for each in reads)
+        return bool(_results(calls, "inc", "add") and reads) and all(
+            _are_counts(each.value) for each in reads
+        )
 
 
 def _is_count(result: Any) -> bool:
@@ -207,5 +215,14 @@ class MonotonicReads(_JepsenTest):
         return bool(increments) and is_bare and any(_results(calls, "read", "read-at"))
 
 
-JEPSEN_TESTS = (G2, SequentialWrites, DirtyReads, Comments, StrongReads, MonotonicRows, MonotonicKeys, MonotonicReads)
+JEPSEN_TESTS = (
+    G2,
+    SequentialWrites,
+    DirtyReads,
+    Comments,
+    StrongReads,
+    MonotonicRows,
+    MonotonicKeys,
+    MonotonicReads,
+)
 """All of them. Of several that a history is meant for, the first is guessed."""

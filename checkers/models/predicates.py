@@ -61,7 +61,9 @@ class ClosedPredicate(WorkloadModel):
             return f"needs a list of actions, not {show(call.value)}"
         for action in call.value:
             if not _is_action(action):
-                return f'needs actions such as ["rp", ["=", 1], null] and ["insert", 3, 1], not {show(action)}'
+                return (
+                    f'needs actions such as ["rp", ["=", 1], null] and ["insert", 3, 1], not {show(action)}'
+                )
         if call.known and not (
             isinstance(call.result, list)
             and len(call.result) == len(call.value)

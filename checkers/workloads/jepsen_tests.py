@@ -31,7 +31,9 @@ def _ok(subject: Subject, *functions: str) -> list[Operation]:
 def _attempts(subject: Subject) -> dict[Any, Operation]:
     """Return the first write of each value. It is one that failed only if all did."""
     writes = (each for each in subject.operations if each.f == "write")
-    return {each.value: each for each in sorted(writes, key=lambda each: (each.status != "fail", -each.invoke))}
+    return {
+        each.value: each for each in sorted(writes, key=lambda each: (each.status != "fail", -each.invoke))
+    }
 
 
 def _unless(tested: object, lacking: str) -> str:
@@ -82,7 +84,9 @@ def check_dirty_reads(subject: Subject) -> Report:
         if (write := attempts.get(value)) and write.status == "fail"
     ]
     failed = sum(each.status == "fail" for each in attempts.values())
-    summary = f"none of {counted(len(reads), 'read')} returned a value of the {counted(failed, 'failed write')}."
+    summary = (
+        f"none of {counted(len(reads), 'read')} returned a value of the {counted(failed, 'failed write')}."
+    )
     if torn := [read for read in reads if len(set(read.result)) > 1]:
         summary += (
             f" The rows differ in {counted(len(torn), 'read')}, such as {named(torn[0])}: this test allows"
@@ -101,7 +105,9 @@ def check_comments(subject: Subject) -> Report:
         seen = set(read.result)
         odd = (unexplained(read, value, attempts.get(value), [value]) for value in read.result)
         anomalies += filter(None, odd)
-        newest = max((attempts[each] for each in seen & attempts.keys()), key=lambda each: each.invoke, default=None)
+        newest = max(
+            (attempts[each] for each in seen & attempts.keys()), key=lambda each: each.invoke, default=None
+        )
         seeing += newest is not None
         stale += any(each.value not in seen for each in done[: bisect_left(ends, read.invoke)])
         if newest is None:
@@ -203,8 +209,12 @@ def _cycle_of_counts(
     An operation is placed once none that is left has a lower count, or had returned before it began. The
     first of each queue is the one that blocks most.
     """
-    queues: dict[str | None, list[Operation]] = defaultdict(list, {None: sorted(operations, key=end_of)[::-1]})
-    every = ((n, key, place) for place, each in enumerate(operations) for key, n in counts[each.index].items())
+    queues: dict[str | None, list[Operation]] = defaultdict(
+        list, {None: sorted(operations, key=end_of)[::-1]}
+    )
+    every = (
+        (n, key, place) for place, each in enumerate(operations) for key, n in counts[each.index].items()
+    )
     for _, key, place in sorted(every, reverse=True):
         queues[key].append(operations[place])
     placed: set[int] = set()

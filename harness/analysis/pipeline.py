@@ -16,7 +16,7 @@ from splitbrain.checkers.models.workloads import WorkloadModel
 from splitbrain.histories.errors import MemoryLimitError
 
 from ..errors import UNKNOWN, UsageError
-from ..store.recognise import is_run
+from ..store.recognise import is_run, is_sql_witness
 from ..verdict import Verdict, conclude, failed
 from .deciding import Case, answering_for, choose_model, decide
 from .interpretations.order import needs_time_order
@@ -117,7 +117,12 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         results[0], unread = account_for_unread(results[0], case)
         remarks += unread
     result = results[0]
-    if result.valid is False and converted.written and not history.written and not isinstance(model, WorkloadModel):
+    if (
+        result.valid is False
+        and converted.written
+        and not history.written
+        and not isinstance(model, WorkloadModel)
+    ):
         remarks.append(
             "the model got arguments and results as the file has them; if it expects them as built-in "
             "models get them, set `takes_conventions = True` in it"
@@ -202,4 +207,8 @@ def _check_run(path: Path, options: CheckOptions) -> Verdict:
             f"{path} is a run, which records how it is checked. "
             f"To use other options, check {path / 'history.jsonl'}."
         )
+    if is_sql_witness(path):
+        from ..sql.witnesses import check_witness  # noqa: PLC0415  as above
+
+        return check_witness(RunDirectory(path))
     return judge(RunDirectory(path), timeout=options.timeout, max_memory_mb=options.max_memory)

@@ -40,7 +40,8 @@ ALLOW = click.Option(
     multiple=True,
     expose_value=False,
     callback=_allow,
-    help="Trust the code in this file or folder from now on, when a run, replay file or plan names it.",
+    help="Trust the code in this file or folder from now on, when a run, replay file or plan names it. Or let"
+    " a stored run contact this URL.",
 )
 
 

@@ -27,6 +27,7 @@ TASKS = {
             "Deploy a system, inject faults under load, and check it.", "raft --faults partition,kill"
         ),
         "explore": Verb("Search many seeds for a run that breaks a system.", "raft --time 60"),
+        "sql": Verb("List the anomalies that each isolation level of a database allows.", "sqlite:"),
         "init": Verb("Write a starter adapter for your own server.", "mydb.py"),
         "maelstrom": Verb("Test a program with Maelstrom's own command line.", "test -w echo --bin ./node"),
         "mutate": Verb("List the small mistakes in a system that simulation misses.", "kv --sample 10"),

@@ -30,6 +30,7 @@ from ..shrink.shrinker import processors, shrink
 from ..spec.record import read_record
 from ..spec.resolve import resolve
 from ..store.directory import RunDirectory, is_run, without_latest
+from ..store.recognise import SQL_SCRIPT, is_sql_witness
 from .help import OptionsByTopic
 from .options import (
     PATH,
@@ -50,7 +51,7 @@ if TYPE_CHECKING:
 
     from ..verdict import Verdict
 
-RUN_FILES = ("run.json", "verdict.json")
+RUN_FILES = ("run.json", "verdict.json", SQL_SCRIPT)
 REPLAY_FILE_OPTIONS = ("bugs", "fixed", "system", "revision", "narrative", "svg")
 
 
@@ -90,6 +91,12 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
     run = without_latest(run)
     directory = RunDirectory(run.parent if run.name in RUN_FILES else run)
     in_simulation = ("on", "search", "kind", "true_time")
+    if is_sql_witness(directory.path):
+        from .sql import replay_witness  # noqa: PLC0415  other runs don't need it
+
+        others = (*in_simulation, "output", *REPLAY_FILE_OPTIONS)
+        _no_options(options, others, "is not for a witness of `splitbrain sql`")
+        return replay_witness(directory, store, json_output=json_output)
     if is_run(directory.path):
         if options["search"]:
             _no_options(options, ("bugs", "fixed", "system", "revision"), "is for replay files")

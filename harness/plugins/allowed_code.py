@@ -46,6 +46,9 @@ BUILD_OPTION = re.compile(r"--(?:allow|image|program|upgrade-to|setting=server\.
 IMAGE = re.compile(r"(?!.*\.(py|toml):)[^:]+:.+")
 """Distinguishes an image name from a misspelt path in `--allow`."""
 
+URL = re.compile(r"[a-z][a-z0-9+]*:", re.IGNORECASE)
+"""Distinguishes an endpoint, which is allowed only for the command that names it."""
+
 CACHED = re.compile(r".+\.[a-z]+-\d+(\.opt-\d)?\.pyc")
 """Cached bytecode files, which are not read for third-party sources."""
 
@@ -63,6 +66,7 @@ class Guard:
         self, references: Iterable[str], *, names_system: bool = False, builds: Iterable[str] = ()
     ) -> None:
         self._builds = set(builds)
+        self.urls = sorted(filter(URL.match, self._builds))
         self.names_system = names_system
         self._named: set[Path] = set()
         self._modules: set[str] = set()
@@ -214,6 +218,12 @@ def allow(path: Path) -> None:
             return
         raise UsageError(f"{OPTION}: {path} does not exist.")
     _if_guarded(Guard.name)(path)
+
+
+def allowed_urls() -> list[str]:
+    """Return the URLs on the command line that a stored run may contact. They may hold passwords."""
+    found = _GUARD.get()
+    return [] if found is None else found.urls
 
 
 def systems_come_from_a_file() -> None:

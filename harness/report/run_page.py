@@ -15,6 +15,7 @@ from splitbrain.checkers.result import Violation
 from splitbrain.histories import History, HistoryError, read_history
 from splitbrain.systems.contract import SECOND
 
+from ..analysis.pipeline import check
 from ..backends.capabilities import FOREIGN, can, is_simulated
 from ..compat.versions import NewerVersionError
 from ..errors import HarnessError, UsageError
@@ -25,6 +26,7 @@ from ..spec.members import as_typed
 from ..spec.record import Outcome, RunRecord, damage, read_record
 from ..spec.resolve import Resolved, needs_a_library, resolve
 from ..spec.run_code import find_code
+from ..store.recognise import is_sql_witness
 from ..verdict import GATES
 from .history_data import MICROSECOND
 from .logs import log_excerpts
@@ -34,6 +36,7 @@ from .pages import render
 from .race import race_of
 from .run_timeline import lanes, notes_data
 from .sanity_checks import observed_text
+from .sql import render_witness_page
 from .text import clock, plural, printable
 from .witness.page import common_parts
 from .witness.view import clearest_first, witness_of
@@ -83,6 +86,8 @@ def report_page(directory: RunDirectory) -> str:
 
 def kept_verdict(directory: RunDirectory) -> dict[str, Any]:
     """Return the stored verdict of a run. Judge it again if it has none, or its files have changed."""
+    if is_sql_witness(directory.path):
+        return check(directory.path).to_json()
     record = read_record(directory)
     if record.outcome is not None and not damage(directory, record):
         try:
@@ -100,6 +105,8 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
     Raises:
         UsageError: the directory is not a run, or its files can't be read.
     """
+    if is_sql_witness(directory.path):
+        return render_witness_page(directory, verdict)
     record = read_record(directory)
     spec = find_code(record.spec, record.code, directory.path, as_it_was=True)
     try:

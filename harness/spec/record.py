@@ -29,6 +29,7 @@ from ..compat.versions import version_of
 from ..errors import UsageError
 from ..faults.occurrence import FaultRecord
 from ..store.directory import RECORD_VERSION, RunDirectory
+from ..store.recognise import is_sql_witness
 from ..support.typed_json import Count, from_json, load_json, to_json
 from .ending import Ending
 from .reach import Reach
@@ -147,6 +148,11 @@ def read_record(directory: RunDirectory) -> RunRecord:
     path = directory.path / RUN
     if is_old_run(directory.path):
         return from_json(RunRecord, directory.read(RUN), str(directory.path))
+    if is_sql_witness(directory.path):
+        raise UsageError(
+            f"{directory.path} is a witness of `splitbrain sql`, which has no cluster or faults. It can be"
+            " checked, verified, reported as a page and replayed."
+        )
     if not path.is_file():
         inside = next(directory.path.glob("latest"), None) or next(directory.path.glob("*/latest"), None)
         hint = "For a page about a history file, use `splitbrain explain FILE --witness OUT.html`."

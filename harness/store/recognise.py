@@ -8,6 +8,14 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
+SQL_SCRIPT = "witness.sql"
+
+
+def is_sql_witness(path: Path) -> bool:
+    """Return whether a run was stored by `splitbrain sql`. It has one script, and no nodes or faults."""
+    return (path / SQL_SCRIPT).is_file()
+
+
 def is_run(path: Path) -> bool:
     if not path.is_dir():
         return False

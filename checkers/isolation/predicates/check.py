@@ -31,7 +31,9 @@ MAX_VIOLATIONS, MAX_UNDECIDED = 5, 5
 """After this many invalid groups the check ends. After this many hard ones, only quick searches go on."""
 
 
-def check_predicates(history: History, model: Model, level: str, budget: Budget, *, keyed: bool) -> CheckResult:
+def check_predicates(
+    history: History, model: Model, level: str, budget: Budget, *, keyed: bool
+) -> CheckResult:
     """Decide a level. One that `RULES` lacks is settled by a stronger or a weaker level, or is unknown.
 
     Raises:
@@ -57,13 +59,17 @@ def check_predicates(history: History, model: Model, level: str, budget: Budget,
     return replace(result, checker=level, operations=len(history), seconds=time.monotonic() - began)
 
 
-def _decide(groups: Sequence[tuple[Any, Group]], level: str, claim: dict[str, Any], budget: Budget) -> CheckResult:
+def _decide(
+    groups: Sequence[tuple[Any, Group]], level: str, claim: dict[str, Any], budget: Budget
+) -> CheckResult:
     orders: list[Commit] = []
     violations: list[Violation] = []
     undecided: list[str] = []
     try:
         for key, group in groups:
-            found = GroupCheck(group, RULES[level], budget).decide(MAX_STEPS if len(undecided) < MAX_UNDECIDED else 0)
+            found = GroupCheck(group, RULES[level], budget).decide(
+                MAX_STEPS if len(undecided) < MAX_UNDECIDED else 0
+            )
             if found is None:
                 where = "The" if key is None else f"On key {show(key)}, the"
                 undecided.append(
@@ -86,12 +92,16 @@ def _decide(groups: Sequence[tuple[Any, Group]], level: str, claim: dict[str, An
         return CheckResult(level, False, METHOD, reason, violations, proof)
     if reason := next(iter(undecided), "") or _untested(orders):
         return CheckResult(level, "unknown", METHOD, reason)
-    steps = [[own.operation.invoke, outcome.snapshot, list(map(list, outcome.writes))] for own, outcome in orders]
+    steps = [
+        [own.operation.invoke, outcome.snapshot, list(map(list, outcome.writes))] for own, outcome in orders
+    ]
     reason = (
         f"The history satisfies {level}: {len(orders):,} transactions have an order of commits that gives"
         " every statement its result."
     )
-    return CheckResult(level, True, METHOD, reason, certificate={"kind": "execution", **claim, "commits": steps})
+    return CheckResult(
+        level, True, METHOD, reason, certificate={"kind": "execution", **claim, "commits": steps}
+    )
 
 
 def _untested(order: Sequence[Commit]) -> str:
@@ -113,7 +123,9 @@ def _violation(group: Group, refuted: Refuted, key: Any, level: str) -> Violatio
         **({} if key is None else {"key": key}),
         "core": positions,
         "operations": list(map(described, operations)),
-        "explanation": list(dict.fromkeys(line for each in refuted.core for line in _facts(group, each, positions))),
+        "explanation": list(
+            dict.fromkeys(line for each in refuted.core for line in _facts(group, each, positions))
+        ),
     }
     return Violation("LIN" if level == levels.DEFAULT else "ISO", f"{what[0].upper()}{what[1:]}.", evidence)
 
@@ -126,7 +138,9 @@ def _facts(group: Group, transaction: Transaction, core: Sequence[int]) -> Itera
         for row in statement.rows:
             others = [each for each in group.writes.get(row, ()) if each.by is not own or each.undone]
             seen = [each for each in others if row in returned and each.value == returned[row]]
-            near = [each for each in others if each.by.invoke in core and not each.undone and each not in seen]
+            near = [
+                each for each in others if each.by.invoke in core and not each.undone and each not in seen
+            ]
             read = f"Transaction {own.invoke} read {show(returned.get(row))} in row {row}"
             if len(seen) == 1:
                 fate = " and rolled back" if seen[0].undone else ""

@@ -49,7 +49,9 @@ ANOMALIES = {
     "G1c": Anomaly("circular flow", "a transaction saw the write of one that can only commit later", (_RC,)),
     "internal": Anomaly("own write missed", "a transaction did not see its own write", (_RR, _SI)),
     "OTV": Anomaly(
-        "observed transaction vanishes", "having seen one write of a transaction, it missed another", (_RR, _SI)
+        "observed transaction vanishes",
+        "having seen one write of a transaction, it missed another",
+        (_RR, _SI),
     ),
     "non-repeatable-read": Anomaly(
         "non-repeatable read", "a transaction read one row twice, and got two values", (_RR, _SI)
@@ -68,7 +70,9 @@ ANOMALIES = {
     "G-nonadjacent": Anomaly("long fork", "readers disagree on the order of commits", (_SI,)),
     "G2-item": Anomaly("write skew", "each transaction read a row that the next one overwrote", (_RR,)),
     "G2": Anomaly(
-        "predicate write skew", "each transaction missed the next one's write, one by a predicate", ("serializable",)
+        "predicate write skew",
+        "each transaction missed the next one's write, one by a predicate",
+        ("serializable",),
     ),
     "read-only": Anomaly(
         "read-only anomaly", "the writers have a serial order, but a reader contradicts it", ("serializable",)

@@ -89,7 +89,9 @@ class Search:
                 if not transaction.may_write:
                     yield place, outcome
                     return
-                if (outcome.writes or transaction.committed) and not self._strands(outcome, done | 1 << place):
+                if (outcome.writes or transaction.committed) and not self._strands(
+                    outcome, done | 1 << place
+                ):
                     yield place, outcome
 
     def _oldest_snapshot(self, place: int) -> int:

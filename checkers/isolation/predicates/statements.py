@@ -129,7 +129,9 @@ def _named(action: Sequence[Any]) -> Iterator[str]:
 
 
 def _versions(found: Any) -> tuple[Version, ...]:
-    return tuple((str(key), value) for key, value in (found.items() if isinstance(found, dict) else found or ()))
+    return tuple(
+        (str(key), value) for key, value in (found.items() if isinstance(found, dict) else found or ())
+    )
 
 
 def _statement(action: Sequence[Any], rows: Sequence[str], *, known: bool) -> Statement:

@@ -61,7 +61,9 @@ def verify_execution(certificate: Mapping[str, Any], history: History, budget: B
                 raise RejectedError(f"The order's entry {show(step)} names no transaction that is left.")
         operation = group.transactions[position]
         ways = group.executions(operation, snapshot) if snapshot in group.snapshots(operation) else ()
-        written = next((way for way in ways if sorted(map(repr, map(list, way))) == sorted(map(repr, writes))), None)
+        written = next(
+            (way for way in ways if sorted(map(repr, map(list, way))) == sorted(map(repr, writes))), None
+        )
         if written is None:
             raise RejectedError(f"Transaction {position} doesn't get its results at its place in the order.")
         group.commit(operation, written)
@@ -79,7 +81,9 @@ def verify_no_execution(certificate: Mapping[str, Any], history: History, budget
         RejectedError: they do in one.
     """
     named = set(positions(certificate, "transactions"))
-    group = next((each for each in _groups(certificate, history, budget) if named <= each.transactions.keys()), None)
+    group = next(
+        (each for each in _groups(certificate, history, budget) if named <= each.transactions.keys()), None
+    )
     if group is None or not named:
         raise RejectedError("The certificate must name transactions on one key that may have committed.")
     group.restrict(named)
@@ -160,12 +164,18 @@ class _Group:
         (self._sees, self._keeps), self._budget = LEVELS[level], budget
         self._actions = {each.invoke: _actions(each) for each in operations}
         self._versions: dict[str, list[tuple[int, Any]]] = {}
-        for action in (each[1] if each[0] == "undone" else each for own in self._actions.values() for each in own):
+        for action in (
+            each[1] if each[0] == "undone" else each for own in self._actions.values() for each in own
+        ):
             rows = self._scope(action) if action[0] in _OF_ONE_ROW or _lists_keys(action[1]) else []
             rows += [row for row, _ in _found(action)] if action[0] in ("rp", "lock") else []
             self._versions.update((row, [(0, None)]) for row in rows)
         first = operations[0]
-        if first.f == "init" and all(_precedes(first, each) for each in operations[1:2]) and first.status == "ok":
+        if (
+            first.f == "init"
+            and all(_precedes(first, each) for each in operations[1:2])
+            and first.status == "ok"
+        ):
             self._versions.update((str(key), [(0, value)]) for _, key, value in self._actions[first.invoke])
             operations = operations[1:]
         self._operations = operations
@@ -273,7 +283,9 @@ class _Group:
         elif kind in ("rp", "lock"):
             found = _found(action)
             returned = [row for row, _ in found]
-            fits = (row in scope and _matches(predicate, v) and v in values(row, as_item=True) for row, v in found)
+            fits = (
+                row in scope and _matches(predicate, v) and v in values(row, as_item=True) for row, v in found
+            )
             skipped = (may(row, match=False) for row in scope if row not in returned)
             if len(set(returned)) == len(returned) and all(fits) and all(skipped):
                 yield ()
@@ -291,7 +303,9 @@ class _Group:
                 if count in (None, sum(hits)):
                     yield [row for row, hit in zip(scope, hits, strict=True) if hit]
 
-    def _visible(self, operation: Operation, row: str, snapshot: int, own: _Writes, *, as_item: bool) -> list[Any]:
+    def _visible(
+        self, operation: Operation, row: str, snapshot: int, own: _Writes, *, as_item: bool
+    ) -> list[Any]:
         is_weak, is_final = self._sees.startswith("read-"), operation.f == "final-read"
         mine = [value for written, value in own if written == row]
         if mine and not is_weak:

@@ -72,7 +72,9 @@ def comments(facts: Facts) -> Iterator[Found]:
         for value in seen:
             attempts = writes.get(value, [])
             yield from origin(read, attempts)
-            began = [each.invoke for each in attempts if each.status != "fail"] or [each.invoke for each in attempts]
+            began = [each.invoke for each in attempts if each.status != "fail"] or [
+                each.invoke for each in attempts
+            ]
             newest = max(newest, min(began, default=-1))
         tested |= newest >= 0
         facts.budget.charge(len(acknowledged))
@@ -128,7 +130,9 @@ def monotonic_keys(facts: Facts) -> Iterator[Found]:
     """
     operations = facts.ok("inc", "add", "read")
     counts = {
-        each.index: {k: shaped(each, n, int) for k, n in shaped(each, each.result, dict).items() if n is not None}
+        each.index: {
+            k: shaped(each, n, int) for k, n in shaped(each, each.result, dict).items() if n is not None
+        }
         for each in operations
     }
     left: dict[str, dict[int, int]] = defaultdict(dict)
@@ -143,7 +147,9 @@ def monotonic_keys(facts: Facts) -> Iterator[Found]:
             first_return = min(first_return, end(waiting[-1]))
             begun.append(waiting.pop())
         facts.budget.charge(len(begun))
-        free = [each for each in begun if all(n == next(iter(left[k])) for k, n in counts[each.index].items())]
+        free = [
+            each for each in begun if all(n == next(iter(left[k])) for k, n in counts[each.index].items())
+        ]
         if not free:
             yield from (("non-monotonic", each) for each in (*begun, *waiting))
             return

@@ -1,0 +1,160 @@
+"""`splitbrain sql URL`: which anomalies each isolation level of a running database allows."""
+
+from __future__ import annotations
+
+import json
+import math
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from ..errors import VALID, UsageError
+from ..plugins import registry
+from ..plugins.allowed_code import OPTION, allowed_urls
+from ..report.output_files import check_writable, write_text
+from ..report.sql import render_survey, render_survey_page, render_witness_run
+from ..report.text import plural
+from ..sql.guest import is_temporary, remove_leftovers, visit
+from ..sql.survey import Column, Surveyor, expectations, level_named
+from ..sql.witnesses import Spec, read_witness, repeat, store_witness
+from ..support.guests import Endpoint
+from .options import (
+    COUNT,
+    FILE,
+    POSITIVE,
+    emit,
+    is_verbose,
+    json_option,
+    store_option,
+    time_option,
+    verbose_option,
+)
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from ..sql import Engine
+    from ..store.directory import RunDirectory
+
+DEFAULT_SECONDS, DEFAULT_TRIALS = 40.0, 1000
+
+
+@click.command()
+# Not one argument, or click would repeat a second URL in its error, with the password.
+@click.argument("urls", metavar="URL", nargs=-1, required=True)
+@click.option("--replica", metavar="URL", help="Send the transactions that only read to this replica.")
+@click.option(
+    "--expect",
+    multiple=True,
+    metavar="[LEVEL=]DEFINITION",
+    help="What the verdict is about, such as repeatable-read=snapshot-isolation [default: serializable].",
+)
+@click.option(
+    "--level", "levels", multiple=True, metavar="LEVEL", help="Test only this level [default: all]."
+)
+@time_option(f"Seconds for all levels together [default: {DEFAULT_SECONDS:g}, unless --trials is given].")
+@click.option(
+    "--trials",
+    type=POSITIVE,
+    metavar="N",
+    help=f"Trials for each level [default: {DEFAULT_TRIALS}, unless --time is given].",
+)
+@click.option("--seed", type=COUNT, default=1, metavar="N", help="The seed of the random trials.")
+@click.option("--engine", metavar="NAME", help="Such as ./mine.py:Class [default: the URL's scheme].")
+@click.option("--html", type=FILE, help="Where to write the page [default: table.html beside the witnesses].")
+@click.option("--clean", is_flag=True, help="Only drop the tables that a killed `splitbrain sql` has left.")
+@store_option
+@verbose_option
+@json_option
+def sql(urls: tuple[str, ...], store: Path, *, json_output: bool, **options: Any) -> int:
+    """Find out which anomalies each isolation level of the database at URL allows.
+
+    URL begins with postgresql://, mysql://, mariadb://, sqlite: or duckdb:. The last two need no server, and
+    no path either. A password may stand in the URL, or in $SPLITBRAIN_PASSWORD.
+
+    Two or three small transactions at a time are stepped through one scratch table, which is dropped at the
+    end. Each anomaly comes with a script that shows it, stored as a run.
+    """
+    if len(urls) > 1:
+        raise UsageError("Give one URL. A replica is named with --replica.")
+    endpoint = Endpoint.parse(urls[0])
+    replica = None if options["replica"] is None else Endpoint.parse(options["replica"])
+    reference, engine = _engine(options["engine"] or endpoint.scheme.partition("+")[0])
+    if options["clean"]:
+        dropped = remove_leftovers(engine, endpoint)
+        said = f"Dropped {', '.join(dropped)}." if dropped else f"{endpoint} has no table of ours."
+        emit(json.dumps({"dropped": dropped}) if json_output else said)
+        return VALID
+    if replica and engine.in_a_file:
+        raise UsageError(f"{engine.name} has no replicas; leave out --replica.")
+    expected = expectations(engine, options["expect"])
+    levels = [level_named(engine, each) for each in options["levels"]]
+    if options["html"]:
+        check_writable("--html", options["html"])
+    where = Spec(
+        system=f"sql-{engine.name}",
+        engine=reference,
+        endpoint=f"{endpoint.scheme}:" if is_temporary(engine, endpoint) else endpoint.url,
+        replica=replica.url if replica else "",
+        seed=options["seed"],
+    )
+    page = options["html"] or _folder(store / where.system) / "table.html"
+    trials, seconds = options["trials"], options["seconds"]
+    if trials is None and seconds is None:
+        trials, seconds = DEFAULT_TRIALS, DEFAULT_SECONDS
+    with visit(engine, endpoint, replica) as guest:
+        click.echo(f"Testing {endpoint} in the table {guest.table}.", err=True)
+        surveyor = Surveyor(guest, where, store, trials or math.inf, seconds or math.inf, _tell)
+        survey = surveyor.survey(levels, expected)
+    write_text(page, render_survey_page(survey))
+    document = {**survey.to_json(), "page": str(page)}
+    emit(json.dumps(document) if json_output else render_survey(survey, page, verbose=is_verbose()))
+    return survey.verdict.exit_code
+
+
+def _engine(name: str) -> tuple[str, Engine]:
+    """Return an engine, and the name by which a stored run finds it again."""
+    if ":" not in name and name not in registry.names("engines"):
+        raise UsageError(
+            f"There is no engine {name!r}; choose from {', '.join(registry.names('engines'))}, or give your own"
+            " with --engine ./file.py:Class."
+        )
+    found = registry.find("engines", name)
+    return (found.reference if ":" in name else name), found.make()
+
+
+def _folder(path: Path) -> Path:
+    try:
+        path.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise UsageError(f"{path} can't be written: {error.strerror}; choose another --store.") from error
+    return path
+
+
+def _tell(column: Column) -> None:
+    kinds = plural(len(column.seen), "kind")
+    click.echo(f"{column.level}: {plural(column.trials, 'trial')}, {kinds} of anomaly", err=True)
+
+
+def replay_witness(directory: RunDirectory, store: Path, *, json_output: bool) -> int:
+    """Repeat a stored witness on a fresh table, if the command line allows its endpoints."""
+    record = read_witness(directory)
+    spec, allowed = record.spec, {each.url: each for each in map(Endpoint.parse, allowed_urls())}
+    for url in record.endpoints:
+        if url not in allowed:
+            raise UsageError(
+                f"{directory.path} would create a table in {spec.endpoint}. If that is meant, add {OPTION} for"
+                f" each of its URLs: {record.replay_command(directory.path)}"
+            )
+    _, engine = _engine(spec.engine)
+    endpoint = allowed[spec.endpoint] if record.endpoints else Endpoint.parse(spec.endpoint)
+    if not record.endpoints and not is_temporary(engine, endpoint):
+        raise UsageError(f"{directory.path} names no database of {engine.name}.")
+    with visit(engine, endpoint, allowed.get(spec.replica)) as guest:
+        lacking = sorted({spec.level, *record.trial.needs} - {*guest.levels, *guest.kinds})
+        if lacking:
+            raise UsageError(f"{endpoint} doesn't support {lacking[0]}, which the witness needs.")
+        recording, _ = repeat(guest, spec.level, record.trial, record.anomaly)
+    verdict = store_witness(store, spec, record.anomaly, recording)
+    emit(json.dumps(verdict.to_json()) if json_output else render_witness_run(verdict, recording.script))
+    return verdict.exit_code

@@ -1,0 +1,162 @@
+"""The table of `splitbrain sql` and its witnesses, as text and as pages."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.checkers.isolation.predicates.names import ANOMALIES
+
+from ..sql.scripts import as_text
+from ..sql.survey import POSSIBLE
+from ..sql.witnesses import read_witness
+from .pages import render
+from .text import GAP, plural, terminal_width, wrap
+from .verdict import WORDS, headline, joined
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+    from pathlib import Path
+
+    from ..sql.stepper import Script
+    from ..sql.survey import Column, Survey, Witness
+    from ..store.directory import RunDirectory
+    from ..verdict import Verdict
+
+MARKS = {
+    "!": "seen, although the level's definition forbids it",
+    "d": "seen, and forbidden, but documented by the database's makers",
+    "*": "forbidden by the definition, and not seen",
+    "?": "it did not repeat on a fresh table, so it has no witness",
+}
+
+
+class Cell(NamedTuple):
+    """One anomaly at one level."""
+
+    text: str
+    mark: str
+    is_seen: bool
+    anchor: str
+
+
+def _cell(column: Column, anomaly: str) -> Cell:
+    seen = column.seen[anomaly]
+    if not seen:
+        mark = "*" * column.forbids(anomaly)
+    elif anomaly not in column.witnesses:
+        mark = "?"
+    else:
+        mark = ("d" if anomaly in column.documented else "!") * (anomaly in column.forbidden)
+    text = f"{seen:,} of {column.trials:,}" if seen else f"not in {column.trials:,}"
+    return Cell(text, mark, bool(seen), _anchor(column, anomaly) if anomaly in column.witnesses else "")
+
+
+def _anchor(column: Column, anomaly: str) -> str:
+    return f"{column.level.lower().replace(' ', '-')}-{anomaly}"
+
+
+def _title(anomaly: str) -> str:
+    title = ANOMALIES[anomaly].title
+    return f"{title} ({anomaly})" if anomaly[0].isupper() else title
+
+
+def _witnesses(survey: Survey) -> Iterator[tuple[Column, str, Witness]]:
+    """Yield the witnesses of the strongest level first."""
+    for column in survey.columns[::-1]:
+        yield from ((column, name, column.witnesses[name]) for name in POSSIBLE if name in column.witnesses)
+
+
+def _marks(survey: Survey) -> dict[str, str]:
+    used = {_cell(column, name).mark for column in survey.columns for name in POSSIBLE}
+    return {mark: meaning for mark, meaning in MARKS.items() if mark in used}
+
+
+def _kept(column: Column) -> str:
+    return " and ".join(column.held) or "no definition"
+
+
+def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
+    """Return the table, the witnesses that decide the verdict or else all, and the verdict."""
+    width, columns = terminal_width(), survey.columns
+    rows = [["trials that showed", *(f"{each.level}  " for each in columns)]]
+    for name in POSSIBLE:
+        cells = (_cell(each, name) for each in columns)
+        rows.append([_title(name), *(f"{each.text} {each.mark or ' '}" for each in cells)])
+    widths = [max(map(len, texts)) for texts in zip(*rows, strict=True)]
+    table = [
+        " ".join([row[0].ljust(widths[0]), *map(str.rjust, row[1:], widths[1:])]).rstrip() for row in rows
+    ]
+    notes = [f"{mark}{GAP}{meaning}" for mark, meaning in _marks(survey).items()]
+    kept = [
+        f"{each.level}: compared with {each.definition}; {_kept(each)} held in all trials" for each in columns
+    ]
+    every = list(_witnesses(survey))
+    shown = [
+        [f"-- {column.level}: {_title(name)}", f"-- {witness.verdict.replay}", as_text(witness.script)]
+        for column, name, witness in every
+        if verbose or (column.is_expected and witness.is_forbidden and name not in column.documented)
+    ]
+    rest = f"; it has {plural(len(every), 'script')}, as --verbose does" if len(shown) < len(every) else ""
+    ending = [
+        *headline(survey.verdict.to_json(), width),
+        *(line for each in survey.remarks for line in wrap(each, width, f"{GAP}remark: ", 2 * GAP)),
+        f"page:   {page}{rest}",
+    ]
+    return joined([*shown, table, notes, kept, ending])
+
+
+def render_witness_run(verdict: Verdict, script: Script) -> str:
+    """Return a repeated witness with its verdict."""
+    ending = [*headline(verdict.to_json(), terminal_width()), f"run:    {verdict.run}"]
+    return joined([[as_text(script)], ending])
+
+
+def render_survey_page(survey: Survey) -> str:
+    verdict, where = survey.verdict, survey.where
+    return render(
+        "sql_table.html",
+        word=WORDS[verdict.valid],
+        reason=verdict.reason,
+        where=where,
+        columns=[
+            {"level": each.level, "definition": each.definition, "kept": _kept(each)}
+            for each in survey.columns
+        ],
+        rows=[
+            (_title(name), ANOMALIES[name].meaning, [_cell(each, name) for each in survey.columns])
+            for name in POSSIBLE
+        ],
+        marks=_marks(survey),
+        remarks=survey.remarks,
+        witnesses=[
+            {
+                "anchor": _anchor(column, name),
+                "title": f"{column.level}: {_title(name)}",
+                "meaning": ANOMALIES[name].meaning,
+                "script": witness.script,
+                "replay": witness.verdict.replay,
+            }
+            for column, name, witness in _witnesses(survey)
+        ],
+    )
+
+
+def render_witness_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
+    """Return the report of a stored witness.
+
+    Raises:
+        UsageError: its record can't be read.
+    """
+    record = read_witness(directory)
+    return render(
+        "sql_witness.html",
+        word=WORDS[verdict["valid"]],
+        reason=verdict["reason"],
+        where=record.spec,
+        script=record.script,
+        explanation=[
+            line for each in verdict["violations"] for line in each["evidence"].get("explanation", ())
+        ],
+        commands=[("Repeat it on a fresh table", record.replay_command(directory.path))],
+        began=record.started,
+    )

@@ -1,0 +1,253 @@
+"""Sends the statements of one trial in the order of its turns, and records what happened.
+
+A statement that is not answered within a short time counts as blocked, and its transaction loses its turns
+until the answer comes. Mistaking a slow statement for a blocked one changes the interleaving, but never the
+verdict: that rests only on the results.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import deque
+from concurrent.futures import FIRST_COMPLETED, wait
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from msgspec import Struct
+
+from splitbrain.histories import build_history
+
+from .connection import STALL_SECONDS, StatementError
+from .statements import FINAL_READS, INITIAL, SAVEPOINT, UNDO, fill
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from concurrent.futures import Future
+
+    from splitbrain.histories import History
+
+    from .connection import Answer, Connection
+    from .guest import Guest
+    from .statements import Statement
+    from .trials import Program, Trial
+
+SHOWN_TABLE = "witness"
+"""The name of the table in scripts."""
+REFUSED_COMMIT = re.compile(
+    r"serializ|deadlock|conflict|constraint|is locked|restart(ing)? transaction", re.IGNORECASE
+)
+"""Errors after which a commit has surely failed. After any other, it may have succeeded."""
+MIN_PATIENCE_SECONDS, CAREFUL_PATIENCE_SECONDS, CONTROL_SECONDS = 0.01, 0.15, 0.25
+"""How long an answer may take before its statement counts as blocked: in a survey, for a witness, and for the
+statements that begin and end a transaction."""
+REPLICA_LAG_SECONDS = 0.25
+"""How long a reader on the replica waits for the commits before its first turn."""
+
+
+class Line(Struct, frozen=True, omit_defaults=True):
+    """A line of a script: a statement on a connection, a comment on what it did, or both."""
+
+    connection: int
+    sql: str = ""
+    comment: str = ""
+
+
+class Script(Struct, frozen=True):
+    """A trial as it ran, for people to read and to paste."""
+
+    setup: tuple[str, ...]
+    connections: tuple[str, ...]
+    lines: tuple[Line, ...]
+    afterwards: tuple[Line, ...]
+
+
+class Recording(NamedTuple):
+    """What a trial did. `entries` are the lines of its history."""
+
+    trial: Trial
+    script: Script
+    entries: list[dict[str, Any]]
+
+    @property
+    def history(self) -> History:
+        return build_history(self.entries, keyed="no")
+
+    @property
+    def commits(self) -> int:
+        return sum(each["type"] == "ok" and each["f"] == "txn" for each in self.entries)
+
+
+class _Send(NamedTuple):
+    """The text of one statement. `statement` is set if it has a result for the history."""
+
+    sql: str
+    statement: Statement | None = None
+    ends_turn: bool = False
+    is_shown: bool = True
+
+
+@dataclass
+class _Transaction:
+    number: int
+    program: Program
+    connection: Connection
+    on_replica: bool
+    todo: deque[_Send]
+    blocked: tuple[_Send, Future[Answer]] | None = None
+    invocation: dict[str, Any] | None = None
+    results: list[list[Any]] = field(default_factory=list)
+
+    @property
+    def is_open(self) -> bool:
+        return self.invocation is not None and bool(self.todo or self.blocked)
+
+
+def step_through(guest: Guest, level: str, trial: Trial, table: str, *, careful: bool = False) -> Recording:
+    """Run a trial on a table with the initial rows. A `careful` run waits longer, to be sure what blocks.
+
+    Raises:
+        UndecidedError: a connection is lost, or gives no answer.
+        StatementError: the table can't be read afterwards.
+    """
+    return _Stepper(guest, level, trial, table, careful=careful).run()
+
+
+class _Stepper:
+    def __init__(self, guest: Guest, level: str, trial: Trial, table: str, *, careful: bool) -> None:
+        self._guest, self._trial, self._table = guest, trial, table
+        self._patience = max(
+            CAREFUL_PATIENCE_SECONDS if careful else MIN_PATIENCE_SECONDS, 4 * guest.round_trip
+        )
+        self._lines: list[Line] = []
+        self._entries: list[dict[str, Any]] = []
+        self._transactions = []
+        for number, program in enumerate(trial.programs):
+            side = guest.replica if guest.replica and program.only_reads else guest.primary
+            on_replica = side is guest.replica
+            sends = self._sends(program, side.begin(guest.levels[level] if on_replica else level))
+            self._transactions.append(
+                _Transaction(number, program, side.sessions[number], on_replica, deque(sends))
+            )
+
+    def _sends(self, program: Program, begin: list[str]) -> Iterator[_Send]:
+        yield from map(_Send, begin)
+        if self._guest.limit_waits:  # long enough for the holder of the lock to take all its turns
+            milliseconds = round(8000 * self._patience)
+            yield _Send(self._guest.limit_waits.format(milliseconds=milliseconds), is_shown=False)
+        for each in program.statements:
+            own = _Send(each.sql(self._table, self._guest.upsert), each, ends_turn=not each.undone)
+            yield from (_Send(SAVEPOINT), own, _Send(UNDO, ends_turn=True)) if each.undone else (own,)
+        yield _Send("COMMIT" if program.commits else "ROLLBACK", ends_turn=True)
+
+    def run(self) -> Recording:
+        observer, transactions = len(self._transactions), self._transactions
+        for kind in ("invoke", "ok"):
+            self._log(observer, kind, "init", {str(key): value for key, value in INITIAL.items()})
+        turns = [transactions[turn] for turn in self._trial.turns]
+        while any(each.todo or each.blocked for each in transactions):
+            blocked = {each.blocked[1]: each for each in transactions if each.blocked}
+            ready = next((each for each in turns if each.todo and not each.blocked), None)
+            if woken := next((each for answer, each in blocked.items() if answer.done()), None):
+                self._take_turn(woken)
+            elif ready:
+                turns.remove(ready)
+                self._take_turn(ready)
+            elif not wait(blocked, STALL_SECONDS, FIRST_COMPLETED).done:
+                raise next(iter(blocked.values())).connection.stalled()
+        afterwards = self._read_finally(observer)
+        script = Script(
+            setup=(
+                *(each.format(table=SHOWN_TABLE) for each in self._guest.engine.create),
+                fill(SHOWN_TABLE),
+            ),
+            connections=tuple(
+                f"T{each.number + 1}{', on the replica' * each.on_replica}" for each in transactions
+            ),
+            lines=tuple(self._lines),
+            afterwards=(*afterwards, Line(0, f"DROP TABLE {SHOWN_TABLE}")),
+        )
+        return Recording(self._trial, script, self._entries)
+
+    def _take_turn(self, own: _Transaction) -> None:
+        """Send the statements of one turn, or the rest of one that was blocked."""
+        if own.invocation is None:
+            if own.on_replica:
+                self._guest.await_replica(self._table, REPLICA_LAG_SECONDS)
+            own.invocation = self._log(own.number, "invoke", "txn", [])
+        while own.todo or own.blocked:
+            resumes = own.blocked is not None
+            send, answer = own.blocked or self._send(own)
+            own.blocked = None
+            if not answer.done():
+                own.blocked = send, answer
+                self._show(own, send, "blocks")
+                return
+            comment = self._take_answer(own, send, answer)
+            if resumes:
+                self._lines.append(Line(own.number, comment=f"goes on{comment and ': '}{comment}"))
+            else:
+                self._show(own, send, comment)
+            if not own.todo:  # its locks are free, so others may wake
+                wait([each.blocked[1] for each in self._transactions if each.blocked], self._patience)
+            if send.ends_turn:
+                return
+
+    def _send(self, own: _Transaction) -> tuple[_Send, Future[Answer]]:
+        send = own.todo.popleft()
+        if send.statement and own.invocation:
+            own.invocation["value"].append(send.statement.action())
+        answer = own.connection.send(send.sql)
+        if not any(each.is_open for each in self._transactions if each is not own):
+            wait([answer], STALL_SECONDS)
+        else:
+            wait([answer], self._patience if send.statement else max(self._patience, CONTROL_SECONDS))
+        return send, answer
+
+    def _take_answer(self, own: _Transaction, send: _Send, answer: Future[Answer]) -> str:
+        """Record an answer, and return it in words. After an error the transaction is rolled back."""
+        try:
+            result = send.statement.result(answer.result()) if send.statement else answer.result()
+        except StatementError as error:
+            is_unsure = send.sql == "COMMIT" and not REFUSED_COMMIT.search(str(error))
+            own.todo.clear()
+            own.connection.roll_back()
+            self._log(own.number, "info" if is_unsure else "fail", "txn", None)["error"] = self._shown(
+                str(error)
+            )
+            return f"error, then ROLLBACK: {self._shown(str(error))}"
+        if not own.todo:
+            self._log(own.number, "ok" if own.program.commits else "fail", "txn", own.results)
+        if send.statement is None:
+            return ""
+        own.results.append(send.statement.action(result))
+        return _in_words(send.statement, result)
+
+    def _read_finally(self, process: int) -> list[Line]:
+        self._log(process, "invoke", "final-read", [each.action() for each in FINAL_READS])
+        results = [each.result(self._guest.primary.admin.run(each.sql(self._table))) for each in FINAL_READS]
+        reads = list(zip(FINAL_READS, results, strict=True))
+        self._log(process, "ok", "final-read", [each.action(result) for each, result in reads])
+        shown = reads[:1] if results[0] == results[1] else reads
+        return [Line(0, each.sql(SHOWN_TABLE), _in_words(each, result)) for each, result in shown]
+
+    def _log(self, process: int, kind: str, f: str, value: Any) -> dict[str, Any]:
+        self._entries.append({"process": process, "type": kind, "f": f, "value": value})
+        return self._entries[-1]
+
+    def _show(self, own: _Transaction, send: _Send, comment: str) -> None:
+        if send.is_shown or comment:
+            self._lines.append(Line(own.number, self._shown(send.sql), comment))
+
+    def _shown(self, text: str) -> str:
+        return text.replace(self._table, SHOWN_TABLE)
+
+
+def _in_words(statement: Statement, result: Any) -> str:
+    if result is None:
+        return ""
+    if statement.kind == "count":
+        return str(result)
+    if isinstance(result, int):
+        return f"{result} row{'s' * (result != 1)}"
+    rows = (f"({key}, {v // 10}, {v})" if isinstance(v, int) else f"({key}, {v})" for key, v in result)
+    return ", ".join(rows) or "no rows"

@@ -1,0 +1,273 @@
+"""Runs trials at each level of a database, counts their anomalies, and concludes about the expected levels."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections import Counter
+from dataclasses import dataclass, field
+from random import Random
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from msgspec.structs import replace
+
+from splitbrain.checkers.isolation.levels import implied
+from splitbrain.checkers.isolation.predicates.names import ANOMALIES, in_words
+from splitbrain.checkers.result import CheckResult
+from splitbrain.checkers.values import listed
+
+from ..errors import UsageError, meant
+from ..verdict import conclude
+from .scripts import as_text
+from .stepper import step_through
+from .trials import shapes, trials
+from .witnesses import ATTEMPTS, DEFINITIONS, Finding, Spec, finding_of, store_witness, witness_of
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Mapping, Sequence
+    from pathlib import Path
+
+    from ..verdict import Verdict
+    from .engines import Engine
+    from .guest import Guest
+    from .stepper import Recording, Script
+
+VERSION = 1
+"""Of the table in JSON."""
+POSSIBLE = tuple(
+    name for name in ANOMALIES if name not in ("G-nonadjacent", "session-order", "real-time-order")
+)
+"""The anomalies that a trial can show. A long fork takes four transactions, and trials don't judge time."""
+
+
+class Witness(NamedTuple):
+    """A stored trial that shows an anomaly. It `is_forbidden` if it breaks the definition of its level."""
+
+    script: Script
+    verdict: Verdict
+    is_forbidden: bool
+
+
+@dataclass
+class Column:
+    """The results of one level."""
+
+    level: str
+    definition: str
+    documented: Collection[str]
+    is_expected: bool
+    """Whether the verdict is about it."""
+    required: int
+    """How many trials it takes to try each known shape once."""
+    trials: int = 0
+    contended: int = 0
+    """The trials in which two transactions committed."""
+    seen: Counter[str] = field(default_factory=Counter)
+    forbidden: set[str] = field(default_factory=set)
+    """The anomalies of the trials that broke the definition."""
+    broken: set[str] = field(default_factory=set)
+    """The definitions that some trial broke, other than by documented behaviour."""
+    witnesses: dict[str, Witness] = field(default_factory=dict)
+
+    def forbids(self, anomaly: str) -> bool:
+        """Return whether the definition forbids an anomaly, or a trial with it broke the definition."""
+        weakest = ANOMALIES[anomaly].forbidden_from
+        return anomaly in self.forbidden or not implied(self.definition).isdisjoint(weakest)
+
+    @property
+    def held(self) -> list[str]:
+        """The strongest definitions that no trial broke."""
+        kept = [each for each in DEFINITIONS if each not in self.broken]
+        return [each for each in kept if not any(each in implied(other) - {other} for other in kept)]
+
+    def result(self) -> CheckResult:
+        """Return the verdict on whether the level keeps its definition."""
+        bad = [each for each in POSSIBLE if each in self.forbidden and each not in self.documented]
+        shown = [each for each in bad if each in self.witnesses and self.witnesses[each].is_forbidden]
+
+        def result(valid: Any, reason: str, violations: Sequence[Any] = ()) -> CheckResult:
+            return CheckResult(f"{self.level}={self.definition}", valid, "trials", reason, violations)
+
+        if shown:
+            violations = [each for name in shown for each in self.witnesses[name].verdict.violations]
+            found = listed([in_words(each) for each in shown])
+            return result(False, f"{self.level} violates {self.definition}: it allows {found}.", violations)
+        if bad:
+            return result(
+                "unknown",
+                f"{self.level} violated {self.definition} in a trial, by {in_words(bad[0])}, but that did not"
+                " repeat on a fresh table.",
+            )
+        if self.trials < self.required:
+            return result(
+                "unknown",
+                f"{self.level} had only {self.trials} trials, and it takes {self.required} to try the shape of"
+                " each anomaly once.",
+            )
+        if not self.contended:
+            return result("unknown", f"At {self.level} no two transactions committed, so nothing was tested.")
+        excused = [in_words(each) for each in POSSIBLE if each in self.forbidden]
+        but = f", apart from documented behaviour: {listed(excused)}" if excused else ""
+        return result(True, f"{self.level} satisfied {self.definition} in {self.trials:,} trials{but}.")
+
+    def to_json(self) -> dict[str, Any]:
+        def cell(anomaly: str) -> dict[str, Any]:
+            witness = self.witnesses.get(anomaly)
+            return {
+                "seen": self.seen[anomaly],
+                "forbidden": anomaly in self.forbidden if self.seen[anomaly] else self.forbids(anomaly),
+                "documented": anomaly in self.documented,
+                "witness": witness
+                and {
+                    "run": witness.verdict.run,
+                    "replay": witness.verdict.replay,
+                    "script": as_text(witness.script),
+                },
+            }
+
+        return {
+            "level": self.level,
+            "definition": self.definition,
+            "expected": self.is_expected,
+            "trials": self.trials,
+            "contended": self.contended,
+            "held": self.held,
+            "anomalies": {name: cell(name) for name in POSSIBLE},
+        }
+
+
+@dataclass(frozen=True)
+class Survey:
+    """The table of one database. `where` is the spec of its witnesses, without their level."""
+
+    where: Spec
+    columns: Sequence[Column]
+    remarks: Sequence[str]
+
+    @property
+    def verdict(self) -> Verdict:
+        checks = [each.result() for each in self.columns if each.is_expected]
+        return conclude(checks, model="closed-predicate", remarks=self.remarks)
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the verdict, with the table as `sql`."""
+        table = {
+            "version": VERSION,
+            "engine": self.where.engine,
+            "endpoint": self.where.endpoint,
+            "replica": self.where.replica or None,
+            "seed": self.where.seed,
+            "anomalies": {name: ANOMALIES[name]._asdict() for name in POSSIBLE},
+            "levels": [each.to_json() for each in self.columns],
+        }
+        return {**self.verdict.to_json(), "sql": table}
+
+
+def level_named(engine: Engine, name: str) -> str:
+    """Return the level of an engine that a user means, however it is spelt.
+
+    Raises:
+        UsageError: it has no such level.
+    """
+    known = {_plain(each): each for each in engine.levels}
+    if _plain(name) not in known:
+        raise UsageError(f"{engine.name} has no level {name!r}; choose from {', '.join(known)}.")
+    return known[_plain(name)]
+
+
+def expectations(engine: Engine, asked: Sequence[str]) -> dict[str, str]:
+    """Return the definition that each of some levels must keep, from `LEVEL=DEFINITION` or `DEFINITION`.
+
+    A definition alone is about the engine's level for it, or else its strongest. Snapshot isolation goes by the
+    name of repeatable read in many engines.
+
+    Raises:
+        UsageError: a level or a definition doesn't exist, or a level is named twice.
+    """
+    expected: dict[str, str] = {}
+    for each in asked:
+        name, _, definition = map(_plain, each.rpartition("="))
+        if definition not in DEFINITIONS:
+            raise UsageError(
+                f"--expect: there is no definition {definition!r}{meant(definition, DEFINITIONS)}; choose from"
+                f" {', '.join(DEFINITIONS)}."
+            )
+        wanted = (definition, "repeatable-read") if definition == "snapshot-isolation" else (definition,)
+        own = (level for one in wanted for level, claim in engine.levels.items() if claim == one)
+        level = level_named(engine, name) if name else next(own, [*engine.levels][-1])
+        if expected.setdefault(level, definition) != definition:
+            raise UsageError(f"--expect names two definitions for {level}; give one.")
+    return expected
+
+
+def _plain(name: str) -> str:
+    return "-".join(name.lower().replace("_", " ").split())
+
+
+@dataclass(frozen=True)
+class Surveyor:
+    """Makes the table of a database. Each level gets `trials` trials, or an equal share of `seconds`."""
+
+    guest: Guest
+    where: Spec
+    store: Path
+    trials: float = math.inf
+    seconds: float = math.inf
+    report: Callable[[Column], None] = lambda _column: None
+    """Is told of each level that is finished."""
+
+    def survey(self, levels: Collection[str], expected: Mapping[str, str]) -> Survey:
+        """Test some levels, or all. Without an expectation, the strongest must keep its own definition.
+
+        Raises:
+            UsageError: the database refuses a level that was asked for.
+            UndecidedError: it stops answering.
+        """
+        guest, engine = self.guest, self.guest.engine
+        chosen = [each for each in guest.levels if not levels or each in levels or each in expected]
+        by_default = [each for each in engine.levels if not levels or each in levels][-1]
+        expected = expected or {by_default: engine.levels[by_default]}
+        for level in {*levels, *expected} - guest.levels.keys():
+            why = next(each for each in guest.remarks if each.startswith(level))
+            raise UsageError(f"{why} Name another level with --expect.")
+        columns, deadline = [], time.monotonic() + self.seconds
+        for left, level in zip(range(len(chosen), 0, -1), chosen, strict=True):
+            definition = expected.get(level, engine.levels[level])
+            required = len(shapes(guest.kinds))
+            column = Column(level, definition, engine.documented.get(level, ()), level in expected, required)
+            self._fill(column, time.monotonic() + (deadline - time.monotonic()) / left)
+            self.report(column)
+            columns.append(column)
+        return Survey(self.where, columns, guest.remarks)
+
+    def _fill(self, column: Column, deadline: float) -> None:
+        guest, attempts = self.guest, Counter[tuple[str, bool]]()
+        for trial in trials(guest.kinds, Random(self.where.seed)):
+            if column.trials >= self.trials or (
+                column.trials >= column.required and time.monotonic() > deadline
+            ):
+                return
+            guest.reset(guest.table)
+            recording = step_through(guest, column.level, trial, guest.table)
+            column.trials += 1
+            column.contended += recording.commits > 1
+            if finding := finding_of(recording):
+                anomaly, is_forbidden = finding.anomaly, column.definition in finding.breaks
+                column.seen[anomaly] += 1
+                column.forbidden.update([anomaly] * is_forbidden)
+                column.broken.update(() if anomaly in column.documented else finding.breaks)
+                known = column.witnesses.get(anomaly)
+                if (known is None or is_forbidden > known.is_forbidden) and attempts[
+                    anomaly, is_forbidden
+                ] < ATTEMPTS:
+                    attempts[anomaly, is_forbidden] += 1
+                    self._find_witness(
+                        column, recording, Finding(anomaly, finding.breaks & {column.definition})
+                    )
+
+    def _find_witness(self, column: Column, recording: Recording, finding: Finding) -> None:
+        if repeated := witness_of(self.guest, column.level, recording.trial, finding):
+            consistency = column.definition if finding.breaks else "serializable"
+            spec = replace(self.where, level=column.level, consistency=consistency)
+            verdict = store_witness(self.store, spec, finding.anomaly, repeated)
+            column.witnesses[finding.anomaly] = Witness(repeated.script, verdict, bool(finding.breaks))

@@ -1,0 +1,193 @@
+"""Witnesses: trials that show an anomaly, made small, repeated on a fresh table, and stored as runs.
+
+Beside its `run.json`, history, verdict and certificate, such a run has its script in `witness.sql`.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from msgspec import Struct
+
+from splitbrain.checkers.budget import Budget
+from splitbrain.checkers.decide import check_history
+from splitbrain.checkers.isolation.predicates.names import name_of
+from splitbrain.checkers.isolation.predicates.rules import RULES
+from splitbrain.checkers.isolation.predicates.search import Search
+from splitbrain.checkers.isolation.predicates.statements import group_of
+from splitbrain.checkers.models import ModelMismatch
+from splitbrain.checkers.models.predicates import ClosedPredicate
+from splitbrain.histories import HistoryError, read_history
+
+from .. import __version__
+from ..compat.certificates import VERSION
+from ..errors import UsageError, writing
+from ..store.directory import create_run
+from ..store.recognise import SQL_SCRIPT
+from ..support.typed_json import from_json, to_json
+from ..verdict import conclude
+from .scripts import as_text
+from .stepper import Script, step_through
+from .trials import Trial, smaller
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from ..store.directory import RunDirectory
+    from ..verdict import Verdict
+    from .guest import Guest
+    from .stepper import Recording
+
+DEFINITIONS = ("read-uncommitted", "read-committed", "repeatable-read", "snapshot-isolation", "serializable")
+"""What a level of a database can be compared with."""
+ATTEMPTS = 3
+"""How often a trial is repeated, before it counts as not showing its anomaly."""
+
+
+class Finding(NamedTuple):
+    """The anomaly of one trial, and the definitions that the trial breaks."""
+
+    anomaly: str
+    breaks: frozenset[str]
+
+
+def finding_of(recording: Recording) -> Finding | None:
+    """Return what is wrong with a trial, or None if it is serializable."""
+    group, budget = group_of(recording.history), Budget()
+    anomaly = name_of(group, group.transactions, budget)
+    if anomaly is None:
+        return None
+    orders = {each: Search(group, group.transactions, RULES[each], budget).order() for each in DEFINITIONS}
+    return Finding(anomaly, frozenset(each for each, order in orders.items() if order is None))
+
+
+def witness_of(guest: Guest, level: str, trial: Trial, finding: Finding) -> Recording | None:
+    """Shrink a trial, and return its run on a fresh table, or None if that doesn't show the same finding."""
+
+    def shows(candidate: Trial) -> bool:
+        guest.reset(guest.table)
+        found = finding_of(step_through(guest, level, candidate, guest.table))
+        return found is not None and found.anomaly == finding.anomaly and found.breaks >= finding.breaks
+
+    small = trial
+    while shrunk := next(filter(shows, smaller(small)), None):
+        small = shrunk
+    for candidate in dict.fromkeys([small, trial]):
+        recording, found = repeat(guest, level, candidate, finding.anomaly)
+        if found and found.anomaly == finding.anomaly and found.breaks >= finding.breaks:
+            return recording
+    return None
+
+
+def repeat(guest: Guest, level: str, trial: Trial, anomaly: str) -> tuple[Recording, Finding | None]:
+    """Run a trial carefully on fresh tables until it shows an anomaly, at most `ATTEMPTS` times."""
+    runs = []
+    for _ in range(ATTEMPTS):
+        with guest.fresh_table() as table:
+            recording = step_through(guest, level, trial, table, careful=True)
+        found = finding_of(recording)
+        if found and found.anomaly == anomaly:
+            return recording, found
+        runs.append((recording, found))
+    return max(runs, key=lambda run: run[1] is not None)
+
+
+class Spec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """Where a stored witness ran, and what it is checked for. URLs have no passwords."""
+
+    system: str
+    workload: str = "sql"
+    on: Literal["sql"] = "sql"
+    engine: str
+    """Its registered name, or the reference to its class."""
+    endpoint: str
+    replica: str = ""
+    level: str = ""
+    consistency: str = "serializable"
+    seed: int = 0
+
+    def __post_init__(self) -> None:
+        if self.consistency not in DEFINITIONS or not re.fullmatch(r"sql-[\w.-]+", self.system):
+            raise ValueError("`consistency` or `system` is not one that `splitbrain sql` writes")
+
+
+class WitnessRecord(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The `run.json` of a witness."""
+
+    version: Literal[1] = 1
+    splitbrain: str = __version__
+    started: str
+    spec: Spec
+    anomaly: str
+    trial: Trial
+    script: Script
+
+    @property
+    def endpoints(self) -> list[str]:
+        """The URLs that a replay contacts."""
+        is_temporary = re.fullmatch(r"[\w+.-]+:", self.spec.endpoint)
+        return [] if is_temporary else list(filter(None, [self.spec.endpoint, self.spec.replica]))
+
+    def replay_command(self, run: Path) -> str:
+        allowed = (word for url in self.endpoints for word in ("--allow", url))
+        return shlex.join(["splitbrain", "replay", str(run), *allowed])
+
+
+def read_witness(directory: RunDirectory) -> WitnessRecord:
+    """Read a stored witness.
+
+    Raises:
+        UsageError: its record is damaged, or of a later version.
+    """
+    return from_json(WitnessRecord, directory.read("run.json"), str(directory.path / "run.json"))
+
+
+def check_witness(directory: RunDirectory) -> Verdict:
+    """Return the verdict on the history of a stored witness.
+
+    Raises:
+        UsageError: its files are damaged.
+    """
+    record = read_witness(directory)
+    level = record.spec.consistency
+    try:
+        history = read_history(directory.history, "jsonl", "no")
+        result = check_history(history, ClosedPredicate, consistency=level)
+    except (HistoryError, ModelMismatch) as error:
+        raise UsageError(f"{directory.path} is damaged: {error}") from error
+    return conclude(
+        [result],
+        run=str(directory.path),
+        model=ClosedPredicate.name,
+        operations=len(history),
+        certificates={level: f"certificates/{level}.json"} if result.certificate else {},
+        replay=record.replay_command(directory.path),
+    )
+
+
+def store_witness(store: Path, spec: Spec, anomaly: str, recording: Recording) -> Verdict:
+    """Store a trial as a run, and return its verdict.
+
+    Raises:
+        UsageError: the store can't be written.
+    """
+    now, script = datetime.now(UTC), recording.script
+    record = WitnessRecord(
+        started=now.isoformat(), spec=spec, anomaly=anomaly, trial=recording.trial, script=script
+    )
+    directory = create_run(store, spec.system, spec.seed, now)
+    with writing(f"The run {directory.path}"), directory.lock:
+        directory.history.write_text(
+            "".join(f"{json.dumps(each)}\n" for each in recording.entries), encoding="utf-8"
+        )
+        (directory.path / SQL_SCRIPT).write_text(f"{as_text(script)}\n", encoding="utf-8")
+        directory.write("run.json", to_json(record))
+        verdict = check_witness(directory)
+        for path in verdict.certificates.values():
+            directory.write(path, {"version": VERSION, **(verdict.checks[0].certificate or {})})
+        directory.write("verdict.json", verdict.to_json())
+    return verdict
