@@ -384,6 +384,79 @@ class Service(Store):
         return {"value": 0}
 
 
+class Rows(Store):
+    """Four rows, which are written singly and read by predicate."""
+
+    def ask(self, random: Random, number: int) -> Line:
+        steps = [["rp", ["mod", 2, random.randrange(2)], None], ["w", random.randrange(4), number]]
+        return call("txn", steps, key=number // 20)
+
+    def serve(self, f: str, value: Any, line: Line) -> Line:
+        (_, where, _), write = value
+        rows = self.held.setdefault(line["key"], {})
+        found = [[row, held] for row, held in rows.items() if held % 2 == where[2]]
+        rows[write[1]] = write[2]
+        return {"value": [["rp", where, found], write]}
+
+    def serve_wrongly(self, f: str, value: Any, line: Line) -> Line:
+        return Rows().serve(f, value, line)
+
+
+class JepsenTest(Store):
+    """The store of one of the tests of Jepsen's suites. `held` has its writes, in their order."""
+
+    def __init__(self, test: str) -> None:
+        super().__init__()
+        self.test = test
+
+    def ask(self, random: Random, number: int) -> Line:
+        if self.test == "g2":
+            return call("insert", [number, None] if number % 2 else [None, number], key=number // 2)
+        if random.random() < 0.5:
+            asks_for_one = self.test in ("sequential-writes", "strong-read")
+            return call("read", random.choice([*self.held][-5:] or [0]) if asks_for_one else None)
+        changes = {
+            "monotonic-rows": call("add"),
+            "monotonic-keys": call("inc", 0),
+            "monotonic-reads": call("inc"),
+        }
+        return changes.get(self.test, call("write", number))
+
+    def serve(self, f: str, value: Any, line: Line) -> Line:
+        if f == "insert":
+            return FAIL if self.held.setdefault(line["key"], value) != value else {}
+        if "read" not in f:
+            self.held[value if f == "write" else len(self.held)] = line["time"]
+        rows = [{"val": place, "sts": time} for place, time in enumerate(self.held.values())]
+        if f in ("write", "add"):
+            return {"value": rows[-1]} if f == "add" else {}
+        if f == "read" and self.test == "strong-read":
+            return {} if value in self.held else FAIL
+        results = {
+            "sequential-writes": [
+                value,
+                [f"{value}_{part}" if value in self.held else None for part in (1, 0)],
+            ],
+            "dirty-reads": [*self.held][-1:] * 3 or [-1] * 3,
+            "monotonic-rows": rows,
+            "monotonic-keys": {"0": len(self.held)},
+            "monotonic-reads": len(self.held) if f == "read" else None,
+        }
+        return {"value": results.get(self.test, [*self.held])}
+
+    def serve_wrongly(self, f: str, value: Any, line: Line) -> Line:
+        if self.test == "sequential-writes" and f == "read":
+            return {"value": [value, [f"{value}_1", None]]}
+        if self.test == "dirty-reads":
+            return self.serve(f, value, line) | (FAIL if f == "write" else {})
+        return JepsenTest(self.test).serve(f, value, line)
+
+    def last_calls(self) -> list[Line]:
+        return [call("strong-read")] * (self.test == "strong-read")
+
+
+JEPSEN_TESTS = ("g2", "sequential-writes", "dirty-reads", "comments", "strong-read")
+JEPSEN_TESTS += ("monotonic-rows", "monotonic-keys", "monotonic-reads")
 STORES: dict[str, Callable[[], Store]] = {
     "register": partial(Registers, "read", "write"),
     "cas-register": partial(Registers, "read", "write", "cas"),
@@ -412,6 +485,8 @@ STORES: dict[str, Callable[[], Store]] = {
     "kafka": Kafka,
     "watch": Watches,
     "lease": Leases,
+    "closed-predicate": Rows,
+    **{test: partial(JepsenTest, test) for test in JEPSEN_TESTS},
     "consensus": partial(Service, "propose"),
     "echo": partial(Service, "echo"),
     "unique-ids": partial(Service, "generate"),

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..values import show
-from .base import is_integer
+from .base import changed_complaint, is_integer
 from .workloads import WorkloadModel
 
 if TYPE_CHECKING:
@@ -31,6 +31,8 @@ class _JepsenTest(WorkloadModel):
     def complaint(self, call: Call) -> str | None:
         if call.f == "write" and not _is_plain(call.value):
             return f"needs a whole number or a string, not {show(call.value)}"
+        if problem := changed_complaint(call, ("write", "insert")):
+            return problem
         if call.known and call.f in self.results:
             expected, fits = self.results[call.f]
             if not fits(call.result):

@@ -67,7 +67,9 @@ class Homes:
 def only_reads(f: str, steps: Any) -> bool:
     if f != "txn" or not isinstance(steps, list | tuple):
         return False
-    return all(isinstance(step, list | tuple) and "r" in step[:1] for step in steps)
+    return all(
+        isinstance(step, list | tuple) and any(f in step[:1] for f in ("r", "rp", "count")) for step in steps
+    )
 
 
 def is_end_of_job(kind: str, fields: Mapping[str, Any]) -> bool:

@@ -25,6 +25,7 @@ import orjson
 
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.linearizability.online import Stream
+from splitbrain.checkers.models.predicates import ClosedPredicate
 from splitbrain.checkers.protocols.notes import load_notes
 from splitbrain.checkers.protocols.reading import UnreadableError, readable
 from splitbrain.histories import build_history
@@ -152,11 +153,14 @@ class LiveChecker:
     def __init__(self, resolved: Resolved, members: Sequence[Member], *, timeout: float) -> None:
         initial = resolved.workload.initial
         self._stream: Stream | None = None
-        if resolved.model is not None and set(resolved.of_history) & set(LINEARIZABLE):
+        has_predicates = isinstance(resolved.model, ClosedPredicate)
+        if resolved.model is not None and not has_predicates and set(resolved.of_history) & set(LINEARIZABLE):
             self._stream = Stream(resolved.model, **({} if initial is None else {"initial": initial}))
         # Isolation levels have no incremental check, so the whole prefix is checked each time.
         weaker = self._stream is None and resolved.model is not None and resolved.model.dependencies
-        self._levels = [each for each in resolved.of_history if weaker and each in CONSISTENCY]
+        self._levels = [
+            each for each in resolved.of_history if (weaker or has_predicates) and each in CONSISTENCY
+        ]
         self._model = resolved.model
         self._promises = [
             each for each in resolved.promises if type(each).check_so_far is not Promise.check_so_far

@@ -262,7 +262,11 @@ class Servers(System):
     def method_for(cls, workload: str, f: str) -> str:
         """Return the name of an operation's method: `set_add` if the class has that, or else `add`."""
         special = f"{workload}_{f}".replace("-", "_")
-        return special if hasattr(cls, special) else f.replace("-", "_")
+        if hasattr(cls, special):
+            return special
+        if workload == "set-full":  # it needs no more than `set`, and `read` may be a register's
+            return cls.method_for("set", "final-read" if f == "read" else f)
+        return f.replace("-", "_")
 
     @classmethod
     def served_by(cls, members: Sequence[Member]) -> tuple[str, ...]:

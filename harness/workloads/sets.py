@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from random import Random
-from typing import Any
+from typing import Any, ClassVar
 
 from .. import generators as gen
 from ..generators import Liftable
@@ -13,6 +13,8 @@ from .numbered import numbered
 KEY = "set"
 FINAL_READ_TIMEOUT_SECONDS = 10.0
 """Seconds after which a client no longer repeats a final read that failed."""
+READ_SECONDS = 0.1
+"""The average time between two reads during a run. Each returns the whole set, so they don't follow the rate."""
 
 
 class SetWorkload(Workload):
@@ -21,7 +23,7 @@ class SetWorkload(Workload):
     name = "set"
     summary = "add unique numbers to a set; every client reads it after recovery"
     model = "g-set"
-    functions = ("add",)
+    functions: ClassVar[tuple[str, ...]] = ("add",)
     other_functions = ("final-read",)
     slow_functions = ("final-read",)
 
@@ -32,3 +34,15 @@ class SetWorkload(Workload):
         """Return one successful read by each client."""
         reads = gen.each_thread(until_ok({"f": "final-read", "key": KEY}))
         return after_recovery("add", KEY, gen.time_limit(FINAL_READ_TIMEOUT_SECONDS, reads))
+
+
+class SetFull(SetWorkload):
+    """Clients also read while they add, so an element that was seen and then vanished counts as lost."""
+
+    name = "set-full"
+    summary = "as set, and clients also read it while they add"
+    functions = ("add", "read")
+
+    def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
+        reads = gen.stagger(READ_SECONDS, gen.repeat({"f": "read", "key": KEY}), random)
+        return gen.any_of(reads, super().generator(options, random))

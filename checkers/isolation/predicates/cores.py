@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 from ...budget import BudgetExceeded
 from .names import name_of
-from .rules import Order
+from .rules import RULES, Order
 from .search import Commit, Search
 
 if TYPE_CHECKING:
@@ -26,6 +26,8 @@ QUICK_STEPS, QUICK_STEPS_PER_TRANSACTION = 2_000, 200
 """The steps of the first searches of a group, which decide nearly all valid ones."""
 MAX_STEPS = 500_000
 """The steps of its last search: a few seconds. A core gets a tenth."""
+MAX_TRANSACTIONS = 20_000
+"""The memory of a search grows with the square of its transactions: this many take 100 MB."""
 CORE_SIZES = (3, 5, 8, 12)
 """How many transactions around a dead end are tried as a core, with the writers of what they read."""
 MAX_NAMED_WHOLE = 6
@@ -51,18 +53,26 @@ class GroupCheck:
     def decide(self, steps: int = MAX_STEPS) -> list[Commit] | Refuted | None:
         """Return an order or a core, or None if neither was found."""
         everyone, rules = self._group.transactions, self._rules
+        if len(everyone) > MAX_TRANSACTIONS:
+            return None
         quick = QUICK_STEPS + QUICK_STEPS_PER_TRANSACTION * len(everyone)
-        # Real databases mostly keep real time too, and that leaves far fewer orders to try.
-        for under in dict.fromkeys([replace(rules, order=Order.REAL_TIME), rules]):
-            found = self._search(everyone, under, quick)
+        # Databases often do more than the level asks, and stricter rules leave far fewer orders to try.
+        for under in dict.fromkeys(
+            [RULES["strict-serializable"], replace(rules, order=Order.REAL_TIME), rules]
+        ):
+            found = self._search(
+                everyone,
+                under,
+                quick if under.order is Order.REAL_TIME else min(quick, steps // 10 + QUICK_STEPS),
+            )
             if isinstance(found, list):
                 return found
         if found == "gave up" or len(everyone) > CORE_SIZES[-1]:
             for core in self._likely_cores(self._dead_ends[::-1]):
                 if self._search(core, rules, QUICK_STEPS + steps // 10) == "none":
                     return self._smallest(core)
-        if found == "gave up":
-            found = self._search(everyone, rules, quick + steps)
+        if found == "gave up" and steps:
+            found = self._search(everyone, rules, QUICK_STEPS + steps)
         if isinstance(found, list):
             return found
         return self._smallest(everyone) if found == "none" else None

@@ -124,13 +124,20 @@ class Table:
         return len(self._commits)
 
     def commit(self, writes: Sequence[Version]) -> None:
+        """Add the last write to each row.
+
+        A row that was deleted and inserted again also gets its deletion, which no snapshot has. For Adya these
+        are two objects, and at read committed PostgreSQL's updates do see the first die without the second.
+        """
         self._commits.append(writes)
         for row, value in dict(writes).items():
-            self._versions.setdefault(row, [(0, None)]).append((len(self._commits), value))
+            values = [None, value] if value is not None and (row, None) in writes else [value]
+            self._versions.setdefault(row, [(0, None)]).extend((self.commits, each) for each in values)
 
     def undo(self) -> None:
         for row in dict(self._commits.pop()):
-            self._versions[row].pop()
+            while self._versions[row][-1][0] > self.commits:
+                self._versions[row].pop()
 
     def latest(self, row: str) -> Value:
         versions = self._versions.get(row)
@@ -148,10 +155,10 @@ class Table:
         """Return all that committed transactions wrote to a row, also what they overwrote themselves."""
         return [value for writes in self._commits for own, value in writes if own == row]
 
-    def state(self, *, with_past: bool) -> frozenset[object]:
-        """Return the latest values, and on request the set of all values that each row had."""
+    def state(self, snapshot: int, *, with_past: bool = False) -> frozenset[object]:
+        """Return the values in a snapshot, and on request the set of all values that each row had."""
         return frozenset(
-            (row, versions[-1][1], with_past and frozenset(value for _, value in versions))
+            (row, self.since(row, snapshot)[0], with_past and frozenset(value for _, value in versions))
             for row, versions in self._versions.items()
             if len(versions) > 1
         )

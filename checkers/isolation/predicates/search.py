@@ -12,13 +12,14 @@ Sets of transactions are bit masks.
 from __future__ import annotations
 
 from collections import defaultdict
+from itertools import takewhile
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from .rules import Database, Dirty, Final, Order, Outcome, Sees
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Hashable, Iterator, Sequence
 
     from ...budget import Budget
     from .rules import Rules
@@ -39,9 +40,11 @@ class Search:
         self._members = sorted(members, key=_completion)
         self._database, self._budget = Database(group, members, rules, budget), budget
         self._earlier = _predecessors(self._members, rules.order)
+        is_in_time = rules.order is Order.REAL_TIME
+        self._begun = _begun(self._members) if is_in_time else [(1 << len(members)) - 1] * len(members)
         self._readers = _readers(group, self._members) if _reads_latest(rules) else {}
         self._path: list[tuple[int, Outcome]] = []
-        self._dead_ends: dict[int, set[frozenset[object]]] = defaultdict(set)
+        self._dead_ends: dict[int, set[Hashable]] = defaultdict(set)
         self._deepest = -1
         self.stuck: Transaction | None = None
         """The first transaction that the longest order so far lacks."""
@@ -77,12 +80,11 @@ class Search:
 
     def _choices(self, done: int) -> Iterator[tuple[int, Outcome]]:
         """Yield the transactions that can commit next, by their place among the members."""
-        first = (~done & (done + 1)).bit_length() - 1
         if len(self._path) > self._deepest:
-            self._deepest, self.stuck = len(self._path), self._members[first]
-        for place in range(first, len(self._members)):
+            self._deepest, self.stuck = len(self._path), self._members[_lowest(~done)]
+        for place in self._pending(done):
             self._budget.spend()
-            if done >> place & 1 or self._earlier[place] & ~done:
+            if self._earlier[place] & ~done:
                 continue
             transaction = self._members[place]
             for outcome in self._database.outcomes(transaction, self._oldest_snapshot(place)):
@@ -94,36 +96,53 @@ class Search:
                 ):
                     yield place, outcome
 
+    def _pending(self, done: int) -> Iterator[int]:
+        """Yield the members that are left. In real time, only those that began before the first completed."""
+        pending = self._begun[_lowest(~done)] & ~done
+        while pending:
+            yield _lowest(pending)
+            pending &= pending - 1
+
     def _oldest_snapshot(self, place: int) -> int:
         """Return the first snapshot that has the commits of all predecessors of a transaction."""
-        earlier, snapshot = self._earlier[place], self._database.table.commits
-        if not earlier or self._database.rules.sees in (Sees.LATEST, Sees.ANY):
+        if not self._earlier[place] or self._database.rules.sees in (Sees.LATEST, Sees.ANY):
             return 0
-        for other, outcome in reversed(self._path):
-            if earlier >> other & 1:
-                break
-            snapshot -= bool(outcome.writes)
-        return snapshot
+        return self._database.table.commits - sum(
+            bool(writes) for _, writes in self._since_predecessors(place)
+        )
+
+    def _since_predecessors(self, place: int) -> tuple[tuple[int, Sequence[Version]], ...]:
+        """Return the commits after the last predecessor of a transaction, newest first."""
+        newer = takewhile(lambda each: not self._earlier[place] >> each[0] & 1, reversed(self._path))
+        return tuple((other, outcome.writes) for other, outcome in newer)
 
     def _strands(self, outcome: Outcome, done: int) -> bool:
         """Return whether a commit overwrites a value that a remaining transaction has read."""
         latest = self._database.table.latest
         return any(self._readers.get((row, latest(row)), 0) & ~done for row, _ in outcome.writes)
 
-    def _state(self) -> frozenset[object] | None:
-        rules = self._database.rules
-        if rules.sees in (Sees.SNAPSHOT, Sees.SNAPSHOTS) or rules.final is not Final.LATEST:
+    def _state(self, done: int) -> Hashable:
+        """Return all that the rest of the search depends on, or None if no other order would lead to it."""
+        rules, table = self._database.rules, self._database.table
+        if rules.final is not Final.LATEST or rules.dirty in (Dirty.INTERMEDIATE, Dirty.ABORTED):
             return None
-        if rules.dirty in (Dirty.INTERMEDIATE, Dirty.ABORTED):
+        if rules.sees in (Sees.LATEST, Sees.ANY):
+            return table.state(table.commits, with_past=rules.phantoms or rules.sees is Sees.ANY)
+        if rules.order is not Order.REAL_TIME or rules.phantoms:
             return None
-        return self._database.table.state(with_past=rules.phantoms or rules.sees is Sees.ANY)
+        oldest = min(self._pending(done), key=lambda place: self._members[place].operation.invoke)
+        return table.state(self._oldest_snapshot(oldest)), self._since_predecessors(oldest)
 
     def _remember(self, done: int) -> None:
-        if (state := self._state()) is not None:
+        if (state := self._state(done)) is not None:
             self._dead_ends[done].add(state)
 
     def _is_dead_end(self, done: int) -> bool:
-        return done in self._dead_ends and self._state() in self._dead_ends[done]
+        return done in self._dead_ends and self._state(done) in self._dead_ends[done]
+
+
+def _lowest(members: int) -> int:
+    return (members & -members).bit_length() - 1
 
 
 def _completion(transaction: Transaction) -> tuple[float, int]:
@@ -144,6 +163,17 @@ def _predecessors(members: Sequence[Transaction], order: Order) -> list[int]:
             masks[place] = (1 << completed) - 1
         elif order is Order.SESSION:
             masks[place] = sessions[operation.process]
+    return masks
+
+
+def _begun(members: Sequence[Transaction]) -> list[int]:
+    """Return for each member those that began before it completed. They are sorted by `_completion`."""
+    waiting = sorted(range(len(members)), key=lambda place: -members[place].operation.invoke)
+    masks, begun = [], 0
+    for member in members:
+        while waiting and members[waiting[-1]].operation.invoke < _completion(member)[0]:
+            begun |= 1 << waiting.pop()
+        masks.append(begun)
     return masks
 
 

@@ -227,6 +227,8 @@ class _Group:
         self._commits += bool(writes)
         self._placed[operation.invoke] = self._commits
         for row, value in dict(writes).items():
+            if (row, None) in writes:  # a deletion is committed even if the key is inserted again
+                self._versions[row].append((self._commits, None))
             self._versions[row].append((self._commits, value))
 
     def has_order(self, left: frozenset[int], dead_ends: set[Hashable]) -> bool:
@@ -246,7 +248,7 @@ class _Group:
                 self._commits -= bool(writes)
                 del self._placed[operation.invoke]
                 for row in dict(writes):
-                    self._versions[row].pop()
+                    self._versions[row] = [each for each in self._versions[row] if each[0] <= self._commits]
         return False
 
     def executions(self, operation: Operation, snapshot: int) -> set[_Writes]:

@@ -140,7 +140,8 @@ def monotonic_keys(facts: Facts) -> Iterator[Found]:
         left[key][count] = left[key].get(count, 0) + 1
     if all(len(each) < 2 for each in left.values()):
         yield UNTESTED
-    waiting, begun = operations[::-1], list[Operation]()
+    waiting = operations[::-1]
+    begun: list[Operation] = []
     while waiting or begun:
         first_return = min(map(end, begun), default=math.inf)
         while waiting and waiting[-1].invoke < first_return:

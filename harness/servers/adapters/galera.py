@@ -30,7 +30,7 @@ class Galera(MariaDB):
 
     nodes = 3
     packages = {**MariaDB.packages, PROVIDER: "galera-4", "rsync": "rsync"}
-    workloads = ("list-append", "rw-register", "set", "read-write")
+    workloads = ("list-append", "rw-register", "predicates", "set", "set-full", "read-write")
     settings = {
         **MariaDB.settings,
         "innodb_snapshot_isolation": True,

@@ -1,12 +1,13 @@
 """Adapter for MariaDB: `splitbrain run mariadb [--setting innodb_snapshot_isolation=true]`."""
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from typing import Any
 
 import pymysql
 
-from splitbrain.servers import Aborted, ServerNode, Servers, maintenance
+from splitbrain.servers import Aborted, ServerNode, Servers, maintenance, sql_rows
 
 STATEMENTS = {
     "r": "SELECT value FROM test.cells WHERE name = %(name)s",
@@ -14,7 +15,8 @@ STATEMENTS = {
     "append": """INSERT INTO test.cells VALUES (%(name)s, JSON_ARRAY(%(value)s))
                  ON DUPLICATE KEY UPDATE value = JSON_ARRAY_APPEND(value, '$', %(value)s)""",
 }
-CONFLICTS = {1020: "record has changed since last read", 1213: "deadlock"}
+UPSERT = "ON DUPLICATE KEY UPDATE value = %s"
+CONFLICTS = {1020: "record has changed since last read", 1062: "duplicate key", 1213: "deadlock"}
 
 
 class MariaDB(Servers):
@@ -24,7 +26,7 @@ class MariaDB(Servers):
     port = 3306
     user = "mysql"
     packages = {"mariadbd": "mariadb-server", "mariadb-install-db": "mariadb-server"}
-    workloads = ("rw-register", "list-append")
+    workloads = ("rw-register", "list-append", "predicates")
     settings = {
         "isolation": "repeatable-read",
         "expect": "snapshot-isolation",
@@ -64,22 +66,32 @@ class MariaDB(Servers):
         with dbs[0].cursor() as cursor:
             cursor.execute("CREATE DATABASE IF NOT EXISTS test")
             cursor.execute("CREATE TABLE IF NOT EXISTS test.cells (name varchar(64) PRIMARY KEY, value text)")
+            cursor.execute(f"CREATE TABLE IF NOT EXISTS test.items {sql_rows.COLUMNS}")
 
     def txn(self, db: Any, key: str, steps: list[list[Any]]) -> list[list[Any]]:
         done = []
+        with self._transaction(db) as cursor:
+            for f, name, value in steps:
+                cursor.execute(STATEMENTS[f], {"name": f"{key}/{name}", "value": value})
+                row = cursor.fetchone()
+                done.append([f, name, json.loads(row[0]) if row else value])
+        return done
+
+    def predicates_txn(self, db: Any, key: str, steps: list[list[Any]]) -> list[list[Any]]:
+        with self._transaction(db) as cursor:
+            return sql_rows.run_steps(cursor, "test.items", key, steps, UPSERT)
+
+    @contextmanager
+    def _transaction(self, db: Any) -> Iterator[Any]:
         try:
             with db.cursor() as cursor:
-                for f, name, value in steps:
-                    cursor.execute(STATEMENTS[f], {"name": f"{key}/{name}", "value": value})
-                    row = cursor.fetchone()
-                    done.append([f, name, json.loads(row[0]) if row else value])
+                yield cursor
             db.commit()
-        except pymysql.OperationalError as error:
+        except (pymysql.OperationalError, pymysql.IntegrityError) as error:
             if error.args[0] not in CONFLICTS:
                 raise
             db.rollback()
             raise Aborted(CONFLICTS[error.args[0]]) from error
-        return done
 
     @maintenance
     def flush_logs(self, db: Any) -> None:

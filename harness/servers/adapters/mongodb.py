@@ -22,7 +22,7 @@ class MongoDB(Servers):
 
     port = 27017
     packages = {"mongod": "mongodb from conda-forge"}
-    workloads = ("register", "set")
+    workloads = ("register", "set", "set-full")
     settings = {"w": "majority", "read_concern": "linearizable"}
     tolerates = ("partition", "kill", "pause")
     recovery = 10.0

@@ -23,7 +23,7 @@ class Patroni(PostgreSQL):
     nodes = {"pg": 3, "etcd": 1}
     port = {"pg": 5432, "etcd": 2379}
     packages = {**PostgreSQL.packages, "patroni": "patroni python3-etcd", "etcd": "etcd-server"}
-    workloads = ("set", "list-append", "rw-register")
+    workloads = ("set", "set-full", "list-append", "rw-register", "predicates")
     settings = {"synchronous": False, "isolation": "serializable", "expect": "serializable"}
     tolerates = ("partition", "kill", "pause", "power-cut")
     startup = 180.0

@@ -5,7 +5,7 @@ from typing import Any, TypeAlias
 
 import psycopg
 
-from splitbrain.servers import Aborted, ServerNode, Servers, maintenance
+from splitbrain.servers import Aborted, ServerNode, Servers, maintenance, sql_rows
 
 Db: TypeAlias = psycopg.Connection[Any]
 STATEMENTS = {
@@ -15,6 +15,8 @@ STATEMENTS = {
     "append": """INSERT INTO cells VALUES (%(name)s, jsonb_build_array(%(value)s::bigint))
                  ON CONFLICT (name) DO UPDATE SET value = cells.value || excluded.value""",
 }
+UPSERT = "ON CONFLICT (name, id) DO UPDATE SET value = %s"
+CONFLICTS = (psycopg.errors.SerializationFailure, psycopg.errors.DeadlockDetected)
 
 
 class PostgreSQL(Servers):
@@ -25,7 +27,7 @@ class PostgreSQL(Servers):
     user = "postgres"
     path = ("$PATH", "/usr/lib/postgresql/*/bin")
     packages = {"postgres": "postgresql", "initdb": "postgresql"}
-    workloads = ("rw-register", "list-append", "set")
+    workloads = ("rw-register", "list-append", "predicates", "set", "set-full")
     settings = {"isolation": "serializable", "expect": "serializable", "synchronous_commit": "on"}
     promises = ("serializable",)
     tolerates = ("kill", "pause", "power-cut")
@@ -61,6 +63,7 @@ class PostgreSQL(Servers):
     def form(self, dbs: Sequence[Db]) -> None:
         dbs[0].execute("CREATE TABLE IF NOT EXISTS cells (name text PRIMARY KEY, value jsonb)")
         dbs[0].execute("CREATE TABLE IF NOT EXISTS sets (name text, value bigint)")
+        dbs[0].execute(f"CREATE TABLE IF NOT EXISTS items {sql_rows.COLUMNS}")
         dbs[0].execute("CHECKPOINT")  # the tables must survive a power cut at any setting
 
     def txn(self, db: Db, key: str, steps: list[list[Any]]) -> list[list[Any]]:
@@ -71,9 +74,16 @@ class PostgreSQL(Servers):
                     cursor = db.execute(STATEMENTS[f], {"name": f"{key}/{name}", "value": value})
                     row = cursor.fetchone() if f == "r" else None
                     done.append([f, name, row[0] if row else value])
-        except (psycopg.errors.SerializationFailure, psycopg.errors.DeadlockDetected) as error:
+        except CONFLICTS as error:
             raise Aborted(type(error).__name__) from error
         return done
+
+    def predicates_txn(self, db: Db, key: str, steps: list[list[Any]]) -> list[list[Any]]:
+        try:
+            with db.transaction():
+                return sql_rows.run_steps(db.cursor(), "items", key, steps, UPSERT)
+        except (*CONFLICTS, psycopg.errors.UniqueViolation) as error:
+            raise Aborted(type(error).__name__) from error
 
     def add(self, db: Db, key: str, value: int) -> None:
         db.execute("INSERT INTO sets VALUES (%s, %s)", (key, value))
@@ -87,4 +97,4 @@ class PostgreSQL(Servers):
 
     @maintenance
     def vacuum(self, db: Db) -> Any:
-        return db.execute("VACUUM (FULL, FREEZE) cells, sets").statusmessage
+        return db.execute("VACUUM (FULL, FREEZE) cells, items, sets").statusmessage
