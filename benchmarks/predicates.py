@@ -1,4 +1,4 @@
-"""python benchmarks/predicates.py: the time to check 10,000 transactions with predicates, on groups of four rows."""
+"""python benchmarks/predicates.py: the time to check 10,000 transactions on groups of four rows."""
 
 from __future__ import annotations
 

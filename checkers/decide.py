@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from .result import CheckResult
 
 
-def check_history(  # noqa: C901, PLR0912 - one branch for each way to decide
+def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to decide
     history: History,
     model: Model | type[Model],
     *,

@@ -48,7 +48,7 @@ _OF_ELEMENTS = ("grow-set", "g-set", "broadcast")
 SAMPLED_OPERATIONS = 100
 """The number of leading operations that usually narrows the choice to one model."""
 JEPSEN_FORMATS = ("edn", "jepsen-log")
-WORKLOADS = (*BY_FUNCTIONS, ClosedPredicate, *JEPSEN_TESTS)
+WORKLOADS: tuple[type[WorkloadModel], ...] = (*BY_FUNCTIONS, ClosedPredicate, *JEPSEN_TESTS)
 """The models that are not sequential."""
 
 
@@ -86,8 +86,12 @@ def choose(history: History, budget: Budget | None = None, *, sequential: bool =
         return "list-append" if history.actions.lists else "rw-register"
     watch = Watch(budget or Budget())
     functions = {history.functions[f] for f in _happened(history) or range(len(history.functions))}
-    if recognised := _by_values(history, functions, watch, sequential=sequential):
-        return recognised
+    recognised = _by_values(history, functions, watch, sequential=sequential)
+    return recognised or _by_functions(history, functions, watch, sequential=sequential)
+
+
+def _by_functions(history: History, functions: set[str], watch: Watch, *, sequential: bool) -> str:
+    """Return the most likely of the models that have these functions, or raise `ModelMismatch`."""
     candidates = [model for model in GUESSED if functions <= set(model.functions)]
     first = next((value for value in islice(history.values, SAMPLED_OPERATIONS) if value is not None), None)
     if isinstance(first, list) and first[:1] == [None] and functions <= set(VersionedRegister.functions):

@@ -133,7 +133,7 @@ class Comments(_JepsenTest):
 
 
 class StrongReads(_JepsenTest):
-    """`write v` adds an element, `read v` succeeds if it finds it, and `strong-read` returns all at the end."""
+    """`write v` adds an element, `read v` succeeds if it finds it, and `strong-read` returns all."""
 
     name: ClassVar[str] = "strong-read"
     summary: ClassVar[str] = "Jepsen's dirty-read test: write v, read v; strong-read -> all that was seen"

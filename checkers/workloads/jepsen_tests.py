@@ -12,7 +12,7 @@ from dataclasses import replace
 from itertools import groupby, pairwise
 from typing import TYPE_CHECKING, Any
 
-from ..values import listed, show
+from ..values import show
 from .report import Anomaly, Report, Subject, counted, end_of, named, some_of, unexplained
 
 if TYPE_CHECKING:
@@ -84,9 +84,7 @@ def check_dirty_reads(subject: Subject) -> Report:
         if (write := attempts.get(value)) and write.status == "fail"
     ]
     failed = sum(each.status == "fail" for each in attempts.values())
-    summary = (
-        f"none of {counted(len(reads), 'read')} returned a value of the {counted(failed, 'failed write')}."
-    )
+    summary = f"with {counted(failed, 'failed write')} and {counted(len(reads), 'read')}, no read was dirty."
     if torn := [read for read in reads if len(set(read.result)) > 1]:
         summary += (
             f" The rows differ in {counted(len(torn), 'read')}, such as {named(torn[0])}: this test allows"
@@ -99,7 +97,8 @@ def check_dirty_reads(subject: Subject) -> Report:
 def check_comments(subject: Subject) -> Report:
     """A read that has a write also has each write that had completed before that one began."""
     attempts, done = _attempts(subject), sorted(_ok(subject, "write"), key=end_of)
-    ends, anomalies, seeing, stale = list(map(end_of, done)), [], 0, 0
+    ends, seeing, stale = list(map(end_of, done)), 0, 0
+    anomalies: list[Anomaly] = []
     for read in _ok(subject, "read"):
         subject.budget.charge(len(read.result))
         seen = set(read.result)
@@ -114,8 +113,9 @@ def check_comments(subject: Subject) -> Report:
             continue
         missing = [each for each in done[: bisect_left(ends, newest.invoke)] if each.value not in seen]
         if missing:
+            lacks = some_of([each.value for each in missing])
             sentence = (
-                f"{named(read)} has {show(newest.value)} but lacks {some_of([each.value for each in missing])},"
+                f"{named(read)} has {show(newest.value)} but lacks {lacks},"
                 f" although {named(missing[0])} had completed before {named(newest)} began"
             )
             shown = [missing[0], newest, replace(read, result=[newest.value])]
@@ -146,7 +146,9 @@ def check_strong_reads(subject: Subject) -> Report:
             did = "added" if by.f == "write" else "found"
             sentence = f"at the end, {named(final)} lacks {show(value)}, which {named(by)} {did}"
             anomalies.append(Anomaly(name, sentence, final, [by, final]))
-    summary = f"{counted(len(finals), 'strong read')} agree, and have all that was acknowledged or read."
+    summary = (
+        f"all that was acknowledged or read is there at the end, in {counted(len(finals), 'strong read')}."
+    )
     return Report(anomalies, summary, _unless(finals and proofs, "no strong read followed the writes"))
 
 
@@ -188,7 +190,7 @@ def check_monotonic_keys(subject: Subject) -> Report:
             for first, second, key in cycle
         ]
         shown = [first for first, _, _ in cycle]
-        sentence = f"no order lets the counts only rise: {listed(steps)}"
+        sentence = f"no order lets the counts only rise: {'; '.join(steps)}"
         anomalies.append(Anomaly("non-monotonic", sentence, max(shown, key=end_of), shown))
     summary = f"{counted(len(operations), 'operation')} have an order in which no count falls."
     returned = [item for each in operations if each.f != "read" for item in counts[each.index].items()]
@@ -258,7 +260,8 @@ def check_monotonic_reads(subject: Subject) -> Report:
     anomalies = [
         Anomaly(
             "non-monotonic",
-            f"{named(before)} returned {show(before.result)}, and {named(after)} returned {show(after.result)}",
+            f"the counter went back: {named(before)} returned {show(before.result)}, and then {named(after)}"
+            f" returned {show(after.result)}",
             after,
             [before, after],
         )

@@ -116,8 +116,8 @@ def _engine(name: str) -> tuple[str, Engine]:
     """Return an engine, and the name by which a stored run finds it again."""
     if ":" not in name and name not in registry.names("engines"):
         raise UsageError(
-            f"There is no engine {name!r}; choose from {', '.join(registry.names('engines'))}, or give your own"
-            " with --engine ./file.py:Class."
+            f"There is no engine {name!r}; choose from {', '.join(registry.names('engines'))}, or give"
+            " your own with --engine ./file.py:Class."
         )
     found = registry.find("engines", name)
     return (found.reference if ":" in name else name), found.make()
@@ -143,8 +143,8 @@ def replay_witness(directory: RunDirectory, store: Path, *, json_output: bool) -
     for url in record.endpoints:
         if url not in allowed:
             raise UsageError(
-                f"{directory.path} would create a table in {spec.endpoint}. If that is meant, add {OPTION} for"
-                f" each of its URLs: {record.replay_command(directory.path)}"
+                f"{directory.path} would create a table in {spec.endpoint}. If that is meant, add {OPTION}"
+                f" for each of its URLs: {record.replay_command(directory.path)}"
             )
     _, engine = _engine(spec.engine)
     endpoint = allowed[spec.endpoint] if record.endpoints else Endpoint.parse(spec.endpoint)

@@ -15,7 +15,6 @@ from splitbrain.checkers.result import Violation
 from splitbrain.histories import History, HistoryError, read_history
 from splitbrain.systems.contract import SECOND
 
-from ..analysis.pipeline import check
 from ..backends.capabilities import FOREIGN, can, is_simulated
 from ..compat.versions import NewerVersionError
 from ..errors import HarnessError, UsageError
@@ -26,6 +25,7 @@ from ..spec.members import as_typed
 from ..spec.record import Outcome, RunRecord, damage, read_record
 from ..spec.resolve import Resolved, needs_a_library, resolve
 from ..spec.run_code import find_code
+from ..sql.witnesses import check_witness
 from ..store.recognise import is_sql_witness
 from ..verdict import GATES
 from .history_data import MICROSECOND
@@ -87,7 +87,7 @@ def report_page(directory: RunDirectory) -> str:
 def kept_verdict(directory: RunDirectory) -> dict[str, Any]:
     """Return the stored verdict of a run. Judge it again if it has none, or its files have changed."""
     if is_sql_witness(directory.path):
-        return check(directory.path).to_json()
+        return check_witness(directory).to_json()
     record = read_record(directory)
     if record.outcome is not None and not damage(directory, record):
         try:

@@ -19,7 +19,7 @@ def run_steps(cursor: Any, table: str, key: str, steps: Sequence[list[Any]], ups
     done = []
     for step in steps:
         kind, subject = step[:2]
-        where, bounds = _where(["keys", [subject]] if kind in ("r", "w", "insert") else subject)
+        where, bounds = _where(subject)
         rows, chosen = f"{table} WHERE name = %s AND {where}", (key, *bounds)
         if kind in ("w", "insert"):
             more = upsert if kind == "w" else ""
@@ -35,7 +35,7 @@ def run_steps(cursor: Any, table: str, key: str, steps: Sequence[list[Any]], ups
         else:
             cursor.execute(f"SELECT {'count(*)' if kind == 'count' else 'id, value'} FROM {rows}", chosen)
             found = [list(row) for row in cursor.fetchall()]
-            result = found if kind == "rp" else found[0][-1] if found else None
+            result = found if kind == "rp" else found[0][0]
         done.append([*step[:-1], result])
     return done
 

@@ -1,4 +1,4 @@
-"""The differences between SQL databases. One of your own is a subclass, given as `--engine ./mine.py:Class`."""
+"""The differences between SQL databases. Another is a subclass, given as `--engine ./mine.py:Class`."""
 
 from __future__ import annotations
 

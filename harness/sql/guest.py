@@ -147,8 +147,8 @@ class Guest:
         self.levels = {level: self._on_replica(level, working) for level in working}
         if FINAL_READS[0].result(primary.sessions[0].run(read)) != [list(row) for row in INITIAL.items()]:
             raise UsageError(
-                f"One connection to {primary.endpoint} doesn't see the rows that another has inserted. Each must"
-                " be in autocommit mode, and reach the same database."
+                f"One connection to {primary.endpoint} doesn't see the rows that another has inserted. "
+                "Each must be in autocommit mode, and reach the same database."
             )
         self._learn_statements(working[-1])
         times = []
@@ -221,8 +221,8 @@ class Guest:
                     self._drop(table)
             except (StatementError, UndecidedError, UsageError) as error:
                 raise UndecidedError(
-                    f"The table {table} may be left in {self.primary.endpoint} ({str(error).removesuffix('.')})."
-                    " Remove it with `splitbrain sql URL --clean`."
+                    f"The table {table} may be left in {self.primary.endpoint} "
+                    f"({str(error).removesuffix('.')}). Remove it with `splitbrain sql URL --clean`."
                 ) from None
 
     def _drop(self, table: str) -> None:
@@ -240,7 +240,7 @@ def visit(engine: Engine, endpoint: Endpoint, replica: Endpoint | None = None) -
     """
     with ExitStack() as stack:
         primary = Side(engine, stack.enter_context(_located(engine, endpoint)), stack)
-        guest = Guest(primary, replica and Side(engine, replica, stack))
+        guest = Guest(primary, None if replica is None else Side(engine, replica, stack))
         stack.callback(guest.drop_tables)
         for side in filter(None, (primary, guest.replica)):
             side.open_sessions(stack)

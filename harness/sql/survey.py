@@ -1,4 +1,4 @@
-"""Runs trials at each level of a database, counts their anomalies, and concludes about the expected levels."""
+"""Runs trials at each level of a database, counts their anomalies, and gives the verdict."""
 
 from __future__ import annotations
 
@@ -91,7 +91,9 @@ class Column:
         if shown:
             violations = [each for name in shown for each in self.witnesses[name].verdict.violations]
             found = listed([in_words(each) for each in shown])
-            return result(False, f"{self.level} violates {self.definition}: it allows {found}.", violations)
+            return result(
+                False, f"{self.level} violates {self.definition}. Its trials showed: {found}.", violations
+            )
         if bad:
             return result(
                 "unknown",
@@ -101,8 +103,8 @@ class Column:
         if self.trials < self.required:
             return result(
                 "unknown",
-                f"{self.level} had only {self.trials} trials, and it takes {self.required} to try the shape of"
-                " each anomaly once.",
+                f"{self.level} had only {self.trials} trials, and it takes {self.required} to try the"
+                " shape of each anomaly once.",
             )
         if not self.contended:
             return result("unknown", f"At {self.level} no two transactions committed, so nothing was tested.")
@@ -178,8 +180,8 @@ def level_named(engine: Engine, name: str) -> str:
 def expectations(engine: Engine, asked: Sequence[str]) -> dict[str, str]:
     """Return the definition that each of some levels must keep, from `LEVEL=DEFINITION` or `DEFINITION`.
 
-    A definition alone is about the engine's level for it, or else its strongest. Snapshot isolation goes by the
-    name of repeatable read in many engines.
+    A definition alone is about the engine's level for it, or else its strongest. Snapshot isolation goes
+    by the name of repeatable read in many engines.
 
     Raises:
         UsageError: a level or a definition doesn't exist, or a level is named twice.
@@ -189,8 +191,8 @@ def expectations(engine: Engine, asked: Sequence[str]) -> dict[str, str]:
         name, _, definition = map(_plain, each.rpartition("="))
         if definition not in DEFINITIONS:
             raise UsageError(
-                f"--expect: there is no definition {definition!r}{meant(definition, DEFINITIONS)}; choose from"
-                f" {', '.join(DEFINITIONS)}."
+                f"--expect: there is no definition {definition!r}{meant(definition, DEFINITIONS)};"
+                f" choose from {', '.join(DEFINITIONS)}."
             )
         wanted = (definition, "repeatable-read") if definition == "snapshot-isolation" else (definition,)
         own = (level for one in wanted for level, claim in engine.levels.items() if claim == one)
@@ -248,7 +250,9 @@ class Surveyor:
             ):
                 return
             guest.reset(guest.table)
-            recording = step_through(guest, column.level, trial, guest.table)
+            # A known shape may be the only one of its anomaly, so a slow answer must not upset its turns.
+            is_shape = column.trials < column.required
+            recording = step_through(guest, column.level, trial, guest.table, careful=is_shape)
             column.trials += 1
             column.contended += recording.commits > 1
             if finding := finding_of(recording):

@@ -1,7 +1,7 @@
 """Generates trials: the known shape of each anomaly, then their other interleavings and random ones.
 
-Shapes find the common anomalies at once, which random trials may miss for a long time. Random trials find what
-no one has thought of.
+Shapes find the common anomalies at once, which random trials may miss for a long time. Random trials find
+what no one has thought of.
 """
 
 from __future__ import annotations

@@ -8,8 +8,8 @@ from ..generators import Generator
 from .base import Workload, at_least
 from .grouped import Grouped
 
-BANDS, BAND = 3, 10**10
-"""A value is a multiple of `BAND`, which predicates select by, plus a number that no other write has."""
+BANDS, BAND = 3, 10**7
+"""A value is a multiple of `BAND`, which predicates select by, plus a number of its own in its group."""
 MAX_STEPS = 3
 
 
@@ -32,22 +32,25 @@ class Predicates(Workload):
         def transaction(random: Random, number: int) -> tuple[str, Any]:
             steps = [_read(random, rows)]
             for place in range(random.randint(1, MAX_STEPS - 1)):
-                value = random.randrange(BANDS) * BAND + number * MAX_STEPS + place
-                steps.append(_read(random, rows) if random.random() < 0.3 else _write(random, rows, value))
+                own = (number * MAX_STEPS + place) % BAND
+                steps.append(_read(random, rows) if random.random() < 0.3 else _write(random, rows, own))
             return "txn", steps
 
         return Grouped(transaction, options["groups"], options["lifetime"], random.getrandbits(64))
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any]:
-        return {"f": "txn", "key": key, "value": [["r", row, None] for row in range(options["rows"])]}
+        return {"f": "txn", "key": key, "value": [["rp", True, None]]}
 
     def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> Mapping[str, Any]:
         return {"f": "txn", "key": key, "value": [["w", 0, number]]}
 
 
+def _band(number: int) -> list[Any]:
+    return ["between", number * BAND, (number + 1) * BAND - 1]
+
+
 def _predicate(random: Random, rows: list[int]) -> Any:
-    low = random.randrange(BANDS) * BAND
-    band = ["between", low, low + BAND - 1]
+    band = _band(random.randrange(BANDS))
     return random.choice(
         [band, band, ["keys", sorted(random.sample(rows, 2))], ["mod", 2, random.randrange(2)], True]
     )
@@ -57,12 +60,17 @@ def _read(random: Random, rows: list[int]) -> list[Any]:
     return [random.choice(["rp", "rp", "rp", "count"]), _predicate(random, rows), None]
 
 
-def _write(random: Random, rows: list[int], value: int) -> list[Any]:
-    row = random.choice(rows)
+def _write(random: Random, rows: list[int], number: int) -> list[Any]:
+    """Return a write. Only rows that are inserted once are deleted, so no key ever comes back.
+
+    PostgreSQL's repeatable read lets a key come back beside its old row, on purpose. That would fail every
+    run at snapshot isolation.
+    """
+    value = random.randrange(BANDS - 1) * BAND + number
     writes: list[list[Any]] = [
-        ["w", row, value],
-        ["insert", row, value],
+        ["w", random.choice(rows), value],
         ["update", _predicate(random, rows), value, None],
-        ["delete-where", _predicate(random, rows), None],
+        ["insert", len(rows) + number, (BANDS - 1) * BAND + number],
+        ["delete-where", _band(BANDS - 1), None],
     ]
     return random.choices(writes, [5, 2, 2, 1])[0]

@@ -14,7 +14,7 @@ KEY = "set"
 FINAL_READ_TIMEOUT_SECONDS = 10.0
 """Seconds after which a client no longer repeats a final read that failed."""
 READ_SECONDS = 0.1
-"""The average time between two reads during a run. Each returns the whole set, so they don't follow the rate."""
+"""The average time between two reads. Each returns the whole set, so a higher rate brings no more of them."""
 
 
 class SetWorkload(Workload):

@@ -106,7 +106,7 @@ def _decide(
 
 def _untested(order: Sequence[Commit]) -> str:
     committed = (each for own, _ in order if own.committed for each in own.statements)
-    if all(each.kind in WRITES and each.count is None for each in committed):
+    if all(each.kind in WRITES and each.matched is None for each in committed):
         return "No read succeeded, so nothing was tested."
     return "" if any(outcome.writes for _, outcome in order) else "No write committed, so nothing was tested."
 
@@ -145,7 +145,7 @@ def _facts(group: Group, transaction: Transaction, core: Sequence[int]) -> Itera
             if len(seen) == 1:
                 fate = " and rolled back" if seen[0].undone else ""
                 yield f"{read}, which transaction {seen[0].by.invoke} wrote{fate}."
-            for other in near if statement.kind not in WRITES and statement.count is None else ():
+            for other in near if statement.kind not in WRITES and statement.matched is None else ():
                 did = "deleted" if other.value is None else f"wrote {show(other.value)} to"
                 if row in returned:
                     yield f"{read}; transaction {other.by.invoke} {did} that row."

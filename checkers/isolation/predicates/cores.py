@@ -36,6 +36,10 @@ MAX_NAMED_WHOLE = 6
 _Searched: TypeAlias = "list[Commit] | Literal['none', 'gave up']"
 
 
+class _TooManyStepsError(Exception):
+    """One search has spent its share of the budget."""
+
+
 class Refuted(NamedTuple):
     """Some transactions that have no order, and their anomaly, unless naming it took too long."""
 
@@ -44,7 +48,7 @@ class Refuted(NamedTuple):
 
 
 class GroupCheck:
-    """The check of one group under some rules. Its methods raise `BudgetExceeded` when the budget is spent."""
+    """The check of one group under some rules. Its methods may raise `BudgetExceeded`."""
 
     def __init__(self, group: Group, rules: Rules, budget: Budget) -> None:
         self._group, self._rules, self._budget = group, rules, budget
@@ -79,22 +83,24 @@ class GroupCheck:
 
     @contextmanager
     def _within(self, steps: int) -> Iterator[Budget]:
-        """Give a block a share of the budget, and end it when that is spent."""
+        """Give a block a share of the budget. Running out of the whole budget outranks that of the share."""
         share = self._budget.part(steps)
-        with suppress(BudgetExceeded):
+        try:
             yield share
-        self._budget.charge(share.spent)
+        except BudgetExceeded as exceeded:
+            raise _TooManyStepsError from exceeded
+        finally:
+            self._budget.charge(share.spent)
 
     def _search(self, members: Sequence[Transaction], rules: Rules, steps: int) -> _Searched:
-        found: _Searched = "gave up"
-        with self._within(steps) as share:
+        with suppress(_TooManyStepsError), self._within(steps) as share:
             search = Search(self._group, members, rules, share)
             try:
                 order = search.order()
             finally:
                 self._dead_ends += [search.stuck.operation.invoke] if search.stuck else []
-            found = "none" if order is None else order
-        return found
+            return "none" if order is None else order
+        return "gave up"
 
     def _likely_cores(self, dead_ends: Sequence[int]) -> Iterator[list[Transaction]]:
         """Yield the transactions around each dead end, with the nearest that wrote what they read."""
@@ -130,7 +136,6 @@ class GroupCheck:
     def _anomaly(self, members: Sequence[Transaction]) -> str | None:
         if self._rules.order is not Order.ANY and not self._fails(members, Order.ANY):
             return "session-order" if self._fails(members, Order.SESSION) else "real-time-order"
-        name = None
-        with self._within(MAX_STEPS) as share:
-            name = name_of(self._group, members, share)
-        return name
+        with suppress(_TooManyStepsError), self._within(MAX_STEPS) as share:
+            return name_of(self._group, members, share)
+        return None

@@ -4,8 +4,8 @@ Transactions commit one after another, and `Table` holds the versions that they 
 number of commits. A statement sees a row either as an *item*, which it returns or changes, or only through
 its *predicate*: it skips or counts the row. Where the rules leave a choice of versions, any one will do.
 
-Levels are defined by states in this way by Crooks and others (2017). `repeatable-read` is Adya's PL-2.99: items
-are serializable, and predicates are read committed.
+Levels are defined by states in this way by Crooks and others (2017). `repeatable-read` is Adya's PL-2.99:
+items are serializable, and predicates are read committed.
 """
 
 from __future__ import annotations
@@ -126,8 +126,8 @@ class Table:
     def commit(self, writes: Sequence[Version]) -> None:
         """Add the last write to each row.
 
-        A row that was deleted and inserted again also gets its deletion, which no snapshot has. For Adya these
-        are two objects, and at read committed PostgreSQL's updates do see the first die without the second.
+        A row that was deleted and inserted again also gets its deletion, which no snapshot has. For Adya
+        these are two objects, and at read committed PostgreSQL's updates see the first die without the other.
         """
         self._commits.append(writes)
         for row, value in dict(writes).items():
@@ -274,11 +274,11 @@ class Database:
                 return
             if kind == COUNT:
                 ghosts_counted = sum(row in statement.rows and matches(value) for row, value in at.ghosts)
-                if statement.count is None or len(must) <= statement.count <= len(may) + ghosts_counted:
+                if statement.matched is None or len(must) <= statement.matched <= len(may) + ghosts_counted:
                     yield at
                 return
             for more in range(len(free) + 1):
-                if statement.count in (None, len(must) + more):
+                if statement.matched in (None, len(must) + more):
                     for chosen in combinations(free, more):
                         self._budget.spend()
                         yield from self._write(at, (*must, *chosen), statement.value)

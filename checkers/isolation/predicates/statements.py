@@ -38,12 +38,12 @@ class Statement(NamedTuple):
     """What it writes."""
     found: tuple[Version, ...] = ()
     """What a read returned."""
-    count: int | None = None
+    matched: int | None = None
     """How many rows matched, where only that is known."""
 
     @property
     def may_write(self) -> bool:
-        return self.kind in WRITES and self.count != 0
+        return self.kind in WRITES and self.matched != 0
 
 
 class Transaction(NamedTuple):
@@ -147,8 +147,8 @@ def _statement(action: Sequence[Any], rows: Sequence[str], *, known: bool) -> St
         return Statement(kind, scope, matches, found=_versions(last))
     count = last if known else None
     if kind == COUNT:
-        return Statement(COUNT, scope, matches, count=count)
-    return Statement(CHANGE, scope, matches, action[2] if kind == "update" else None, count=count)
+        return Statement(COUNT, scope, matches, matched=count)
+    return Statement(CHANGE, scope, matches, action[2] if kind == "update" else None, matched=count)
 
 
 def _exists(value: Value) -> bool:

@@ -7,8 +7,7 @@ from collections import defaultdict
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
-from ..answer import RejectedError
-from ..models.steps import identity, show
+from ..models.steps import identity
 from .rules import UNTESTED, end, origin, shaped
 
 if TYPE_CHECKING:
@@ -85,7 +84,7 @@ def comments(facts: Facts) -> Iterator[Found]:
 
 
 def strong_reads(facts: Facts) -> Iterator[Found]:
-    """A strong read after all writes has what was acknowledged, was read before, or is in another such read."""
+    """A strong read after all writes has what was acknowledged or read before, and what the others have."""
     quiet = max((each.complete or each.invoke for each in facts.of("write")), default=-1)
     finals = [(each, _elements(facts, each)) for each in facts.ok("strong-read") if each.invoke > quiet]
     written = {identity(each.value) for each in facts.ok("write")}
@@ -166,15 +165,11 @@ def monotonic_reads(facts: Facts) -> Iterator[Found]:
     last: dict[int, tuple[str, int]] = {}
     stamped, counts = [], set()
     for each in facts.ok("inc", "add", "read", "read-at"):
-        match each.result:
-            case None:
-                continue
-            case int(count):
-                stamp = ""
-            case [str(stamp), int(count)]:
-                pass
-            case _:
-                raise RejectedError(f"Operation {each.invoke} has {show(each.result)}, which is no count.")
+        if each.result is None:
+            continue
+        is_pair = isinstance(each.result, list) and len(each.result) == 2
+        stamp = shaped(each, each.result[0], str) if is_pair else ""
+        count = shaped(each, each.result[1] if is_pair else each.result, int)
         counts.add(count)
         if each.f != "read-at":
             earlier_stamp, earlier_count = last.get(each.process, (stamp, count))

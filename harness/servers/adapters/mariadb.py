@@ -16,7 +16,7 @@ STATEMENTS = {
                  ON DUPLICATE KEY UPDATE value = JSON_ARRAY_APPEND(value, '$', %(value)s)""",
 }
 UPSERT = "ON DUPLICATE KEY UPDATE value = %s"
-CONFLICTS = {1020: "record has changed since last read", 1062: "duplicate key", 1213: "deadlock"}
+CONFLICTS = {1020: "record has changed since last read", 1213: "deadlock"}
 
 
 class MariaDB(Servers):
@@ -87,7 +87,7 @@ class MariaDB(Servers):
             with db.cursor() as cursor:
                 yield cursor
             db.commit()
-        except (pymysql.OperationalError, pymysql.IntegrityError) as error:
+        except pymysql.OperationalError as error:
             if error.args[0] not in CONFLICTS:
                 raise
             db.rollback()

@@ -82,7 +82,7 @@ class PostgreSQL(Servers):
         try:
             with db.transaction():
                 return sql_rows.run_steps(db.cursor(), "items", key, steps, UPSERT)
-        except (*CONFLICTS, psycopg.errors.UniqueViolation) as error:
+        except CONFLICTS as error:
             raise Aborted(type(error).__name__) from error
 
     def add(self, db: Db, key: str, value: int) -> None:

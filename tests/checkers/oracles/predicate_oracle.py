@@ -1,8 +1,8 @@
 """Transactions with predicates on four rows: databases with one defect each, and brute force.
 
-A statement runs on a *view*, a plain dictionary of rows. Brute force tries every order of the commits, and for
-each statement every view that a behaviour offers. The name of an anomaly is that of the first behaviour which
-explains a history.
+A statement runs on a *view*, a plain dictionary of rows. Brute force tries every order of the commits, and
+for each statement every view that a behaviour offers. The name of an anomaly is that of the first behaviour
+which explains a history.
 """
 
 from itertools import count, permutations, product
@@ -53,7 +53,7 @@ def scope(action):
 
 
 def run(action, view):
-    """Return an action with its result or None if it fails, its writes, and the rows that it takes as items."""
+    """Return an action with its result (None if it fails), its writes, and the rows that are its items."""
     kind, hits = action[0], [row for row in scope(action) if selects(action, row, view.get(row))]
     if kind in ("w", "insert"):
         return None if hits and kind == "insert" else action, [(str(action[1]), action[2])], scope(action)
@@ -198,7 +198,7 @@ def allows(_model, history):
     return explains(LEVELS["strict-serializable"], history)
 
 
-def name(history):
+def name(history):  # noqa: PLR0911  one for each kind of name
     """Return the anomaly of a history, or None."""
     committed = [each for each in history if each.status == "ok" and each.f != "init"]
     returned = [_returned(action) for each in committed for action in each.result]

@@ -1,0 +1,151 @@
+"""`splitbrain sql` on the engines that need no server."""
+
+import json
+import signal
+import sqlite3
+import subprocess
+import sys
+from contextlib import closing
+
+import pytest
+
+from splitbrain.errors import UsageError
+from splitbrain.sql.engines import DuckDB, MySQL
+from splitbrain.sql.survey import expectations
+
+NO_TRANSACTIONS = """
+import sqlite3
+from splitbrain.sql import Engine
+
+class Careless(Engine):
+    name = "careless"
+    levels = {"SERIALIZABLE": "serializable"}
+    begin = ("SELECT 1",)
+    in_a_file = True
+
+    def connect(self, endpoint):
+        return Db(sqlite3.connect(endpoint.path, isolation_level=None))
+
+class Db:
+    def __init__(self, db):
+        self.own, self.close = db.cursor(), db.close
+        db.execute("PRAGMA synchronous = off")
+
+    def cursor(self):
+        return self
+
+    def execute(self, text):
+        self.own.execute("SELECT 1" if text.startswith(("COMMIT", "ROLLBACK", "SAVEPOINT")) else text)
+
+    def __getattr__(self, name):
+        return getattr(self.own, name)
+"""
+
+
+def contents(file):
+    with closing(sqlite3.connect(file)) as db:
+        return [*db.iterdump(), db.execute("PRAGMA journal_mode").fetchone()]
+
+
+@pytest.fixture
+def shop(tmp_path):
+    with closing(sqlite3.connect(tmp_path / "shop.db", isolation_level=None)) as db:
+        db.executescript("CREATE TABLE splitbrain_results (n); INSERT INTO splitbrain_results VALUES (7)")
+    return tmp_path / "shop.db"
+
+
+def test_sqlite_is_serializable_and_the_table_says_in_how_many_trials(splitbrain, tmp_path):
+    ended = splitbrain("sql", "sqlite:", "--trials", 30)
+    assert ended.code == 0
+    assert "VALID  SERIALIZABLE satisfied serializable in 30 trials." in ended.out
+    assert ["phantom", "not", "in", "30", "*"] in map(str.split, ended.out.splitlines())
+    assert "No trial uses FOR UPDATE" in ended.out
+    assert "not in 30" in (tmp_path / "store/sql-sqlite/table.html").read_text()
+
+
+def test_too_few_trials_prove_nothing_and_leave_the_owners_file_as_it_was(splitbrain, shop):
+    before = contents(shop)
+    ended = splitbrain("sql", f"sqlite:{shop}", "--trials", 3, "--json")
+    assert (ended.code, contents(shop)) == (2, before)
+    assert "only 3 trials" in ended.json["reason"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGKILL])
+def test_nothing_of_ours_is_left_after_an_interrupt_or_after_cleaning(splitbrain, shop, tmp_path, how):
+    before = contents(shop)
+    words = [sys.executable, "-m", "splitbrain", "sql", f"sqlite:{shop}", "--time", "200"]
+    with subprocess.Popen(words, cwd=tmp_path, stderr=subprocess.PIPE, text=True) as process:
+        table = process.stderr.readline().split()[-1].removesuffix(".")
+        process.send_signal(how)
+    dropped = splitbrain("sql", f"sqlite:{shop}", "--clean", "--json").json["dropped"]
+    assert (dropped, contents(shop)) == ([table] * (how == signal.SIGKILL), before)
+
+
+@pytest.mark.slow
+def test_an_engine_of_ones_own_is_convicted_and_its_witness_is_a_run(splitbrain, tmp_path):
+    (tmp_path / "mine.py").write_text(NO_TRANSACTIONS)
+    ended = splitbrain("sql", "careless:", "--engine", "./mine.py:Careless", "--trials", 4, "--json")
+    assert ended.code == 1
+    assert {"G0", "G1a", "G1b"} <= ended.cells["SERIALIZABLE"].keys()
+    run = ended.cells["SERIALIZABLE"]["G1b"]["witness"]["run"]
+    assert splitbrain("check", run, "--json").json["violations"][0]["evidence"]["anomaly"] == "G1b"
+    assert splitbrain("verify", f"{run}/certificates/serializable.json", run).code == 0
+    assert "G1b" in splitbrain("explain", run).out
+    assert splitbrain("replay", run).code == 1
+    assert "UPDATE witness SET" in (tmp_path / splitbrain("report", run).out.strip()).read_text()
+    assert "sql-careless" in splitbrain("runs").out
+    assert splitbrain("serve", "--export", "site").code == 0
+    assert "is a witness of `splitbrain sql`" in splitbrain("shrink", run).err
+
+
+@pytest.mark.slow
+def test_duckdb_has_write_skew_and_no_phantom(splitbrain):
+    pytest.importorskip("duckdb")
+    ended = splitbrain("sql", "duckdb:", "--trials", 22, "--expect", "serializable", "--json")
+    assert (ended.code, ended.cells["SNAPSHOT"].keys()) == (1, {"G2-item", "G2", "read-only"})
+
+
+def test_a_witness_is_shrunk_to_the_statements_that_it_needs(tmp_path):
+    pytest.importorskip("duckdb")
+    from splitbrain.sql.guest import visit
+    from splitbrain.sql.statements import Statement, Where
+    from splitbrain.sql.trials import Program, Trial
+    from splitbrain.sql.witnesses import Finding, witness_of
+    from splitbrain.support.guests import Endpoint
+
+    def skewed(read, write, v):
+        own = [("count", 2, 0), ("select", read, 0), ("upsert", write, v)]
+        return Program(tuple(Statement(kind, Where("id", key, key), v) for kind, key, v in own))
+
+    trial = Trial((skewed(1, 3, 31), skewed(3, 1, 12), Program((Statement("select"),))), (0, 1) * 4 + (2, 2))
+    with visit(DuckDB(), Endpoint.parse("duckdb:")) as guest:
+        small = witness_of(guest, "SNAPSHOT", trial, Finding("G2-item", frozenset())).trial
+        assert witness_of(guest, "SNAPSHOT", small, Finding("G1a", frozenset())) is None
+    assert [[each.kind for each in own.statements] for own in small.programs] == [["select", "update"]] * 2
+
+
+def test_an_expectation_names_a_level_or_finds_the_engines_own():
+    assert expectations(MySQL(), ["snapshot-isolation"]) == {"REPEATABLE READ": "snapshot-isolation"}
+    assert expectations(MySQL(), ["Read Committed=SERIALIZABLE"]) == {"READ COMMITTED": "serializable"}
+    assert expectations(DuckDB(), ["serializable"]) == {"SNAPSHOT": "serializable"}
+    for wrong in (["serialisable"], ["fast=serializable"], ["snapshot-isolation", "repeatable-read"]):
+        with pytest.raises(UsageError):
+            expectations(MySQL(), wrong)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("arguments", "says"),
+    [
+        (["oracle://ann:hunter2@127.0.0.1/x"], "There is no engine 'oracle'"),
+        (["postgresql://ann:hunter2@127.0.0.1:1/x"], "Can't connect to postgresql://ann@127.0.0.1:1/x"),
+        (["sqlite:", "mysql://ann:hunter2@127.0.0.1:1/x"], "Give one URL"),
+        (["sqlite:nowhere/shop.db"], "does not exist"),
+    ],
+)
+def test_a_mistake_is_one_sentence_without_the_password(splitbrain, arguments, says):
+    ended = splitbrain("sql", *arguments, "--json")
+    assert (ended.code, len(ended.err.splitlines())) == (64, 1)
+    assert says in json.loads(ended.out)["reason"]
+    assert "hunter2" not in ended.out + ended.err
