@@ -13,7 +13,7 @@ with real time.
     G-nonadjacent  a cycle with several rw edges, no two of them consecutive
     G2-item        any other cycle with rw edges: write skew
 
-Histories have no predicate reads, so repeatable read forbids the same as serializability.
+Without predicate reads, repeatable read forbids the same as serializability. `predicates/` has those.
 """
 
 from __future__ import annotations

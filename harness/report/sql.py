@@ -154,9 +154,6 @@ def render_witness_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> 
         reason=verdict["reason"],
         where=record.spec,
         script=record.script,
-        explanation=[
-            line for each in verdict["violations"] for line in each["evidence"].get("explanation", ())
-        ],
         commands=[("Repeat it on a fresh table", record.replay_command(directory.path))],
         began=record.started,
     )

@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import re
 import shlex
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
@@ -15,7 +16,7 @@ from msgspec import Struct
 
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.decide import check_history
-from splitbrain.checkers.isolation.predicates.names import name_of
+from splitbrain.checkers.isolation.predicates.names import ANOMALIES, in_words, name_of
 from splitbrain.checkers.isolation.predicates.rules import RULES
 from splitbrain.checkers.isolation.predicates.search import Search
 from splitbrain.checkers.isolation.predicates.statements import group_of
@@ -159,6 +160,10 @@ def check_witness(directory: RunDirectory) -> Verdict:
         result = check_history(history, ClosedPredicate, consistency=level)
     except (HistoryError, ModelMismatch) as error:
         raise UsageError(f"{directory.path} is damaged: {error}") from error
+    if result.violations and (anomaly := result.violations[0].evidence["anomaly"]) in ANOMALIES:
+        # The checker's sentence numbers transactions by their positions, and the script by their connections.
+        said = f"{record.spec.level} showed {in_words(anomaly)}: {ANOMALIES[anomaly].meaning}."
+        result = replace(result, reason=f"{said} That rules out {level}.")
     return conclude(
         [result],
         run=str(directory.path),

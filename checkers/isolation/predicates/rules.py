@@ -196,7 +196,7 @@ class Database:
         """By row, the values that need no commit, each with its writer and whether it is dirty."""
         if len(members) < len(group.transactions) or rules.dirty >= Dirty.ABORTED:
             for row, writes in group.writes.items():
-                for value, by, undone in writes:
+                for value, by, undone, _ in writes:
                     if undone:
                         seen = (value, -1, False) if rules.dirty >= Dirty.ABORTED else None
                     elif by.index in inside:

@@ -66,6 +66,8 @@ class Write(NamedTuple):
     value: Value
     by: Operation
     undone: bool
+    is_sure: bool
+    """Whether the row is known to be among those that its statement wrote."""
 
 
 @dataclass(frozen=True)
@@ -92,8 +94,10 @@ def group_of(operations: Sequence[Operation]) -> Group:
         for action in own:
             undone = action[0] == "undone"
             statement = _statement(action[1] if undone else action, rows, known=committed and not undone)
+            is_sure = committed and (statement.kind != CHANGE or statement.matched == len(statement.rows))
+            write = Write(statement.value, operation, undone or operation.status == "fail", is_sure)
             for row in statement.rows if statement.may_write else ():
-                writes[row].append(Write(statement.value, operation, undone or operation.status == "fail"))
+                writes[row].append(write)
             if not undone and (committed or statement.may_write):
                 statements.append(statement)
         if statements and operation.status != "fail":
