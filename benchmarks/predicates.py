@@ -1,7 +1,8 @@
-"""python benchmarks/predicates.py: the time to check 10,000 transactions on groups of four rows."""
+"""python benchmarks/predicates.py [COUNT]: the time to check 10,000 transactions on groups of four rows."""
 
 from __future__ import annotations
 
+import sys
 import time
 from random import Random
 from typing import Any
@@ -64,7 +65,7 @@ def _apply(action: list[Any], table: dict[int, int]) -> list[Any]:
 
 if __name__ == "__main__":
     for size in (3, 10, 30, 1000):
-        history = groups_of_rows(10_000, size)
+        history = groups_of_rows(int(sys.argv[1]) if sys.argv[1:] else 10_000, size)
         for level in ("strict-serializable", "serializable", "snapshot-isolation"):
             began = time.process_time()
             verdict = splitbrain.check(history, consistency=level)

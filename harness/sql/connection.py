@@ -29,8 +29,8 @@ class StatementError(Exception):
 class Connection:
     """One session. Statements are executed in the order in which they are sent."""
 
-    def __init__(self, engine: Engine, endpoint: Endpoint) -> None:
-        """Connect.
+    def __init__(self, engine: Engine, endpoint: Endpoint, *, commits_each: bool = False) -> None:
+        """Connect. With `commits_each`, each statement is committed even if the driver has no autocommit.
 
         Raises:
             UsageError: the driver is missing, the endpoint is down, or it refuses the login.
@@ -38,7 +38,9 @@ class Connection:
         self.endpoint = endpoint
         self._queue: SimpleQueue[tuple[str | None, Future[Answer]]] = SimpleQueue()
         connected: Future[Answer] = Future()
-        Thread(target=self._serve, args=(engine, connected), daemon=True).start()
+        Thread(
+            target=self._serve, args=(engine, connected), kwargs={"commits_each": commits_each}, daemon=True
+        ).start()
         try:
             self.wait(connected)
         except StatementError as error:
@@ -70,8 +72,8 @@ class Connection:
         """Return the error for a statement that got no answer."""
         return UndecidedError(f"{self.endpoint} gave no answer within {STALL_SECONDS:g} s.")
 
-    def roll_back(self) -> None:
-        """End the transaction, if one is open.
+    def roll_back(self, probe: str) -> None:
+        """End the transaction, if one is open. `probe` is a query that tells whether the connection lives.
 
         Raises:
             UndecidedError: the connection is lost.
@@ -80,31 +82,45 @@ class Connection:
             self.run("ROLLBACK")
         except StatementError:  # some engines have rolled back already, and complain
             try:
-                self.run("SELECT 1")
+                self.run(probe)
             except StatementError as error:
                 raise UndecidedError(f"The connection to {self.endpoint} was lost: {error}.") from None
+            with suppress(StatementError):
+                self.run("ROLLBACK")  # without autocommit, the probe has begun another
 
-    def _serve(self, engine: Engine, connected: Future[Answer]) -> None:
+    def _serve(self, engine: Engine, connected: Future[Answer], *, commits_each: bool) -> None:
         try:
             db = engine.connect(self.endpoint)
             cursor = db.cursor()
         except Exception as error:  # noqa: BLE001  each driver has classes of its own
             connected.set_exception(self._scrubbed(error))
             return
+        commits_each = commits_each and _succeeds(db, "commit")  # some refuse it in autocommit mode
         connected.set_result(0)
         text, answer = self._queue.get()
         while text is not None:
             try:
-                cursor.execute(text)
-                answer.set_result(list(cursor.fetchall()) if cursor.description else cursor.rowcount)
+                result = engine.execute(db, cursor, text)
+                if commits_each:
+                    db.commit()
+                answer.set_result(result)
             except Exception as error:  # noqa: BLE001  as above
+                if commits_each:
+                    _succeeds(db, "rollback")
                 answer.set_exception(self._scrubbed(error))
             text, answer = self._queue.get()
         for each in (cursor, db):
-            with suppress(Exception):  # it may be broken already
-                each.close()
+            _succeeds(each, "close")  # it may be broken already
         answer.set_result(0)
 
     def _scrubbed(self, error: Exception) -> StatementError:
         first, *_ = self.endpoint.scrub(error).strip().splitlines() or [type(error).__name__]
         return StatementError(first.removesuffix("."))
+
+
+def _succeeds(owner: Any, method: str) -> bool:
+    try:
+        getattr(owner, method)()
+    except Exception:  # noqa: BLE001  each driver has classes of its own
+        return False
+    return True

@@ -50,8 +50,14 @@ class Engine:
     """Whether the URL's path names a file. One that doesn't exist is made for the test, and then removed."""
 
     def connect(self, endpoint: Endpoint) -> Any:
-        """Return a DB-API connection in autocommit mode."""
+        """Return a DB-API connection, best in autocommit mode: transactions are begun and ended in SQL."""
         raise NotImplementedError
+
+    def execute(self, db: Any, cursor: Any, statement: str) -> Sequence[Sequence[Any]] | int:
+        """Return the rows of a statement, or how many it changed. A driver may need `db` for COMMIT."""
+        del db
+        cursor.execute(statement)
+        return list(cursor.fetchall()) if cursor.description else int(cursor.rowcount)
 
 
 def _driver(module: str, package: str) -> Any:

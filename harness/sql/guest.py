@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from ..errors import UndecidedError, UsageError
 from ..support.guests import is_guest_name, new_guest_name
 from .connection import Connection, StatementError
-from .statements import FINAL_READS, INITIAL, SAVEPOINT, UNDO, Statement, Where, fill
+from .statements import FINAL_READS, INITIAL, SAVEPOINT, UNDO, Statement, Where, fill, probe
 from .trials import MAX_TRANSACTIONS
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ class Side:
 
     def __init__(self, engine: Engine, endpoint: Endpoint, stack: ExitStack) -> None:
         self.engine, self.endpoint = engine, endpoint
-        self.admin = Connection(engine, endpoint)
+        self.admin = Connection(engine, endpoint, commits_each=True)
         stack.callback(lambda: wait([self.admin.send(None)], CLOSE_SECONDS))
         self.sessions: list[Connection] = []
 
@@ -50,7 +50,7 @@ class Side:
     def begin(self, level: str) -> list[str]:
         return [each.format(level=level) for each in self.engine.begin]
 
-    def refusal(self, level: str, statements: Sequence[str]) -> str:
+    def refusal(self, level: str, table: str, statements: Sequence[str]) -> str:
         """Return the error that some statements get in a transaction, which is rolled back, or ""."""
         try:
             for each in (*self.begin(level), *statements):
@@ -58,7 +58,7 @@ class Side:
         except StatementError as error:
             return str(error)
         finally:
-            self.sessions[0].roll_back()
+            self.sessions[0].roll_back(probe(table))
         return ""
 
 
@@ -101,13 +101,13 @@ class Guest:
         """Give a table its initial rows, also on the replica."""
         if self.replica:
             # The replica may still show the initial rows of an earlier trial, but never this row.
-            self._replace_rows(table, f"INSERT INTO {table} VALUES (0, 0, {next(self._numbers)})")
+            self._replace_rows(table, fill(table, {0: next(self._numbers)}))
         self._replace_rows(table, fill(table))
 
-    def _replace_rows(self, table: str, insert: str) -> None:
+    def _replace_rows(self, table: str, inserts: Sequence[str]) -> None:
         try:
-            self.primary.admin.run(Statement("delete").sql(table))
-            self.primary.admin.run(insert)
+            for each in (Statement("delete").sql(table), *inserts):
+                self.primary.admin.run(each)
         except StatementError as error:
             raise UndecidedError(
                 f"Can't fill the scratch table in {self.primary.endpoint}: {error}."
@@ -139,16 +139,18 @@ class Guest:
             UsageError: not even a transaction that reads works.
         """
         engine, primary, read = self.engine, self.primary, FINAL_READS[0].sql(self.table)
-        refusals = {level: primary.refusal(level, [read]) for level in engine.levels}
+        refusals = {level: primary.refusal(level, self.table, [read]) for level in engine.levels}
         working = [level for level in engine.levels if not refusals[level]]
         if not working:
             raise UsageError(f"{primary.endpoint} refuses every level: {[*refusals.values()][-1]}.")
         self.remarks += [f"{level} was left out: {why}." for level, why in refusals.items() if why]
         self.levels = {level: self._on_replica(level, working) for level in working}
-        if FINAL_READS[0].result(primary.sessions[0].run(read)) != [list(row) for row in INITIAL.items()]:
+        seen = FINAL_READS[0].result(primary.sessions[0].run(read))
+        primary.sessions[0].roll_back(probe(self.table))
+        if seen != [list(row) for row in INITIAL.items()]:
             raise UsageError(
                 f"One connection to {primary.endpoint} doesn't see the rows that another has inserted. "
-                "Each must be in autocommit mode, and reach the same database."
+                "All must reach the same database."
             )
         self._learn_statements(working[-1])
         times = []
@@ -164,7 +166,7 @@ class Guest:
             return level
         why = ""
         for weaker in working[working.index(level) :: -1]:
-            refusal = self.replica.refusal(weaker, [FINAL_READS[0].sql(self.table)])
+            refusal = self.replica.refusal(weaker, self.table, [FINAL_READS[0].sql(self.table)])
             if not refusal:
                 self.remarks += (
                     [f"Beside {level}, readers on the replica use {weaker}: {why}."] if why else []
@@ -175,7 +177,7 @@ class Guest:
 
     def _learn_statements(self, level: str) -> None:
         def refusal(*statements: str) -> str:
-            return self.primary.refusal(level, statements)
+            return self.primary.refusal(level, self.table, statements)
 
         one, table = Where("id", 1, 1), self.table
         upserts = {
@@ -217,16 +219,24 @@ class Guest:
                     self._drop(table)
                 except (StatementError, UndecidedError):
                     self.primary.admin.send(None)
-                    self.primary.admin = Connection(self.engine, self.primary.endpoint)
-                    self._drop(table)
+                    self.primary.admin = Connection(self.engine, self.primary.endpoint, commits_each=True)
+                    if self._exists(table):
+                        self._drop(table)
             except (StatementError, UndecidedError, UsageError) as error:
                 raise UndecidedError(
                     f"The table {table} may be left in {self.primary.endpoint} "
                     f"({str(error).removesuffix('.')}). Remove it with `splitbrain sql URL --clean`."
                 ) from None
 
+    def _exists(self, table: str) -> bool:
+        try:
+            self.primary.admin.run(probe(table))
+        except StatementError:
+            return False
+        return True
+
     def _drop(self, table: str) -> None:
-        self.primary.admin.run(f"DROP TABLE IF EXISTS {table}")
+        self.primary.admin.run(f"DROP TABLE {table}")
         self._tables.remove(table)
 
 
@@ -287,7 +297,7 @@ def remove_leftovers(engine: Engine, endpoint: Endpoint) -> list[str]:
             assert not isinstance(listed, int)
             ours = sorted({name for name, *_ in listed if is_guest_name(name.lower())})
             for table in ours:
-                admin.run(f"DROP TABLE IF EXISTS {table}")
+                admin.run(f"DROP TABLE {table}")
         except StatementError as error:
             raise UsageError(f"Can't remove our tables from {endpoint}: {error}.") from None
     return ours

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeAlias
 from msgspec import Meta, Struct
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
 Kind: TypeAlias = Literal["select", "lock", "count", "update", "delete", "insert", "upsert"]
 Small: TypeAlias = Annotated[int, Meta(ge=0, le=99)]
@@ -98,8 +98,11 @@ FINAL_READS = (Statement("select"), Statement("select", Where("k", 1, 3)))
 """What is read after a trial: the table, and its index."""
 
 
-def fill(table: str) -> str:
-    """Return the statement that gives an empty table its initial rows."""
-    return f"INSERT INTO {table} VALUES " + ", ".join(
-        f"({key}, {v // 10}, {v})" for key, v in INITIAL.items()
-    )
+def fill(table: str, rows: Mapping[int, int] = INITIAL) -> list[str]:
+    """Return the statements that insert rows, one each: not every engine can insert several at once."""
+    return [f"INSERT INTO {table} VALUES ({key}, {v // 10}, {v})" for key, v in rows.items()]
+
+
+def probe(table: str) -> str:
+    """Return a query that succeeds if a table exists, and waits for no row's lock."""
+    return f"SELECT id FROM {table} WHERE 1 = 0"

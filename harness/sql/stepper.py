@@ -18,7 +18,7 @@ from msgspec import Struct
 from splitbrain.histories import build_history
 
 from .connection import STALL_SECONDS, StatementError
-from .statements import FINAL_READS, INITIAL, SAVEPOINT, UNDO, fill
+from .statements import FINAL_READS, INITIAL, SAVEPOINT, UNDO, fill, probe
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -158,7 +158,7 @@ class _Stepper:
         script = Script(
             setup=(
                 *(each.format(table=SHOWN_TABLE) for each in self._guest.engine.create),
-                fill(SHOWN_TABLE),
+                *fill(SHOWN_TABLE),
             ),
             connections=tuple(
                 f"T{each.number + 1}{', on the replica' * each.on_replica}" for each in transactions
@@ -210,7 +210,7 @@ class _Stepper:
         except StatementError as error:
             is_unsure = send.sql == "COMMIT" and not REFUSED_COMMIT.search(str(error))
             own.todo.clear()
-            own.connection.roll_back()
+            own.connection.roll_back(probe(self._table))
             self._log(own.number, "info" if is_unsure else "fail", "txn", None)["error"] = self._shown(
                 str(error)
             )

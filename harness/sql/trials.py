@@ -103,6 +103,9 @@ def _shapes() -> Iterator[Trial]:
     yield _shape("12211", [Statement("select", twos), Statement("update", twos, 20)], [insert2])
     yield _shape("1222111", [r1, Statement("delete", Where("k", 3, 3)), r3], [w1, _on("update", 3, 2)])
     yield _shape("12211", [r1, lock1], [w1])
+    # Some engines find a conflict of two updates, and miss that of an update and a delete.
+    yield _shape("12211", [r1, _on("delete", 1)], [w1])
+    yield _shape("121122", [r1, _on("delete", 1)], [r1, w1])
     # A key that is inserted again.
     yield _shape("12211", [r1, _on("insert", 1, 2)], [_on("delete", 1)])
     yield _shape("122111", [r3, _on("insert", 1, 2), r1], [_on("delete", 1)])

@@ -13,7 +13,7 @@ REPOSITORY = Path(__file__).parents[2]
 CHAPTER = (REPOSITORY / "docs" / "models.md").read_text()
 BLOCK = re.compile(r"(?:<!-- (?P<file>\S+) -->\n)?```(?P<language>\w+)\n(?P<text>.*?)```", re.DOTALL)
 BLOCKS = [found.groupdict() for found in BLOCK.finditer(CHAPTER)]
-ROW = re.compile(r"^\| `([a-z-]+)` \| (.*) \|", re.MULTILINE)
+ROW = re.compile(r"^\| `([a-z0-9-]+)` \| (.*) \|", re.MULTILINE)
 
 
 def test_the_table_has_every_model_and_every_operation():

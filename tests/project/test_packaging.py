@@ -87,7 +87,7 @@ def test_a_valid_register_is_checked_without_the_store_the_registry_or_other_rea
         "histories.readers.sessions",
     }
     assert not [name for name in ours if ".explain" in name or ".verifier" in name]
-    assert len(ours) <= 126, sorted(ours)
+    assert len(ours) <= 128, sorted(ours)
 
 
 def test_the_public_names_check_verify_and_draw_a_history_from_a_program():

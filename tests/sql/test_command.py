@@ -24,21 +24,11 @@ class Careless(Engine):
     in_a_file = True
 
     def connect(self, endpoint):
-        return Db(sqlite3.connect(endpoint.path, isolation_level=None))
+        return sqlite3.connect(endpoint.path, isolation_level=None)
 
-class Db:
-    def __init__(self, db):
-        self.own, self.close = db.cursor(), db.close
-        db.execute("PRAGMA synchronous = off")
-
-    def cursor(self):
-        return self
-
-    def execute(self, text):
-        self.own.execute("SELECT 1" if text.startswith(("COMMIT", "ROLLBACK", "SAVEPOINT")) else text)
-
-    def __getattr__(self, name):
-        return getattr(self.own, name)
+    def execute(self, db, cursor, statement):
+        is_ignored = statement.startswith(("COMMIT", "ROLLBACK", "SAVEPOINT"))
+        return 0 if is_ignored else super().execute(db, cursor, statement)
 """
 
 
@@ -123,6 +113,21 @@ def test_a_witness_is_shrunk_to_the_statements_that_it_needs(tmp_path):
         small = witness_of(guest, "SNAPSHOT", trial, Finding("G2-item", frozenset())).trial
         assert witness_of(guest, "SNAPSHOT", small, Finding("G1a", frozenset())) is None
     assert [[each.kind for each in own.statements] for own in small.programs] == [["select", "update"]] * 2
+
+
+def test_a_driver_without_autocommit_will_do():
+    from splitbrain.sql import Engine
+    from splitbrain.sql.guest import visit
+    from splitbrain.support.guests import Endpoint
+
+    class Plain(Engine):
+        name, begin, in_a_file = "plain", ("BEGIN",), True
+
+        def connect(self, endpoint):
+            return sqlite3.connect(endpoint.path)
+
+    with visit(Plain(), Endpoint.parse("plain:")) as guest:
+        assert guest.kinds == {"select", "count", "insert", "update", "delete", "upsert", "savepoint"}
 
 
 def test_an_expectation_names_a_level_or_finds_the_engines_own():

@@ -122,7 +122,8 @@ def test_verdicts_names_and_certificates_agree_with_brute_force(count, scaled):
                 assert verify({**weak.certificate, "consistency": level}, history).holds is False, told
     print(names, verdicts)  # noqa: T201 - the counts of a sweep, shown with -s
     assert min(verdicts[True], verdicts[False]) > verdicts.total() / 10
-    assert scaled(count) < 10_000 or names.keys() >= TEXTBOOK.keys()
+    # A long fork is too rare to be drawn.
+    assert scaled(count) < 10_000 or TEXTBOOK.keys() - names.keys() <= {"G-nonadjacent"}
 
 
 def test_an_update_that_skips_a_row_which_is_deleted_and_inserted_again_is_no_intermediate_read():

@@ -36,6 +36,7 @@ from splitbrain.checkers.models import (
     Stack,
 )
 from splitbrain.checkers.models.consensus import Consensus
+from splitbrain.checkers.verifier.isolation.executions import MODEL as PREDICATES_TWIN
 from splitbrain.checkers.verifier.models import MODELS as TWINS
 from splitbrain.checkers.verifier.verify import verify
 from splitbrain.checkers.verifier.workloads.check import WORKLOADS as WORKLOAD_TWINS
@@ -60,7 +61,7 @@ def check(model, *calls, **options):
 def test_every_model_is_registered_and_has_a_twin_in_the_verifier():
     registered = {point.name: point.load() for point in entry_points(group="splitbrain.models")}
     assert {model.name: model for model in (*BUILT_IN, *WORKLOADS)} == registered
-    assert set(registered) == {*TWINS, *WORKLOAD_TWINS}
+    assert set(registered) == {*TWINS, *WORKLOAD_TWINS, PREDICATES_TWIN}
 
 
 @pytest.mark.parametrize(

@@ -23,7 +23,7 @@ SHAPES = {
     "monotonic-keys": [("inc", 0, "{{0 1}}"), ("read", "{{0 nil}}", "{{0 {0}}}"), (2, 0)],
     "monotonic-reads": [("inc", "nil", "nil"), ("read", "nil", 1), ("read", "nil", "{0}"), (2, 0)],
 }
-"""The function, argument and result (None: it fails) of each call; then a right and a wrong word for `{0}`."""
+"""The function, argument and result (None: it fails) of each call; then a right and a wrong `{0}`."""
 
 
 def written(folder, calls, word=""):
