@@ -115,7 +115,7 @@ class Connection:
 
     def _scrubbed(self, error: Exception) -> StatementError:
         first, *_ = self.endpoint.scrub(error).strip().splitlines() or [type(error).__name__]
-        return StatementError(first.removesuffix("."))
+        return StatementError(first.rstrip(".!"))
 
 
 def _succeeds(owner: Any, method: str) -> bool:

@@ -208,7 +208,10 @@ def _plain(name: str) -> str:
 
 @dataclass(frozen=True)
 class Surveyor:
-    """Makes the table of a database. Each level gets `trials` trials, or an equal share of `seconds`."""
+    """Makes the table of a database.
+
+    Each level gets `trials` trials, or a share of `seconds`: a double one if the verdict is about it.
+    """
 
     guest: Guest
     where: Spec
@@ -233,11 +236,13 @@ class Surveyor:
             why = next(each for each in guest.remarks if each.startswith(level))
             raise UsageError(f"{why} Name another level with --expect.")
         columns, deadline = [], time.monotonic() + self.seconds
-        for left, level in zip(range(len(chosen), 0, -1), chosen, strict=True):
+        weights = [1 + (level in expected) for level in chosen]
+        for place, level in enumerate(chosen):
             definition = expected.get(level, engine.levels[level])
             required = len(shapes(guest.kinds))
             column = Column(level, definition, engine.documented.get(level, ()), level in expected, required)
-            self._fill(column, time.monotonic() + (deadline - time.monotonic()) / left)
+            share = (deadline - time.monotonic()) * weights[place] / sum(weights[place:])
+            self._fill(column, time.monotonic() + share)
             self.report(column)
             columns.append(column)
         return Survey(self.where, columns, guest.remarks)
