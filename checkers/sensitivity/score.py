@@ -142,7 +142,8 @@ def measure_sensitivity(
     `proof` is the certificate of its verdict (`linearizations`). The measurement stops at the first of three
     limits: `timeout` in seconds, `work` in calls and configurations, and an already running `budget`.
     """
-    if proof["kind"] == "workload-valid":  # bugs are simulated in a linearization, and there is none
+    # Bugs are simulated in a linearization, and these proofs are none.
+    if proof["kind"] in ("workload-valid", "execution"):
         return Sensitivity({way: Tally() for way in WAYS}, (), len(history), complete=False)
     budget = (budget or Budget()).sooner(timeout)
     beginning = _beginning(history)

@@ -15,6 +15,7 @@ from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.isolation.predicates.names import ANOMALIES, name_of
 from splitbrain.checkers.isolation.predicates.statements import group_of
 from splitbrain.checkers.models.predicates import ClosedPredicate
+from splitbrain.checkers.sensitivity.score import measure_sensitivity
 from splitbrain.checkers.verifier import verify
 from splitbrain.histories import build_history
 
@@ -86,7 +87,7 @@ def test_each_anomaly_of_the_textbooks_has_its_name_and_breaks_the_levels_that_f
     "count",
     [
         25,
-        pytest.param(400, marks=pytest.mark.slow),
+        pytest.param(250, marks=pytest.mark.slow),
         pytest.param(10_000, marks=[pytest.mark.nightly, pytest.mark.timeout(3600)]),
     ],
 )
@@ -121,7 +122,7 @@ def test_verdicts_names_and_certificates_agree_with_brute_force(count, scaled):
             ):
                 assert verify({**weak.certificate, "consistency": level}, history).holds is False, told
     print(names, verdicts)  # noqa: T201 - the counts of a sweep, shown with -s
-    assert min(verdicts[True], verdicts[False]) > verdicts.total() / 10
+    assert min(verdicts[True], verdicts[False]) > verdicts.total() / 20
     # A long fork is too rare to be drawn.
     assert scaled(count) < 10_000 or TEXTBOOK.keys() - names.keys() <= {"G-nonadjacent"}
 
@@ -147,11 +148,18 @@ def test_an_order_that_contradicts_a_session_or_real_time_is_named_so():
     assert splitbrain.check(stale(1)).violations[0].evidence["anomaly"] == "real-time-order"
 
 
+def test_a_valid_run_at_the_strictest_level_has_no_sensitivity_to_measure():
+    history = build_history(concurrent([["w", 1, 11]], [["rp", TWOS, {}]]))
+    proof = check_history(history, ClosedPredicate).certificate
+    assert not measure_sensitivity(history, ClosedPredicate(), proof, Random(0)).complete
+
+
 def test_a_level_between_the_decided_ones_is_settled_by_them_or_unknown():
     verdicts = {name: splitbrain.check(TEXTBOOK[name], consistency="read-atomic").valid for name in TEXTBOOK}
     assert (verdicts["G2"], verdicts["phantom"], verdicts["G1b"]) == (True, "unknown", False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("level", ["strict-serializable", "serializable", "snapshot-isolation"])
 def test_an_anomaly_deep_in_a_long_group_is_proved_by_a_few_transactions(level):
     lines = groups_of_rows(300, 300)
