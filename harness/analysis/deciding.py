@@ -74,13 +74,14 @@ def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
     try:
         return choose(history, budget, sequential=sequential)
     except ModelMismatch as mismatch:
-        from ..plugins import registry  # noqa: PLC0415  only for this message
-        from .interpretations.values import are_numbers_text  # noqa: PLC0415  as above
+        from .interpretations.values import are_numbers_text  # noqa: PLC0415  only for this message
 
         if are_numbers_text(history):
             advice = "If the strings stand for numbers, use --numbers text."
         else:
-            advice = f"Name a model with --model: {', '.join(registry.names('models'))}, or ./file.py:Class."
+            advice = (
+                "Name one of `splitbrain models` with --model, or a model of your own as ./file.py:Class."
+            )
         raise UsageError(f"{history.source}: {mismatch} {advice}") from mismatch
 
 
