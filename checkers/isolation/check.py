@@ -205,7 +205,8 @@ def _rule_out(inference: Inference, consistency: str, violations: Sequence[Viola
             level == consistency
             or (level in ORDERED_WEAK and consistency not in ORDERED_WEAK)
             or level not in levels.implied(consistency)
-            or found & levels.forbidden(level)
+            # Where dirty reads are allowed, the reads that showed an anomaly may prove nothing.
+            or (found & levels.forbidden(level) and level not in DIRTY_READ_LEVELS)
         ):
             continue
         weaker = _decide(inference, level, model, MAX_REORDERED_FOR_REMARK)

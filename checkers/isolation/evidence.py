@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from .inference import Flaw, Inference
 
 WHY = {WW: "ww", WR: "wr", RW: "rw", UPDATE: "update", PROCESS: "process", REALTIME: "real-time"}
+CYCLE_CLASSES = ("G0", "G1c", "G-single", "G-nonadjacent", "G2-item")
+"""The classes of cycles, the most severe first."""
 
 
 def violation_of_cycle(cycle: Cycle, inference: Inference) -> Violation:
@@ -66,7 +68,20 @@ def either(possibilities: Sequence[tuple[str, Violation]]) -> Violation:
         "every_order": True,
     }
     more = "Every other order of these writes also gives a cycle."
-    return Violation(main.kind, f"{main.summary} {more}", evidence)
+    name = _common_anomaly([each.kind for each in violations]) or main.kind
+    summary = main.summary.replace(levels.in_words(main.kind), levels.in_words(name), 1)
+    return Violation(name, f"{summary} {more}", evidence)
+
+
+def _common_anomaly(anomalies: Sequence[str]) -> str | None:
+    """Return the mildest class and suffix of some cycles: a level that forbids it forbids them all."""
+    classes = [each.removesuffix(levels.REALTIME).removesuffix(levels.PROCESS) for each in anomalies]
+    if not set(classes) <= set(CYCLE_CLASSES):
+        return None
+    suffixes = (
+        suffix for suffix in (levels.REALTIME, levels.PROCESS) for each in anomalies if suffix in each
+    )
+    return max(classes, key=CYCLE_CLASSES.index) + next(suffixes, "")
 
 
 def violation_of_flaw(flaw: Flaw, inference: Inference) -> Violation:

@@ -238,7 +238,7 @@ class RwRegisters:
         """
         certain, choices = [], self.choices.copy()
         for cycle in cycles:
-            whole = self._whole(cycle)
+            whole = self._whole(cycle)._replace(anomaly=self._proved_anomaly(cycle))
             pairs = self._assumed(cycle)
             # Real time already fixes such a pair at this level, so it is no choice that the solver could
             # revise.
@@ -246,7 +246,7 @@ class RwRegisters:
             if known:
                 owner = self.transactions.owner
                 beside = [Edge(int(owner[one]), int(owner[other]), REALTIME, -1) for one, other in known]
-                name = cycle.anomaly.removesuffix(levels.REALTIME).removesuffix(levels.PROCESS)
+                name = whole.anomaly.removesuffix(levels.REALTIME).removesuffix(levels.PROCESS)
                 whole = Cycle(name + levels.REALTIME, cycle.edges, (*whole.beside, *beside))
             violation = violation_of_cycle(whole, self)
             if pairs == known:
@@ -259,6 +259,26 @@ class RwRegisters:
             return self._searched
         starts = reorder(plain(self.starts), self.transactions.key, choices)
         return replace(self, settled=column(starts), choices=choices)
+
+    def _proved_anomaly(self, cycle: Cycle) -> str:
+        """Return the name of a cycle by what the weak levels know of its ww edges too.
+
+        They don't know that a write directly follows the version that its transaction read. An edge within a
+        chain is a wr edge to them, and one that leaves a chain rules out only a lost update.
+        """
+        name = cycle.anomaly.removesuffix(levels.REALTIME).removesuffix(levels.PROCESS)
+        if name not in ("G0", "G1c"):
+            return cycle.anomaly
+        suffix, owner = cycle.anomaly.removeprefix(name), self.transactions.owner
+        begin, made, chain, version = self.versions
+        for edge in cycle.edges:
+            if edge.kind == WW and not self._stated(edge):
+                slot = begin[self.transactions.key[edge.action]] + version[edge.action]
+                if chain[slot] == chain[slot + 1]:
+                    name = "G1c"
+                elif chain[slot] < 0 or owner[chain[slot]] != owner[made[slot]]:
+                    return f"G-single{suffix}"
+        return name + suffix
 
     def _in_time(self, pair: Pair) -> bool:
         """Return whether the first write of one chain had returned when that of another one was invoked."""
