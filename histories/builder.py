@@ -36,7 +36,7 @@ from .keys import (
     same_key,
     whole,
 )
-from .unread import UNKNOWN_ERROR, Translated, Written, foreign_fields
+from .unread import Translated, Written, foreign_fields
 
 NEMESIS = "nemesis"
 MAX_TIMESTAMP_SECONDS = 2.0**32
@@ -69,6 +69,10 @@ class HistoryBuilder:
         self._implied_invocations = 0
         self._missing_invocation: HistoryError | None = None
         """The error to raise if the file turns out to have invocations, but not the first one."""
+
+    @property
+    def is_empty(self) -> bool:
+        return not self._draft.lines.count
 
     def add(self, line: int, entry: Mapping[str, Any]) -> None:
         """Add the next entry. `line` is its 1-based line in the file."""
@@ -115,7 +119,7 @@ class HistoryBuilder:
             unread = entry.unread
             if entry.whole is not None and entry["type"] == "invoke":
                 self._whole_requests[index] = entry.whole
-            elif entry.whole is not None and (entry["type"] == "ok" or UNKNOWN_ERROR in unread):
+            elif entry.whole is not None:
                 self._whole_answers[index] = entry.whole
         elif entry["type"] == "ok":
             unread = foreign_fields(entry)

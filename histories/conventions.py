@@ -12,7 +12,9 @@
   applies only if all results of a function are such words, so one odd result among values is never hidden.
 - *Writes that never return the written value* return something else on purpose: a version, or the previous
   value. That result is ignored unless there are watches, whose events carry these revisions.
-- *etcd's own JSON* is read by `etcd_json.py`, and further fields of answers by `answers.py`.
+- *etcd's own JSON* is read by `etcd_json.py`, and answers that hold the state by `answers.py`.
+- *A transaction* may return its actions in another order than they were invoked in.
+  They ran in the order of the answer.
 - *The arguments of a cas* may be named: `{"old": 1, "new": 2}`.
 
 Conventions serve the built-in models. The originals stay in `Draft.written`, for the models of users.
@@ -24,6 +26,7 @@ from __future__ import annotations
 
 import json
 from array import array
+from collections import Counter
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -82,8 +85,6 @@ def _settle_spelling(draft: Draft) -> list[str]:
     for number, name in enumerate(draft.functions):
         if name in answers.GETS:
             _drop_empty_arguments(draft, number)
-    if draft.unread:
-        answers.read_found(draft)
     return notes
 
 
@@ -95,22 +96,19 @@ def _adapt_to_models(draft: Draft, functions: Collection[str]) -> list[str]:
         notes.append(read_etcd(draft))
     if "append" in draft.functions and "cas" in functions:
         notes.append(answers.read_returned_strings(draft))
-    if draft.unread and answers.VERSIONED_PUT in functions:
-        notes.append(answers.read_versioned_puts(draft))
     if set(draft.functions) in ({"add"}, {"add", "read"}):
         is_sequential = answers.ADD_AND_GET in functions and not draft.final
         notes.append(answers.read_null_counts(draft))
         if is_sequential:
             notes.append(answers.read_returned_counts(draft))
     notes += [_settle_function(draft, number, name) for number, name in enumerate(draft.functions)]
-    if draft.unread:
-        notes.append(answers.read_applied(draft))
     return notes
 
 
 def _settle_function(draft: Draft, number: int, name: str) -> str:
     if name == TRANSACTION:
         _take_versions(draft)
+        _follow_answers(draft)
     if name in COMPARE_AND_SET:
         _order_comparisons(draft, number)
     if name not in WRITES | COMPARE_AND_SET | OF_SETS | OF_LOCKS:
@@ -131,7 +129,7 @@ def _settle_function(draft: Draft, number: int, name: str) -> str:
 
 def _are_reports(draft: Draft, answered: _Answered, name: str) -> bool:
     """Return whether writes of plain values returned objects, such as {"swapped": true}."""
-    return name in WRITES | COMPARE_AND_SET and all(
+    return name in WRITES | COMPARE_AND_SET | OF_LOCKS and all(
         isinstance(answer, dict) and not isinstance(draft.values[index], dict)
         for index, answer in zip(*answered, strict=True)
     )
@@ -186,6 +184,26 @@ def _take_versions(draft: Draft) -> None:
             draft.versions[index] = versions
             told = zip(actions, versions, strict=True)
             draft.results[index] = [each if version is None else each[:_ACTION] for each, version in told]
+
+
+def _follow_answers(draft: Draft) -> None:
+    """Give each transaction the order of its answer, if that has the same actions."""
+
+    def asked(action: Any) -> Any:
+        return [*action[:2], None] if action[0] in ("r", "read") else action
+
+    for index, (actions, done) in enumerate(zip(draft.values, draft.results, strict=True)):
+        if type(done) is not list or type(actions) is not list or len(done) != len(actions):
+            continue
+        try:
+            if [each[:2] for each in done] == [each[:2] for each in actions]:
+                continue
+        except (TypeError, KeyError):  # the model says what is wrong with it
+            continue
+        if is_transaction(done) and is_transaction(actions):
+            ordered = list(map(asked, done))
+            if Counter(map(identity, ordered)) == Counter(identity(asked(each)) for each in actions):
+                draft.values[index] = ordered
 
 
 def _version(action: Any) -> float | None:

@@ -201,7 +201,7 @@ def _responses(request: dict[str, Any], answer: dict[str, Any], unread: dict[Fie
         response = next((wrapped[name] for name in wrapped if name in RESPONSES), wrapped)
         ours.append(_answer(*action, response, unread, is_whole=True))
         if _has_header(response) and not _is_within(ours[-1]["revision"], answer.get("revision")):
-            unread[Field("answer", "header")] = response["header"]
+            unread[Field("answer", "responses.header.revision")] = response["header"]
     return ours
 
 

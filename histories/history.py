@@ -20,6 +20,7 @@ from .errors import Convention
 from .keys import identity
 
 if TYPE_CHECKING:
+    from .dialects.log import Log
     from .unread import Field, Written
 
 Status: TypeAlias = Literal["ok", "fail", "info"]
@@ -203,6 +204,10 @@ class History(Sequence[Operation]):
     """By index, the fields of an operation that are in neither its value nor its result."""
     written: Mapping[int, Written] = field(default_factory=dict, kw_only=True, repr=False)
     """By index, the original of each operation that the reader adapted to the built-in models."""
+    log: Log | None = field(default=None, kw_only=True, repr=False)
+    """The records and their reading, if the file has a layout of its own."""
+    has_nanoseconds: bool = field(default=False, kw_only=True, repr=False)
+    """Whether the reader knew the unit of the file's time stamps, and converted them."""
 
     def __post_init__(self) -> None:
         # A copy with other values or outcomes must not keep the actions of the original.

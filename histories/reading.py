@@ -11,7 +11,7 @@
     client,op,start,end         a header line: a table
     12:00 INFO {"process": ...  any line with an object or with name=value pairs: a log
 
-Any of them may be compressed (`readers/packed.py`) and may use other field names (`readers/names.py`).
+Any of them may be compressed (`readers/packed.py`) and may use other field names (`dialects/`).
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from importlib import import_module
 from itertools import chain
@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 from .builder import HistoryBuilder, show
 from .conventions import TRANSACTION
 from .directories import files_of, unread_beside
-from .errors import HistoryError, MemoryLimitError, NoHistoryError, TornHistoryError
+from .errors import Convention, HistoryError, MemoryLimitError, NoHistoryError, TornHistoryError
 from .gc_pause import collection_paused
 from .history import INFO, NO_TIME, WITHOUT_CLOCK, History
 from .kafka import is_kafka
@@ -40,7 +40,8 @@ from .readers.names import Names, is_ours, names_process
 from .readers.source import Entry, Source
 
 if TYPE_CHECKING:
-    from .readers.translator import Translator
+    from .dialects.log import Log
+    from .dialects.records import Record
 
 
 Format: TypeAlias = Literal["auto", "jsonl", "json", "edn", "jepsen-log", "csv", "log", "polysi", "dbcop"]
@@ -81,27 +82,151 @@ def read_history(
                 files[0], os.fspath(path), format, keyed, data_types=data_types, max_memory_mb=max_memory_mb
             )
         if scanned is not None:
-            return _with_tested(scanned, files[0])
-    builder, translator = HistoryBuilder(os.fspath(path)), _lazy("translator:Translator")(names)
-    notes = unread_beside(Path(path))
-    found: str = format
+            return _completed(_with_tested(scanned, files[0]), names, data_types)
+    return _gathered(path, format, names, max_memory_mb, tolerate_torn=tolerate_torn).history(
+        keyed, data_types
+    )
+
+
+def read_log(
+    path: str | os.PathLike[str],
+    format: Format = "auto",  # noqa: A002 - as above
+    keyed: Keyed = "auto",
+    *,
+    names: Names = OURS,
+    data_types: Collection[Collection[str]] = (),
+    max_memory_mb: float | None = None,
+) -> Log:
+    """Return the records of a file with their reading, also if that is too incomplete to give a history."""
+    gathered = _gathered(path, format, names, max_memory_mb)
+    if gathered.records:
+        return gathered.log(keyed, data_types)
+    return log_of(gathered.history(keyed, data_types), names, data_types)
+
+
+class _Gathered:
+    """The entries of a history's files: native ones go to a builder, and all others become records."""
+
+    def __init__(self, source: str, names: Names, files: Sequence[Path] = ()) -> None:
+        self.source, self.names, self.files = source, names, files
+        self.builder = HistoryBuilder(source)
+        self.records: list[Record] = []
+        self.notes: list[str] = []
+        self.format = ""
+        self._is_unordered = False
+
+    def read(self, source: Source) -> None:
+        found = self.format
+        foreign = found in ("csv", "log") or (found.startswith("json") and NAMED_PROCESS.search(source.head))
+        if found in _IN_BATCHES and not (foreign or self.names) and (found != "jsonl" or _are_ours(source)):
+            for first, entries in _IN_BATCHES[found](source):
+                self.builder.add_all(first, entries)
+        else:
+            self.add(source.name, _entries(source, found), is_foreign=bool(foreign))
+
+    def add(self, source: str, entries: Iterator[Entry], *, is_foreign: bool = False) -> None:
+        first = next(entries, None)
+        if first is None:
+            return
+        rest: Iterable[Entry] = chain([first], entries)
+        if not is_foreign and is_etcd(first.fields):
+            self._is_unordered = True
+            rest = translate_etcd(source, rest, self.notes)
+        elif is_foreign or self.names or not is_ours(first.fields) or names_process(first.fields):
+            from .dialects.records import Record  # noqa: PLC0415 - only for such files
+
+            for line, entry in rest:
+                self.records.append(Record.of(source, line, entry))  # those before a torn line count
+            return
+        for line, entry in rest:
+            self.builder.add(line, entry)
+
+    def log(self, keyed: Keyed, data_types: Collection[Collection[str]]) -> Log:
+        from .dialects.log import Log  # noqa: PLC0415 - as above
+        from .dialects.records import Table  # noqa: PLC0415 - as above
+
+        return Log(
+            self.source,
+            Table(self.records),
+            self.names,
+            data_types,
+            keyed,
+            notes=self.notes,
+            format=self.format,
+        )
+
+    def history(self, keyed: Keyed, data_types: Collection[Collection[str]]) -> History:
+        with collection_paused():
+            if self.records and not self.builder.is_empty:
+                raise HistoryError(
+                    self.records[0].source, None, "its fields differ from those of the other files"
+                )
+            if self.records:
+                history = self.log(keyed, data_types).history()
+                return _with_tested(history, self.files[0]) if self.files else history
+            history = replace(self.builder.finish(keyed, self.notes, data_types), format=self.format)
+            history = _with_tested(history, self.files[0]) if self.files else history
+            if len(self.files) > 1:
+                history = replace(history, lines=None)  # line numbers are ambiguous across files
+            if self._is_unordered or (len(self.files) > 1 and NO_TIME not in history.time):
+                history = _by_time(history)
+            return _completed(history, self.names, data_types)
+
+
+def _gathered(
+    path: str | os.PathLike[str],
+    found: str,
+    names: Names,
+    max_memory_mb: float | None,
+    *,
+    tolerate_torn: bool = False,
+) -> _Gathered:
+    gathered = _Gathered(os.fspath(path), names, files_of(Path(path)))
+    gathered.notes += unread_beside(Path(path))
     with collection_paused():
-        for file in files:
+        for file in gathered.files:
             with Source(file, max_memory_mb) as source:
                 try:
-                    found = detect(source) if format == "auto" else format
-                    _read(source, found, builder, translator)
+                    gathered.format = detect(source) if found == "auto" else found
+                    gathered.read(source)
                 except TornHistoryError as torn:
                     if not tolerate_torn:
                         raise
-                    notes.append(f"torn last line dropped (line {torn.line})")
-                notes.extend(source.notes)
-        history = replace(translator.finish(builder.finish(keyed, notes, data_types)), format=found)
-        history = _with_tested(history, files[0])
-        if len(files) > 1:
-            history = replace(history, lines=None)  # line numbers are ambiguous across files
-        sorts = translator.whole or (len(files) > 1 and NO_TIME not in history.time)
-        return _by_time(history) if sorts else history
+                    gathered.notes.append(f"torn last line dropped (line {torn.line})")
+                gathered.notes.extend(source.notes)
+    return gathered
+
+
+def log_of(history: History, names: Names, data_types: Collection[Collection[str]]) -> Log:
+    """Return the log that a history was read from. That of a native file is made from the history."""
+    from .dialects.log import Log, table_of  # noqa: PLC0415 - as above
+
+    if history.log is not None:
+        return history.log
+    if not history:
+        raise HistoryError(history.source, None, "the history has no operations, so it has no reading")
+    notes = [note for note in history.notes if not isinstance(note, Convention)]
+    keyed: Keyed = "yes" if history.keyed else "no"
+    return Log(
+        history.source, table_of(history), names, data_types, keyed, notes=notes, format=history.format
+    )
+
+
+def _completed(history: History, names: Names, data_types: Collection[Collection[str]]) -> History:
+    """Complete a native history: give it a reading if it has further fields that may mean something."""
+    if "grant" in history.functions:  # only for a lease does the unit of time matter
+        history = _lazy("times:in_nanoseconds")(history)
+    if not history.unread:
+        return history
+    from .dialects.further_fields import may_mean_something  # noqa: PLC0415 - as above
+
+    if not may_mean_something(history):
+        return history
+    log = log_of(history, names, data_types)
+    has_outcomes = not set(log.reading.outcomes) <= {"type", "error", "applied"}
+    if has_outcomes or len(log.reading.fields("key")) > history.keyed:
+        return replace(log.history(), tested=history.tested)
+    return replace(history, log=log)
 
 
 def _lazy(reference: str) -> Callable[..., Any]:
@@ -187,26 +312,9 @@ def read_entries(
                 raise HistoryError(source, line, f"found {show(entry)}, expected an object")
             yield Entry(line, dict(entry))
 
-    builder, translator = HistoryBuilder(source), _lazy("translator:Translator")(names)
-    for line, entry in _in_our_names(numbered(), source, translator):
-        builder.add(line, entry)
-    history = translator.finish(builder.finish(keyed, (), data_types))
-    return _by_time(history) if translator.whole else history
-
-
-def _read(source: Source, found: str, builder: HistoryBuilder, translator: Translator) -> None:
-    foreign = found in ("csv", "log") or (found.startswith("json") and NAMED_PROCESS.search(source.head))
-    if found in _IN_BATCHES and not (foreign or translator.names) and (found != "jsonl" or _are_ours(source)):
-        for first, entries in _IN_BATCHES[found](source):
-            builder.add_all(first, entries)
-        return
-    read = _entries(source, found)
-    if foreign:
-        ours: Iterable[Entry] = translator.translate(source.name, read, is_log=found == "log")
-    else:
-        ours = _in_our_names(read, source.name, translator)
-    for line, entry in ours:
-        builder.add(line, entry)
+    gathered = _Gathered(source, names)
+    gathered.add(source, numbered())
+    return gathered.history(keyed, data_types)
 
 
 def _are_ours(source: Source) -> bool:
@@ -236,19 +344,6 @@ def _entries(source: Source, found: str) -> Iterator[Entry]:
                 yield Entry(line, entry)
         return
     yield from _lazy(_READERS[found])(source)
-
-
-def _in_our_names(entries: Iterator[Entry], source: str, translator: Translator) -> Iterable[Entry]:
-    """Translate the entries if the first has foreign field names, or the caller gave renamings."""
-    first = next(entries, None)
-    if first is None:
-        return ()
-    rest = chain([first], entries)
-    if is_etcd(first.fields):
-        translator.whole = True
-        return translate_etcd(source, rest, translator.remarks)
-    plain = is_ours(first.fields) and not names_process(first.fields) and not translator.names
-    return rest if plain else translator.translate(source, rest)
 
 
 _IN_BATCHES = {"jsonl": read_json_lines, "jepsen-log": _lazy("jepsen_log:read_jepsen_log")}

@@ -1,8 +1,7 @@
 """What a file says about an operation beyond its value and result.
 
-Readers drop nothing. A field that they have no use for stays with its operation, in `History.unread`, until a
-convention takes it out and gives it a meaning. The verdict names whatever is left (`analysis/unread.py`). So
-an unfamiliar name can make a verdict unknown, but can't pass unnoticed.
+Readers drop nothing. A field that they have no use for stays with its operation, in `History.unread`. The
+verdict names it, and asks about it if it may mean something (`analysis/other_readings.py`).
 """
 
 from __future__ import annotations
@@ -10,29 +9,20 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Mapping
+    from collections.abc import Mapping
 
 NATIVE_FIELDS = frozenset(
     {"process", "type", "f", "key", "value", "time", "index", "node", "applied", "happened"}
     | {"final", "final?", "seek-to-beginning?"}
 )
 """The fields of an `ok`. It has no `error`."""
-NO_ANSWER = (
-    r"(?i)time.?out|timed.?out|deadline|reset|closed|broken.?pipe|\beof\b|connect|lost|interrupt|cancel"
-    r"|indefinite|unavailable|unreachable|leader|quorum|network|maybe|crash|^unknown$|\b5\d\d\b"
-)
-"""A pattern for the errors that are about the connection or the cluster, and say nothing about the data."""
 
 
 class Field(NamedTuple):
     """A field by its name in the file, and where it stood: in a request, in an answer, or beside them."""
 
-    part: Literal["request", "answer", "entry", "outcome"]
+    part: Literal["request", "answer", "entry"]
     name: str
-
-
-UNKNOWN_ERROR = Field("outcome", "error")
-"""An error that may be an answer, such as "no such key". Its operation was read as having no outcome."""
 
 
 class Written(NamedTuple):
@@ -62,11 +52,3 @@ def foreign_fields(entry: Mapping[str, Any]) -> dict[Field, Any]:
         for name, value in entry.items()
         if name not in NATIVE_FIELDS and value is not None
     }
-
-
-def find(fields: dict[Field, Any], names: Container[str], parts: Container[str]) -> Field | None:
-    """Return the first field in one of these parts that has one of these lower-case names."""
-    for field in fields:
-        if field.part in parts and field.name.lower().rstrip("?") in names:
-            return field
-    return None

@@ -7,13 +7,17 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 
 from splitbrain.histories import History, HistoryError, Names, read_history
-from splitbrain.histories.reading import read_entries
+from splitbrain.histories.readers.names import joined
+from splitbrain.histories.reading import read_entries, read_log
 
+from ..errors import UsageError
 from ..store.recognise import is_run
 from .options import CheckKeywords, CheckOptions, recall
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
+
+    from splitbrain.histories.dialects.log import Log
 
 HistorySource: TypeAlias = "str | os.PathLike[str] | History | Iterable[Mapping[str, Any]]"
 """A file, a directory that holds one history, a `History`, or the entries of one as dictionaries."""
@@ -53,7 +57,23 @@ def load(source: HistorySource, options: CheckOptions) -> History:
     Raises:
         HistoryError: the source is not a history, or not under these options.
     """
-    history = _read(source, options)
+    return interpreted(_read(source, options), options)
+
+
+def load_log(path: Path, options: CheckOptions) -> Log:
+    """Return the records of a file with their reading, which may be incomplete."""
+    return read_log(
+        path,
+        options.file_format,
+        options.keyed,
+        names=_names(options),
+        data_types=_data_types(options),
+        max_memory_mb=options.max_memory,
+    )
+
+
+def interpreted(history: History, options: CheckOptions) -> History:
+    """Apply the interpretations that the options name to a history that has just been read."""
     if options.keyed == "auto":
         _refuse_missing_keys(history)
     if options.stated(("order", "numbers", "null")):
@@ -66,7 +86,7 @@ def load(source: HistorySource, options: CheckOptions) -> History:
 def _read(source: HistorySource, options: CheckOptions) -> History:
     if isinstance(source, History):
         return source
-    names, data_types = Names(dict(options.fields), dict(options.words)), _data_types(options)
+    names, data_types = _names(options), _data_types(options)
     if not isinstance(source, str | os.PathLike):
         return read_entries(source, keyed=options.keyed, names=names, data_types=data_types)
     path = Path(source)
@@ -85,6 +105,18 @@ def _read(source: HistorySource, options: CheckOptions) -> History:
         data_types=data_types,
         max_memory_mb=options.max_memory,
     )
+
+
+def _names(options: CheckOptions) -> Names:
+    reading = None
+    if options.reading is not None:
+        from splitbrain.histories.dialects.reading_file import parse_reading  # noqa: PLC0415  only when asked for
+
+        try:
+            reading = parse_reading(options.reading)
+        except ValueError as error:
+            raise UsageError(f"The stored reading is malformed: {error}.") from error
+    return Names(joined(options.fields), dict(options.words), options.ignore, options.null, reading)
 
 
 def _data_types(options: CheckOptions) -> list[tuple[str, ...]]:

@@ -7,7 +7,9 @@ folder. A certificate records under `reading` the options that `verify` needs to
 from __future__ import annotations
 
 import json
+import os
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypedDict
 
 from splitbrain.checkers.isolation.level_names import LevelError, level_named
@@ -22,7 +24,6 @@ from ..errors import UsageError, meant
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
-    from pathlib import Path
 
 ANY = "any"
 """As the initial value: each key held whatever was read from it first."""
@@ -53,6 +54,7 @@ class CheckKeywords(TypedDict, total=False):
     map: dict[str, str] | None
     rename: dict[Any, str] | None
     ignore: Collection[str] | None
+    reading: str | os.PathLike[str] | None
     initial: Any
     initials: dict[Any, Any] | None
     null: Any
@@ -64,9 +66,9 @@ class CheckKeywords(TypedDict, total=False):
 
 KEYWORDS = tuple(CheckKeywords.__annotations__)
 
-READING = ("file_format", "fields", "words", "order", "numbers", "null")
+READING = ("file_format", "fields", "words", "order", "numbers", "null", "ignore", "reading")
 """What a certificate records under `reading`. It has fields of its own for the rest of `REMEMBERED`."""
-REMEMBERED = ("model", *READING, "initial", "keyed", "nil_reads", "failed_cas", "ignore")
+REMEMBERED = ("model", *READING, "initial", "keyed", "nil_reads", "failed_cas")
 REMEMBERED_FILE = ".splitbrain.json"
 
 
@@ -106,7 +108,9 @@ class CheckOptions:
     initial_values: tuple[Any, ...] = ()
     """An `Initial` for each value that a program gave. They need not be JSON."""
     ignore: tuple[str, ...] = ()
-    """Fields of the answers that say nothing about the data."""
+    """Fields that say nothing about the data."""
+    reading: str | None = None
+    """The text of the file that `--reading` names, so that a certificate needs no other file."""
 
     def __post_init__(self) -> None:
         if self.consistency is not None:
@@ -132,6 +136,8 @@ class CheckOptions:
             values.insert(0, Initial(None, given.pop("initial")))
         if "null" in given and not isinstance(given["null"], str):
             given["null"] = json.dumps(given["null"])
+        if "reading" in given:
+            given["reading"] = load_reading(Path(given["reading"]))
         given["model" if isinstance(model, str) else "own_model"] = model
         return cls(
             file_format=given.pop("format", "auto"),
@@ -173,10 +179,30 @@ def _validate(name: str, value: Any) -> None:
         raise UsageError(f"`{name}` must be a dictionary, not {value!r}.")
     if name == "ignore" and not isinstance(value, list | tuple | set):
         raise UsageError(f"`ignore` must be a list of field names, not {value!r}.")
+    if name == "reading" and not isinstance(value, str | os.PathLike):
+        raise UsageError(f"`reading` must be the path of a TOML file, not {value!r}.")
     if name == "map" and not value.keys() <= set(MAPPABLE):
         raise UsageError(f"The keys of `map` must be splitbrain's field names: {', '.join(MAPPABLE)}.")
     if name in ("timeout", "max_memory") and not (isinstance(value, int | float) and value >= 0):
         raise UsageError(f"`{name}` must be a number of at least 0, not {value!r}.")
+
+
+def load_reading(path: Path) -> str:
+    """Return the text of a reading's file.
+
+    Raises:
+        UsageError: the file can't be read, or holds no reading.
+    """
+    from splitbrain.histories.dialects.reading_file import parse_reading  # noqa: PLC0415  only when asked for
+
+    from ..support.typed_json import load_text  # noqa: PLC0415  as above
+
+    text = load_text(path, "The reading")
+    try:
+        parse_reading(text)
+    except ValueError as error:
+        raise UsageError(f"{path} is no reading: {error}. `check --show-reading` prints one.") from error
+    return text
 
 
 def parse_json(text: str) -> Any:

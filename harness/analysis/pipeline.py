@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 
@@ -23,10 +25,10 @@ from .interpretations.order import needs_time_order
 from .loading import HistorySource, load, path_of, with_remembered
 from .observations import require_observations, unjudged_results
 from .options import READING, CheckKeywords, CheckOptions
+from .options import remember as remember_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from pathlib import Path
 
     from splitbrain.checkers.models import Model
     from splitbrain.checkers.result import CheckResult
@@ -34,6 +36,7 @@ if TYPE_CHECKING:
 
 
 Watch: TypeAlias = "Callable[[str, Budget], AbstractContextManager[Any]]"
+Target: TypeAlias = "str | os.PathLike[str] | None"
 
 ADVICE = {
     "time limit": "A longer --timeout may help.",
@@ -43,10 +46,20 @@ ADVICE = {
 }
 """Advice for an undecided history, keyed by a phrase in the reason."""
 EMPTY_STRINGS = 'Keys without a value were read as "", so every key was taken to begin as the empty string.'
+EMPTY_IS_NULL = 'No write has the value "", so a read of "" was taken to have found no value.'
 
 
 def check(
-    source: HistorySource, model: str | type[Model] | Model | None = None, **options: Unpack[CheckKeywords]
+    source: HistorySource,
+    model: str | type[Model] | Model | None = None,
+    *,
+    certificate: Target = None,
+    witness: Target = None,
+    dot: Target = None,
+    junit: Target = None,
+    follow: bool = False,
+    remember: bool = False,
+    **options: Unpack[CheckKeywords],
 ) -> Verdict:
     """Check a history or a run, and return the verdict that `splitbrain check` prints.
 
@@ -55,16 +68,51 @@ def check(
             `History`, or the entries of one as dictionaries.
         model: a name from `splitbrain models`, a subclass of `Model`, or an instance. By default it is
             guessed from the operations.
-        **options: the command's flags: `consistency`, `assume`, `timeout`, `max_memory`, `format`, `keyed`,
-            `order`, `numbers`, `null`, `nil_reads`, `failed_cas`, `method` and `sensitivity`. `map` and
-            `rename` take dictionaries, and `ignore` a list. `initial` is the initial value of every key, or
-            "any" for whatever was read first; `initials` is a dictionary of single keys.
+        certificate: where to write the proof of the verdict.
+        witness: where to write the history and its violations as a page.
+        dot: where to write the conflicting operations as a graph.
+        junit: where to write the verdict as JUnit XML.
+        follow: check a file while it is being written, until a violation or an interrupt.
+        remember: save the reading options beside the file, as the default for its folder.
+        **options: the command's other flags: `consistency`, `assume`, `timeout`, `max_memory`, `format`,
+            `keyed`, `order`, `numbers`, `null`, `nil_reads`, `failed_cas`, `method` and `sensitivity`.
+            `reading` takes a path, `map` and `rename` dictionaries, and `ignore` a list. `initial` is the
+            initial value of every key, or "any" for whatever was read first; `initials` is a dictionary of
+            single keys.
 
     Raises:
         HistoryError: the source is not a history.
         UsageError: an option is wrong, or the history does not fit the model.
     """
-    return check_source(source, CheckOptions.of(model, **options))
+    asked, path = CheckOptions.of(model, **options), path_of(source)
+    targets = {"certificate": certificate, "witness": witness, "dot": dot, "junit": junit}
+    if (follow or remember) and path is None:
+        raise UsageError(f"`{'follow' if follow else 'remember'}` needs the path of a file.")
+    if remember and path is not None:
+        remember_options(path, asked)
+    if any(each is not None for each in targets.values()):
+        if follow:
+            raise UsageError("`follow` can't be combined with options that write files.")
+        return _check_and_write(source, asked, targets)
+    if follow and path is not None:
+        from .following import follow as follow_file  # noqa: PLC0415  only when asked for
+
+        return follow_file(path, asked)
+    return check_source(source, asked)
+
+
+def _check_and_write(source: HistorySource, options: CheckOptions, targets: dict[str, Target]) -> Verdict:
+    from ..report.output_files import Files, write_files  # noqa: PLC0415  only when asked for
+
+    for name, target in targets.items():
+        if not isinstance(target, str | os.PathLike | None):
+            raise UsageError(f"`{name}` must be the path of the file to write, not {target!r}.")
+    files = Files(**{name: Path(target) for name, target in targets.items() if target is not None})
+    path = path_of(source) or Path("<memory>")
+    files.refuse_mistakes([path])
+    verdict = files.named_in(check_source(source, options))
+    write_files(files, verdict, path)
+    return verdict
 
 
 def check_source(
@@ -96,9 +144,11 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         why = f"{exceeded} was reached while guessing the model (--model skips that)"
         result = undecided(history, why, options.method, monotonic() - began)
         return conclude([result], operations=len(history), remarks=history.notes, history=history)
-    converted, history = history, history_for(model, history)
-    options, defaults = (options, []) if of_run else _with_defaults(history, model, options)
-    case = Case(history, model, options, budget)
+    converted, history, stated = history, history_for(model, history), options
+    case, defaults = Case(history, model, options, budget), list[str]()
+    if not of_run:
+        case, defaults = _with_defaults(case)
+    history, options = case.history, case.options
     remarks: list[str] = []
     decided = partial(_decided, remarks=remarks, of_run=of_run)
     if history.tested is None:
@@ -111,11 +161,11 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         from .confirming import confirm  # noqa: PLC0415  only for such files
 
         results[0], history = confirm(results[0], case)
-    if history.unread and not of_run:
-        from .unread import account_for_unread  # noqa: PLC0415  only for such files
+    if (history.unread or history.log) and not of_run:
+        from .other_readings import try_other_readings  # noqa: PLC0415  only for such files
 
-        results[0], unread = account_for_unread(results[0], case)
-        remarks += unread
+        results[0], said = try_other_readings(results[0], case, stated, _case_of)
+        remarks += said
     result = results[0]
     if result.valid is False and converted.written and not history.written:
         remarks.append(
@@ -131,6 +181,12 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         remarks=(*history.notes, *defaults, *dict.fromkeys(remarks)),
         history=history,
     )
+
+
+def _case_of(history: History, options: CheckOptions, budget: Budget) -> Case:
+    """Return another reading of a history with the model and the defaults that it would get."""
+    _, model = choose_model(history, options, budget)
+    return _with_defaults(Case(history_for(model, history), model, options, budget))[0]
 
 
 def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
@@ -157,16 +213,23 @@ def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
     return _completed(result, options)
 
 
-def _with_defaults(history: History, model: Model, options: CheckOptions) -> tuple[CheckOptions, list[str]]:
+def _with_defaults(case: Case) -> tuple[Case, list[str]]:
     """Fill in the options that the file clearly implies, with a remark for each."""
-    remarks = []
-    if model.name == "kv" and not options.states_initial:
-        from .interpretations.values import begins_with_empty_strings  # noqa: PLC0415  only for this model
+    history, options = case.history, case.options
+    names = ("kv",) if history.log is None else ("kv", "register", "cas-register")
+    if case.model.name not in names or options.states_initial:
+        return case, []
+    from .interpretations import values  # noqa: PLC0415  only for these models
 
-        if begins_with_empty_strings(history):
-            options = replace(options, initial=('""',))
-            remarks.append(EMPTY_STRINGS)
-    return options, remarks
+    if not values.spells_null_as_empty_string(history):
+        return case, []
+    if "delete" not in history.functions:
+        return case._replace(options=replace(options, initial=('""',))), [EMPTY_STRINGS]
+    if history.log is None or options.null is not None or "append" in history.functions:
+        return case, []
+    return case._replace(history=values.with_null(history, ""), options=replace(options, null="")), [
+        EMPTY_IS_NULL
+    ]
 
 
 def _completed(result: CheckResult, options: CheckOptions) -> CheckResult:

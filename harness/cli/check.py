@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -13,7 +12,7 @@ from splitbrain.histories import HistoryError
 
 from ..analysis import options as stored
 from ..analysis.options import CheckOptions
-from ..errors import MILDEST_TO_WORST, USAGE, UsageError
+from ..errors import MILDEST_TO_WORST, USAGE, VALID, UsageError
 from ..report.check_progress import telling
 from ..report.output_files import Files, with_context, write_files, write_junit
 from ..verdict import Verdict, failed
@@ -45,6 +44,11 @@ MAX_FILES_WITH_PROGRESS = 50
     help="Save the reading options beside FILE, as the default for its folder.",
 )
 @click.option(
+    "--show-reading",
+    is_flag=True,
+    help="Print what each field of the log is taken to mean, as a TOML file for --reading. Check nothing.",
+)
+@click.option(
     "--follow",
     "follows",
     is_flag=True,
@@ -57,6 +61,7 @@ def check(
     *,
     remember: bool,
     follows: bool,
+    show_reading: bool,
     certificate: Path | None,
     witness: Path | None,
     dot: Path | None,
@@ -67,12 +72,22 @@ def check(
     """Check each FILE: a history, a run, or a folder of them.
 
     The format is detected from the content: splitbrain's, Jepsen's, Porcupine's, a table, and more;
-    docs/histories.md has a recipe for each. - is standard input.
+    docs/histories.md has a recipe for each. To read standard input, give a dash as FILE.
     """
     written, asked = Files(certificate, witness, dot, junit), CheckOptions(**options)
     show = _as_json if json_output else _as_text
     if remember:
         stored.remember(files[0], asked)
+    if show_reading:
+        from ..analysis.shown_reading import shown_reading  # noqa: PLC0415  keeps --help fast
+
+        if len(files) > 1 or follows or json_output or written != Files():
+            raise UsageError("--show-reading takes one file, and can't be combined with other output.")
+        text, problem = shown_reading(_opened(files[0]), asked)
+        click.echo(text)
+        if problem is not None:
+            raise problem
+        return VALID
     if follows:
         from ..analysis.following import follow  # noqa: PLC0415  keeps --help fast
 
@@ -112,9 +127,7 @@ def answer(
     path, verdict = _opened(path), None
     try:
         written.refuse_mistakes([path])
-        verdict = check_source(path, asked, telling)
-        if written.certificate is not None and verdict.certificate is not None:
-            verdict = replace(verdict, certificates={verdict.checks[0].checker: str(written.certificate)})
+        verdict = written.named_in(check_source(path, asked, telling))
         emit(show(verdict))
         write_files(written, verdict, path)
     except (UsageError, HistoryError) as error:

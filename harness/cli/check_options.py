@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from splitbrain.histories.readers.names import MAPPABLE
 
-from ..analysis.options import ANY, CHOICES, parse_initial
+from ..analysis.options import ANY, CHOICES, load_reading, parse_initial
 from ..errors import UsageError
-from .options import BUDGET, FILE, POSITIVE, all_of
+from .options import BUDGET, FILE, PATH, POSITIVE, all_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
 
 def _choice(flag: str, text: str, **more: Any) -> Callable[[Any], Any]:
@@ -36,7 +38,9 @@ def _pairs(
     _context: click.Context, _parameter: click.Parameter, texts: tuple[str, ...]
 ) -> tuple[tuple[str, str], ...]:
     """Read `ours=theirs,..`."""
-    pairs = [pair.partition("=") for text in texts for pair in text.split(",") if pair]
+    # The text of an error may have equals signs of its own, and commas, which a backslash escapes.
+    pieces = (each.replace("\\,", ",") for text in texts for each in re.split(r"(?<!\\),", text) if each)
+    pairs = [piece.rpartition("=") if "=" in piece else (piece, "", "") for piece in pieces]
     for left, equals, _ in pairs:
         if not (left and equals):
             raise click.BadParameter(f"{left or '='} is not a pair such as one=other")
@@ -59,6 +63,10 @@ def _fields(
     return pairs
 
 
+def _reading(_context: click.Context, _parameter: click.Parameter, path: Path | None) -> str | None:
+    return None if path is None else load_reading(path)
+
+
 reading_options = all_of(
     click.option(
         "--format",
@@ -68,12 +76,19 @@ reading_options = all_of(
         help="The format of the files.",
     ),
     click.option(
+        "--reading",
+        type=PATH,
+        callback=_reading,
+        metavar="FILE.toml",
+        help="What each field of the log means, in the form that `check --show-reading` prints.",
+    ),
+    click.option(
         "--map",
         "fields",
         multiple=True,
         callback=_fields,
         metavar="OURS=THEIRS,..",
-        help="The file's names for splitbrain's fields, such as process=client,f=op.",
+        help="The file's names for splitbrain's fields, such as process=client,f=op,key=table+id.",
     ),
     click.option(
         "--rename",
@@ -81,7 +96,14 @@ reading_options = all_of(
         multiple=True,
         callback=_pairs,
         metavar="THEIRS=OURS,..",
-        help="Rename the file's functions, entry types and errors, such as Put=put,timeout=info.",
+        help="Rename the file's functions, or say what its outcomes mean: Put=put,busy=fail,rows:0=mismatch.",
+    ),
+    click.option(
+        "--ignore",
+        multiple=True,
+        callback=_names,
+        metavar="FIELD,..",
+        help="Fields that say nothing about the data.",
     ),
     _choice(
         "--order",
@@ -108,13 +130,6 @@ check_options = all_of(
         callback=_initial,
         metavar="JSON|KEY=JSON|any",
         help="The initial value of all keys, or of one; any takes the first value read [default: null].",
-    ),
-    click.option(
-        "--ignore",
-        multiple=True,
-        callback=_names,
-        metavar="FIELD,..",
-        help="Fields of the answers that say nothing about the data.",
     ),
     _choice(
         "--nil-reads",

@@ -75,7 +75,8 @@ class Topic(NamedTuple):
 _HISTORIES = (
     Topic(
         "Reading the file",
-        "--format --map --rename --order --numbers --null --keyed --remember --follow",
+        "--format --show-reading --reading --map --rename --ignore --order --numbers --null --keyed"
+        " --remember --follow",
         "log.jsonl --map process=who,f=does",
     ),
     Topic(

@@ -12,12 +12,12 @@ import zlib
 from array import array
 from base64 import b64encode
 from bisect import bisect_left
-from itertools import pairwise
+from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.histories.history import NEVER, NO_TIME, STATUSES
+from splitbrain.histories.history import LAST, NEVER, NO_TIME, STATUSES
 
-from .text import as_json, printable, shorten
+from .text import as_json, clock, printable, shorten
 from .witness.labels import label_of
 
 if TYPE_CHECKING:
@@ -29,7 +29,20 @@ MAX_OPERATIONS = 1_000_000
 """Of a longer history, a page holds the operations around the first violation."""
 MAX_FAULTS = 2_000
 MAX_LABEL_CHARS = 40
-MICROSECOND = 1000
+MAX_UNREAD_CHARS = 200
+MICROSECOND, SECOND = 1000, 10**9
+DATES_FROM = 10**18
+"""Nanoseconds since 1970 in the year 2001."""
+MAX_LAG_SHARE = 0.05
+MIN_NANOSECONDS = 10**6
+ENDED_BY = {
+    "stop": ("start",),
+    "start": ("kill",),
+    "restart": ("kill", "crash"),
+    "resume": ("pause",),
+    "heal": ("partition", "isolate"),
+}
+"""By step of a nemesis, the faults that it ends. `stop-X` and `reset-X` end those whose name ends in X."""
 _WIDTHS = ((1, "B"), (2, "H"), (4, "I"), (8, "Q"))
 
 
@@ -88,7 +101,8 @@ def history_data(
         # None: each has a label of its own, in order.
         "label": None if len(labels) == len(chosen) else pack(numbers),
         "labels": pack_texts(labels),
-        "faults": list(_faults(history.nemesis))[:MAX_FAULTS],
+        "faults": list(_faults(history.nemesis, origin_of(history)))[:MAX_FAULTS],
+        "unread": pack_texts(unread_text(history, index) for index in chosen) if history.unread else None,
         **_times(history, part),
     }
     if proof is not None and proof.get("kind") == "linearizations":
@@ -137,33 +151,74 @@ def _labels(history: History, chosen: range) -> Iterator[str]:
 _PLAIN = (int, str, type(None))
 
 
+def unread_text(history: History, index: int) -> str:
+    """Return the fields of an operation that no model judged."""
+    fields = history.unread.get(index, {}).items()
+    text = ", ".join(f"{field.name} {as_json(value, MAX_LABEL_CHARS)}" for field, value in fields)
+    return shorten(printable(text), MAX_UNREAD_CHARS)
+
+
+def origin_of(history: History) -> int:
+    """Return the time from which a page counts: the first whole second, if the file has dates."""
+    first = history.time[0] if history else 0
+    return first - first % SECOND if first > DATES_FROM else 0
+
+
+def has_ticks(history: History) -> bool:
+    """Return whether the time stamps are too close for nanoseconds, and nothing tells their unit."""
+    if not history or history.has_nanoseconds or history.log is None:
+        return False
+    return history.time[-1] - history.time[0] < MIN_NANOSECONDS and history.time[-1] < 2**53
+
+
+def time_text(history: History, time: int | None) -> str:
+    """Return a time stamp as the pages show it; "" if there is none."""
+    if time is None:
+        return ""
+    return f"time {time}" if has_ticks(history) else clock((time - origin_of(history)) / SECOND)
+
+
 def _times(history: History, part: slice) -> dict[str, Any]:
     """Return the start and duration of each operation, if all starts were recorded and are in order."""
     begins, ends = history.time[part], history.end_time[part]
-    if NO_TIME in begins or any(one > other for one, other in pairwise(begins)):
+    # Jepsen's threads take their time stamps before they log them, so these may be a little out of order.
+    latest = list(accumulate(begins, max))
+    lag = max((most - begin for most, begin in zip(latest, begins, strict=True)), default=0)
+    if NO_TIME in begins or (lag and lag > MAX_LAG_SHARE * (latest[-1] - latest[0])):
         return {"time": None, "length": None}
-    starts = [begin // MICROSECOND for begin in begins]
+    origin, unit = origin_of(history), 1 if has_ticks(history) else MICROSECOND
+    starts = [(begin - origin) // unit for begin in latest]
     lengths = [
-        -1 if end == NO_TIME else max(0, end // MICROSECOND - begin)
+        -1 if end in (NO_TIME, LAST) else max(0, (end - origin) // unit - begin)
         for begin, end in zip(starts, ends, strict=True)
     ]
-    return {"time": pack(differences(starts)), "length": pack(lengths)}
+    return {"time": pack(differences(starts)), "length": pack(lengths), "ticks": unit == 1}
 
 
 def _faults(
-    nemesis: Sequence[Mapping[str, Any]],
+    nemesis: Sequence[Mapping[str, Any]], origin: int
 ) -> Iterator[tuple[str, int, int | None, int | None, int | None]]:
     """Yield each fault with the positions and times of its begin and end.
 
     An unpaired line is an instant. The end of a fault that never ended is None.
     """
     begun: dict[Any, tuple[str, int, int | None]] = {}
+    has_phases = any(isinstance(line.get("value"), dict) and "phase" in line["value"] for line in nemesis)
+    names = set() if has_phases else {str(line.get("f")) for line in nemesis}  # Jepsen's are paired by name
     for line in nemesis:
         name, position, value = printable(str(line.get("f"))), line["position"], line.get("value")
         fields = value if isinstance(value, dict) else {}
         identity, time = str(fields.get("id")), line.get("time")
-        moment = time // MICROSECOND if isinstance(time, int) else None
-        if fields.get("phase") == "begin":
+        moment = (time - origin) // MICROSECOND if isinstance(time, int) else None
+        ended = [each for each in begun if _ends(name, each)] if names else []
+        if ended:
+            for kind, begin, since in map(begun.pop, ended):
+                yield kind, begin, position, since, moment
+        elif any(_ends(other, name) for other in names):
+            begun.setdefault(name, (name.removeprefix("start-"), position, moment))
+        elif any(_ends(name, other) for other in names):
+            continue  # Jepsen logs each step of its nemesis twice
+        elif fields.get("phase") == "begin":
             begun[identity] = (name, position, moment)
         elif fields.get("phase") == "end" and identity in begun:
             kind, begin, since = begun.pop(identity)
@@ -172,6 +227,14 @@ def _faults(
             yield name, position, position, moment, moment
     for kind, begin, since in begun.values():
         yield kind, begin, None, since, None
+
+
+def _ends(step: str, fault: str) -> bool:
+    """Return whether one step of Jepsen's nemesis ends the fault that another began."""
+    if step.startswith(("stop-", "reset-")):
+        subject = step.partition("-")[2]
+        return fault != step and not fault.startswith("check-") and fault.endswith(subject)
+    return fault.partition("-")[0] in ENDED_BY.get(step, ()) and (step != "stop" or fault == "start")
 
 
 def _ranks(invokes: Sequence[int], proof: Mapping[str, Any]) -> list[int]:

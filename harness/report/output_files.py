@@ -5,7 +5,10 @@ from __future__ import annotations
 import json
 import os
 import sys
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.histories.history import LAST
 
 from ..analysis.loading import load_history
 from ..errors import UsageError, writing
@@ -25,6 +28,12 @@ class Files(NamedTuple):
     witness: Path | None = None
     dot: Path | None = None
     junit: Path | None = None
+
+    def named_in(self, verdict: Verdict) -> Verdict:
+        """Return a verdict that says where its certificate is written."""
+        if self.certificate is None or verdict.certificate is None:
+            return verdict
+        return replace(verdict, certificates={verdict.checks[0].checker: str(self.certificate)})
 
     def refuse_mistakes(self, histories: Sequence[Path]) -> None:
         """Raise `UsageError` before checking if output would be lost.
@@ -94,8 +103,15 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
     document = verdict.to_json()
     if verdict.context is None and verdict.history is not None and verdict.violations:
         from ..judging.context import context_of  # noqa: PLC0415  only for violations
+        from .history_data import has_ticks, origin_of  # noqa: PLC0415  as above
 
-        document["context"] = {"operations": context_of(verdict.violations, verdict.history)["operations"]}
+        operations = context_of(verdict.violations, verdict.history)["operations"]
+        origin, is_unknown = origin_of(verdict.history) / 1e9, has_ticks(verdict.history)
+        for each in operations:
+            for name in ("time", "end_time"):
+                is_there = each[name] is not None and each[name] < round(LAST / 1e9) - 1 and not is_unknown
+                each[name] = round(each[name] - origin, 6) if is_there else None
+        document["context"] = {"operations": operations}
     return document
 
 

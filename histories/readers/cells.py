@@ -62,6 +62,8 @@ class Cells:
         """Parse a cell as JSON, falling back to text."""
         if text in NULLS:
             return None
+        if text[0].isalpha() and text not in ("true", "false", "null"):  # most cells, and JSON fails slowly
+            return text
         may_be_formatted = not text.isdigit() and len(text) <= MAX_NUMBER_CHARS
         if may_be_formatted and (number := NUMBER.fullmatch(text)):
             return self._number(number)

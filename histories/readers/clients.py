@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any
 
-from ..builder import NEMESIS, READS
+from ..builder import NEMESIS
+from ..dialects.vocabulary import kind_of
 from ..errors import printable
-from ..keys import COMPARE_AND_SET, identity, whole
-from .names import PUTS
+from ..keys import identity, whole
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -34,8 +34,7 @@ class Clients:
         names = [whole(row.fields.get("process")) for row in rows]
         # "nemesis" is an ordinary client if it reads or writes.
         has_nemesis = not any(
-            name == NEMESIS and row.function in READS | PUTS | COMPARE_AND_SET
-            for name, row in zip(names, rows, strict=True)
+            name == NEMESIS and kind_of(row.function) for name, row in zip(names, rows, strict=True)
         )
         for name in dict.fromkeys(name for name in names if type(name) is int):
             self._known(name, name)

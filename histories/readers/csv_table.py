@@ -12,9 +12,9 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
+from ..dialects.vocabulary import means_something
 from ..errors import HistoryError
 from .cells import Cells
-from .names import means_something
 from .source import Entry, Source
 from .spellings import Spelled
 

@@ -15,9 +15,9 @@ import re
 from ast import literal_eval
 from typing import TYPE_CHECKING, Any
 
+from ..dialects.vocabulary import means_something
 from ..errors import HistoryError, NoHistoryError, TornHistoryError
 from .json_lines import parse_object
-from .names import means_something
 from .source import Entry, Source
 from .spellings import Spelled
 

@@ -16,6 +16,7 @@ import json
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
+from ..dialects.vocabulary import plain
 from ..errors import Doubt
 
 if TYPE_CHECKING:
@@ -56,7 +57,7 @@ def settle_spellings(rows: Sequence[Row]) -> Iterator[str]:
         if several:
             _as_strings(rows, (field,), {value: set(texts) for value, texts in several.items()})
             yield f"{_example(several)} were read as different {plural}"
-    functions = {row.function for row in rows}
+    functions = {plain(row.function) for row in rows}
     if functions & QUANTITIES and not functions & {"contains", "remove"}:
         return
     yield from _settle_values(rows)
@@ -64,7 +65,7 @@ def settle_spellings(rows: Sequence[Row]) -> Iterator[str]:
 
 def _settle_values(rows: Sequence[Row]) -> Iterator[str]:
     written = _by_value((row for row in rows if not row.is_read), "value")
-    read = _by_value((row for row in rows if row.is_read and row.may_answer), "answer")
+    read = _by_value((row for row in rows if row.is_read and row.is_answer), "result")
     strings: dict[Any, set[str]] = {}
     different, merged, doubtful = (dict[Any, list[str]]() for _ in range(3))
     for value, texts in written.items():
@@ -79,7 +80,7 @@ def _settle_values(rows: Sequence[Row]) -> Iterator[str]:
                 strings[value], different[value] = set(both), both
             else:
                 (doubtful if texts[1:] or found[1:] else merged)[value] = both
-    _as_strings(rows, ("value", "result"), strings)
+    _as_strings(rows, ("value", "expected", "result"), strings)
     if different:
         yield f"{_example(different)} were read as different values"
     if merged:
@@ -94,9 +95,8 @@ def _by_value(rows: Iterable[Row], field: str) -> dict[Any, list[str]]:
     """Return the spellings of each number, and of null, in a field."""
     found: dict[Any, dict[str, None]] = defaultdict(dict)
     for row in rows:
-        name = row.answer_field if field == "answer" else field
-        if name in row.fields and _is_scalar(value := row.fields[name]):
-            found[value][row.spellings.get(name, _usual(value))] = None
+        if field in row.fields and _is_scalar(value := row.fields[field]):
+            found[value][row.spellings.get(field, _usual(value))] = None
     return {value: list(texts) for value, texts in found.items()}
 
 

@@ -1,12 +1,7 @@
-"""Converts the time stamps of one history, in any unit, to integers in the same order.
-
-An operation may have a start and a duration instead of two stamps. Units then matter, and are inferred from
-field names (`latency_ms`) and from the magnitude of Unix time stamps.
-"""
+"""Converts the time stamps of one history, in any unit, to integers in the same order."""
 
 from __future__ import annotations
 
-import re
 from array import array
 from dataclasses import replace
 from math import inf
@@ -14,17 +9,15 @@ from typing import TYPE_CHECKING, Any
 
 from ..history import LAST, NO_TIME, History
 from .moments import Moments
-from .nested import plain
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
 
-NANOSECONDS = {"ns": 1, "us": 10**3, "ms": 10**6, "s": 10**9}
-UNIT = re.compile(r"(ns|us|ms|(?<!n|u|m)s)$")
-"""A unit at the end of a field's name."""
-EPOCHS = {"ns": 10**17, "us": 10**14, "ms": 10**11, "s": 10**8}
-"""By unit, a lower bound for Unix time stamps from 1973 on."""
+UNITS = {"ns": 1, "us": 10**3, "ms": 10**6, "s": 10**9}
+"""In nanoseconds."""
+SINCE_1970 = (10**9, 4 * 10**9)
+"""The seconds of the years 2001 to 2096."""
 MAX_TIMESTAMP = 1e100
 """Far beyond any clock, and small enough to compute with."""
 
@@ -79,18 +72,29 @@ def is_infinite(told: Any) -> bool:
     return type(told) in (int, float) and told >= MAX_TIMESTAMP
 
 
-def other_end(stamp: float, duration: float, stamp_field: str, duration_field: str) -> float:
-    """Return `stamp + duration` in the unit of the stamp. The field names give the units.
+def unit_since_1970(first: float, later: float) -> str | None:
+    """Return the unit in which two stamps of one test are dates of this century.
 
-    Raises:
-        ValueError: the duration has a known unit, and the stamp doesn't.
+    Nanoseconds since the test or the machine began can be as large, but then they lie further apart.
     """
-    named, other = UNIT.search(plain(duration_field)), UNIT.search(plain(stamp_field))
-    since_1970 = next((unit for unit, least in EPOCHS.items() if stamp > least), None)
-    unit = other[1] if other else since_1970
-    if named is None or unit == named[1]:
-        return stamp + duration
-    if unit is None:
-        raise ValueError(f"in {named[1]}, but the unit of {stamp_field} is unknown")
-    scaled = duration * NANOSECONDS[named[1]] / NANOSECONDS[unit]
-    return stamp + (round(scaled) if unit == "ns" else scaled)
+    least, most = SINCE_1970
+    for unit, size in UNITS.items():
+        is_date = least <= first * size / UNITS["s"] < most
+        if is_date and (unit == "ns" or later - first < min(UNITS["s"], first / 1000)):
+            return unit
+    return None
+
+
+def in_nanoseconds(history: History) -> History:
+    """Return a native history in nanoseconds, if its stamps are seconds, ms or us since 1970."""
+    stamps = [each for each in history.time if each != NO_TIME]
+    size = UNITS[(unit_since_1970(min(stamps), max(stamps)) if stamps else None) or "ns"]
+    if size == 1:
+        return history
+
+    def scaled(column: Iterable[int]) -> array[int]:
+        return array("q", (each if each == NO_TIME else min(LAST, max(0, each * size)) for each in column))
+
+    return replace(
+        history, time=scaled(history.time), end_time=scaled(history.end_time), has_nanoseconds=True
+    )

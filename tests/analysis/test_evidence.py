@@ -178,9 +178,14 @@ def test_an_unread_refusal_convicts_nobody():
     assert verified(lines, map={"applied": "Won"}) is True
 
 
-@pytest.mark.parametrize("answer", [{"Rows": 0}, {"Reason": "conflict"}, {"Conflict": True}])
+@pytest.mark.parametrize("answer", [{"Reason": "conflict"}, {"Zork": 0}, {"Zork": False}])
 def test_anything_that_only_a_cas_answers_may_be_its_outcome(answer):
     assert verified(go((put("a"), {}), (CAS, answer), (GET, {"Value": "b"}))) == "unknown"
+
+
+@pytest.mark.parametrize("answer", [{"Rows": 0}, {"Conflict": True}])
+def test_a_cas_that_plainly_changed_nothing_may_not_be_seen(answer):
+    assert verified(go((put("a"), {}), (CAS, answer), (GET, {"Value": "b"}))) is False
 
 
 def test_bookkeeping_is_named_and_changes_no_verdict():

@@ -1,4 +1,4 @@
-"""Each recipe of docs/histories.md and docs/jepsen.md gives what the page says, on the sample beside it."""
+"""Each recipe of histories.md, readings.md and jepsen.md gives what the page says on its sample."""
 
 import re
 import shlex
@@ -7,7 +7,8 @@ from pathlib import Path
 from splitbrain.main import main
 
 PAGE = "".join(
-    (Path(__file__).parents[2] / "docs" / name).read_text() for name in ("histories.md", "jepsen.md")
+    (Path(__file__).parents[2] / "docs" / name).read_text()
+    for name in ("histories.md", "readings.md", "jepsen.md")
 )
 SAMPLES = dict(re.findall(r"```text file=(\S+)\n(.*?)```", PAGE, re.DOTALL))
 COMMANDS = re.findall(r"^\$ splitbrain (.*)\n(.*)$", PAGE, re.MULTILINE)

@@ -33,6 +33,7 @@ system = "kv"
 bug = "ack-before-sync"
 runs = 8
 """,
+    "reading.toml": 'version = 1\n\n[fields]\nprocess = "client"\n\n[outcomes.type]\ninfo = "info"\n',
     "guided.toml": 'seed = 1\nguided = true\nruns = 6\n\n[[tests]]\nsystem = "kv"\n',
     "project/Dockerfile": "FROM scratch\nCOPY busybox /busybox\n",
     "project/compose.yaml": "services: {web: {build: ., command: [/busybox, httpd, -f]}}\n",
@@ -73,6 +74,7 @@ USING = (
     f"check {STALE} --model register --json",
     f"check {CRASHED} --model register --method zones --vacuity --json",
     f"check {CRASHED} --model register --sensitivity --json",
+    f"check {CRASHED} --reading reading.toml --json",
     f"explain {STALE} --model register --json",
     f"verify certificates/stale.json {STALE} --json",
     f"verify certificates/crashed.json {CRASHED} --json",

@@ -51,7 +51,7 @@ KNOSSOS = (
 
 def look_again(invalid: CheckResult, case: Case) -> tuple[CheckResult, list[str]]:
     """Return the verdict on a history that is invalid as it was read, and remarks about it."""
-    look = _SecondLook(invalid, case._replace(budget=_share(case.budget, invalid)))
+    look = _SecondLook(invalid, case._replace(budget=share_of(case.budget, invalid)))
     try:
         doubt = look.doubt()
         if doubt:
@@ -84,7 +84,9 @@ def confirm_by_time(valid: CheckResult, case: Case) -> CheckResult:
     return replace(valid, valid="unknown", reason=reason, certificate=None)
 
 
-def _share(budget: Budget, first: CheckResult) -> Budget:
+def share_of(budget: Budget, first: CheckResult) -> Budget:
+    """Return the budget for second looks at a history whose first check gave this result."""
+
     def clock() -> float:
         return math.inf if budget.ended else time.process_time()
 

@@ -139,18 +139,21 @@ def _as_text(value: Any) -> str:
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, default=str)
 
 
-def begins_with_empty_strings(history: History) -> bool:
+def spells_null_as_empty_string(history: History) -> bool:
     """Return whether a key-value store returns "" for a missing key, as Go's maps do.
 
-    That is certain if "" was read but never written, no read returned null, and no key was deleted.
+    That is certain if "" was read but never written, and no read returned null.
     """
-    if "delete" in history.functions or "" not in history.results:
+    if "" not in history.results:
         return False
-    accesses = zip(_accesses(history), history.status, strict=True)
-    return not any(
-        "" in _leaves(wrote) or (wrote is None and found is None and status == OK)
-        for (wrote, found), status in accesses
-    )
+    for f, status, (wrote, found) in zip(history.f, history.status, _accesses(history), strict=True):
+        name = history.functions[f]
+        written = wrote[-1:] if name == "cas" and isinstance(wrote, list) else wrote
+        if name != "delete" and (
+            "" in _leaves(written) or (wrote is None and found is None and status == OK)
+        ):
+            return False
+    return True
 
 
 def unwritten_values(history: History) -> tuple[set[Any], bool]:

@@ -1,0 +1,77 @@
+"""`check --show-reading`: the reading of a log as a TOML file, with one operation as it was understood."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING
+
+from splitbrain.histories import HistoryError
+from splitbrain.histories.dialects.reading_file import format_reading
+from splitbrain.histories.history import OK
+
+from ..errors import UsageError
+from ..store.recognise import is_run
+from .loading import load_log, with_remembered
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from splitbrain.histories import History
+    from splitbrain.histories.dialects.log import Log
+
+    from .options import CheckOptions
+
+MAX_CHARS = 300
+
+
+def shown_reading(path: Path, options: CheckOptions) -> tuple[str, HistoryError | None]:
+    """Return the text, and the error if the log can't be read that way.
+
+    Raises:
+        HistoryError: the file has no records at all.
+        UsageError: it is a run.
+    """
+    if is_run(path):
+        raise UsageError(f"{path} is a run, which records how it is read.")
+    log = load_log(path, with_remembered(path, options))
+    heading = f"How {path} is read. Correct what is wrong, and pass this file to --reading."
+    try:
+        return format_reading(log, [heading, *_example(log, log.history())]), None
+    except HistoryError as error:
+        return format_reading(log, [heading]), error
+
+
+def _example(log: Log, history: History) -> list[str]:
+    """Describe the first successful operation with a result of its own, or else the first of all."""
+    telling = (
+        index
+        for index, status in enumerate(history.status)
+        if status == OK and history.results[index] not in (None, history.values[index])
+    )
+    if not history:
+        return []
+    operation = history[next(telling, 0)]
+    records = (each for each in log.table.records if each.line == operation.line)
+    fields = next(records, log.table.records[0]).fields
+    parts = {"key": operation.key, "argument": operation.value, "result": operation.result}
+    told = ", ".join(f"{name} {_short(value)}" for name, value in parts.items() if value is not None)
+    outcome = operation.status if operation.applied else "mismatch"
+    understood = f"{operation.f} by {operation.by}, {told + ', ' if told else ''}outcome {outcome}"
+    if operation.line is None:
+        return [f"One operation: {understood}"]
+    top = {
+        name: value
+        for name, value in fields.items()
+        if name.partition(".")[0] not in fields or "." not in name
+    }
+    inner = {
+        name: value
+        for name, value in fields.items()
+        if name not in top and not isinstance(fields[name.partition(".")[0]], dict | list)
+    }
+    return [f"Line {operation.line}: {_short(top | inner)}", f"is read as: {understood}"]
+
+
+def _short(value: object) -> str:
+    text = json.dumps(value, ensure_ascii=False, default=str)
+    return text if len(text) <= MAX_CHARS else f"{text[:MAX_CHARS]}..."

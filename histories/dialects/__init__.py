@@ -1,0 +1,20 @@
+"""Reads logs that have names and a layout of their own.
+
+A *record* is one object or row of a log, and a *field* is a part of it, named by its path: `Input.Key`. A
+*reading* says what each field means. Guesses fill in a reading and do nothing else, and the translation
+follows the reading and guesses nothing.
+
+    records.py         the records of a log, as a table of fields
+    reading.py         `Reading`; reading_file.py is its TOML form
+    vocabulary.py      what names and words suggest
+    guess.py           `Guess`: a reading in the making, begun with what the user has stated
+    guess_frame.py     1. which records are operations; their function, client and times (guess_times.py)
+    guess_values.py    2. argument, result and key (guess_keys.py)
+    guess_outcomes.py  3. the fields and words that tell how an operation ended (guess_flags.py)
+    questions.py       4. other readings that fit the data; effects.py has their evidence
+    translation.py     records and a reading -> native entries; ends.py decides which calls never ended
+    log.py             all of these in order: `Log`
+    further_fields.py  whether a file in the native format needs any of this
+
+`analysis/other_readings.py` tries the other readings, and asks the user if one changes the verdict.
+"""

@@ -1,0 +1,165 @@
+"""When each whole operation ended, and which of them never did.
+
+What an end means is decided from all rows together, so that neither their order nor the unit and origin of
+their times matter.
+"""
+
+from __future__ import annotations
+
+import re
+from math import inf
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..builder import show
+from ..errors import Doubt
+from ..history import LAST
+from ..readers.moments import EXPECTED
+from .guess_times import MIN_RECORDS, NUMBER, starts_and_ends
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ..readers.rows import Row
+    from .reading import Reading
+    from .records import Table
+    from .translation import Outcomes
+
+NEVER_SPANS, SENTINEL_SPANS = 1_000_000, 1_000
+"""An end stands for "never" if it lies this many times the span of all starts beyond the last of them.
+
+The second bound is for a number that programs use for infinity: 999999, 10^9, 2^31 - 1.
+"""
+LARGEST_NUMBERS = (LAST, 2**63 - 1, 2**64 - 1)
+ZERO_VALUES = (None, "", 0)
+"""Go's zero values, the output of an operation that never returned. `False` equals 0."""
+
+
+class Timed(NamedTuple):
+    """A row with its times. `doubt` says why its outcome is unknown, whatever its fields say."""
+
+    row: Row
+    start: float
+    end: float | None
+    doubt: str | None
+
+
+class Ends:
+    """The times of the rows of one log. Raises `HistoryError` for a time that can't be read."""
+
+    def __init__(self, table: Table, reading: Reading, rows: Sequence[Row], outcomes: Outcomes) -> None:
+        self._table, self._reading, self._rows, self._outcomes = table, reading, rows, outcomes
+        self._starts, self._ends = starts_and_ends(table, reading)
+        for row in rows:
+            start, end = self._starts[row.number], self._ends[row.number]
+            for role, stamp in (("start", start), ("end", end)):
+                if isinstance(stamp, ValueError) or (role == "start" and stamp == inf):
+                    told = self._told(row, role)
+                    raise self._error(
+                        row, f"the {role} is {show(told)}, {EXPECTED if stamp == inf else stamp}"
+                    )
+            if start is None:
+                raise self._error(row, f"the start is empty or not a number, {EXPECTED}")
+        starts = [self._starts[row.number] for row in rows] or [0]
+        self._last_start, self._span = max(starts), max(starts) - min(starts)
+        self._unended: list[Row] = []
+
+    def in_order(self, ratio: float) -> Iterator[Timed]:
+        """Yield the rows by start, an unfinished one first so that no row with the same start precedes it.
+
+        `ratio` is the unit of the ends in that of the starts.
+        """
+        ends = [self._end(row, ratio) for row in self._rows]
+        keys = [
+            (self._starts[row.number], -inf if end is None else end)
+            for row, end in zip(self._rows, ends, strict=True)
+        ]
+        order = sorted(range(len(keys)), key=keys.__getitem__)
+        following: dict[Any, float] = {}
+        next_starts = []
+        for place in reversed(order):
+            client = self._rows[place].fields["process"]
+            next_starts.append(following.get(client, inf))
+            following[client] = keys[place][0]
+        for place, next_start in zip(order, reversed(next_starts), strict=True):
+            row, start, end = self._rows[place], keys[place][0], ends[place]
+            if end is None:
+                yield Timed(row, start, None, self._without_end(row))
+            elif _in_unit(end, ratio) < start:
+                raise self._error(row, f"the operation ends at {end}, before it begins at {start}")
+            elif next_start < _in_unit(end, ratio) and self._was_given_up(row, _in_unit(end, ratio)):
+                yield Timed(row, start, None, "that lasted beyond the client's next operation")
+            else:
+                yield Timed(row, start, end, None)
+
+    def remarks(self) -> Iterator[str]:
+        if self._unended:
+            count, line = len(self._unended), min(row.line for row in self._unended)
+            which = (
+                f"1 operation (line {line})" if count == 1 else f"{count:,} operations (first in line {line})"
+            )
+            yield Doubt(f"{which} had a result, but an end before the start; log the real end time")
+
+    def _was_given_up(self, row: Row, end: float) -> bool:
+        """Return whether a call that its client didn't wait for has no outcome.
+
+        Porcupine's users let such a call return after all others have begun.
+        """
+        if self._outcomes.of(row.number, row.function)[0] in ("info", "error"):
+            return True
+        has_observed = row.is_read and row.fields.get("result") not in ZERO_VALUES
+        return end > self._last_start and not has_observed and len(self._rows) >= MIN_RECORDS
+
+    def _end(self, row: Row, ratio: float) -> float | None:
+        """Return when an operation ended; None if its end is missing, or stands for "never"."""
+        end = self._ends[row.number]
+        if type(end) not in NUMBER or end == inf or (end <= 0 and end < self._starts[row.number]):
+            return None
+        beyond = _in_unit(end, ratio) - self._last_start
+        if not self._span:  # nothing gives a scale
+            return None if end in LARGEST_NUMBERS else end
+        is_far = beyond > SENTINEL_SPANS * self._span
+        return None if is_far and (beyond > NEVER_SPANS * self._span or _is_sentinel(end)) else end
+
+    def _without_end(self, row: Row) -> str | None:
+        """Return the doubt about an operation without an end. What it observed is never dropped."""
+        meaning, _, word = self._outcomes.of(row.number, row.function)
+        end, found = self._ends[row.number], row.fields.get("result") if row.is_read else None
+        if meaning not in ("ok", "absent", "mismatch"):
+            return ""
+        if end is None:
+            is_told = meaning == "ok" and word not in ("", "false", "0") and self._is_status(row)
+            has_field = any(
+                path in self._table.records[row.number].fields for path in self._reading.fields("end")
+            )
+            if found not in (None, "") or (has_field and is_told):
+                raise self._error(
+                    row, f"the operation was answered, but its end is empty or not a number, {EXPECTED}"
+                )
+            return "without an end"
+        if found not in ZERO_VALUES:
+            self._unended += [row] if end < self._starts[row.number] else []
+            return None
+        return f"with the end {show(self._told(row, 'end'))}"
+
+    def _is_status(self, row: Row) -> bool:
+        path = self._outcomes.of(row.number, row.function)[1]
+        return self._reading.role(path, row.function) != "error"
+
+    def _told(self, row: Row, role: str) -> Any:
+        paths = self._reading.fields(role) or self._reading.fields("duration")
+        return self._table.records[row.number].fields.get(paths[0])
+
+    def _error(self, row: Row, message: str) -> Exception:
+        return self._table.records[row.number].error(message)
+
+
+def _in_unit(end: float, ratio: float) -> float:
+    return end if ratio == 1 else end * ratio
+
+
+def _is_sentinel(end: float) -> bool:
+    number = int(end)
+    return re.fullmatch("9+|10+", str(number)) is not None or 1 in (
+        number.bit_count(),
+        (number + 1).bit_count(),
+    )

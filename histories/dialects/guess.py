@@ -1,0 +1,188 @@
+"""`Guess`: a reading in the making. It begins with what the user has stated, which no step changes."""
+
+from __future__ import annotations
+
+from collections import Counter
+from copy import deepcopy
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..errors import HistoryError
+from . import vocabulary
+from .reading import ANY, MEANINGS, Question, Reading
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable
+
+    from ..readers.names import Names
+    from .records import Table
+    from .vocabulary import Hint
+
+ROLES_OF_OPTIONS = {
+    "process": "client",
+    "f": "function",
+    **{name: name for name in ("start", "end", "time", "duration", "key", "expected", "result", "error")},
+    **{name: name for name in ("version", "if-absent")},
+}
+"""The role for each name of `--map` that is one. The steps of the guess look up the other names."""
+OF_ANSWERS = ("result", "error", "unknown", "applied", "found")
+OPTIONAL = ("error", "unknown")
+"""A log of a good run has neither field."""
+NEEDED = frozenset({"client", "start", "event", "function", "key", "argument", "result", "value"})
+"""If a log lacks the field that a reading names for one of these, the name is misspelt."""
+
+
+class Call(NamedTuple):
+    """An operation, by the numbers of its records. A whole operation's record is both request and answer."""
+
+    function: str
+    request: int
+    answer: int | None
+    start: float
+    end: float
+
+
+class Guess:
+    """A log with the reading so far, and what the steps have found out on the way."""
+
+    def __init__(self, table: Table, names: Names, known_functions: Collection[str]) -> None:
+        """Raise `HistoryError` if the user has named a field that the log doesn't have."""
+        self.table, self.names = table, names
+        self.known_functions = known_functions
+        """Those of the built-in models; none if the model is the user's own."""
+        self.reading = deepcopy(names.reading) if names.reading else Reading()
+        self._fit_to_log()
+        self.calls: dict[str, list[Call]] = {}
+        """By function."""
+        self.problems: list[tuple[int, str]] = []
+        """What keeps the log from being read, each with the record that shows it."""
+        self.questions: list[Question] = []
+        self.remarks: list[str] = []
+        self._settled: dict[tuple[str, str], list[str]] = {}
+        self.mapped = {own: self._resolved(own, theirs) for own, theirs in names.fields.items()}
+        """By name of `--map`, the fields. None are listed if the user says that the log has no such field."""
+        for own, paths in self.mapped.items():
+            if role := ROLES_OF_OPTIONS.get(own):
+                for path in self.reading.fields(role):
+                    self.reading.roles[path] = {ANY: "none"}
+            for path in paths:
+                self.reading.roles.pop(path, None)
+                self.assign([path] if role else [], role or "")
+        for name in names.ignored:
+            self.reading.roles.update({path: {ANY: "none"} for path in table.called(name)})
+        self.stated = set(self.reading.roles)
+
+    def _fit_to_log(self) -> None:
+        """Find the fields of a stated reading. In `Input.Key = "key"`, Key is a field and no function."""
+        roles = self.reading.roles
+        for path, own in list(roles.items()):
+            for name in [name for name in own if f"{path}.{name}" in self.table.paths]:
+                roles[f"{path}.{name}"] = {ANY: own.pop(name)}
+            if not own:
+                del roles[path]
+            elif path not in self.table.paths and (needed := NEEDED.intersection(own.values())):
+                message = f"the reading has {path} as the {min(needed)}, but the fields are {self.listed}"
+                raise HistoryError(self.table.records[0].source, None, message)
+
+    def _resolved(self, own: str, theirs: str) -> list[str]:
+        paths = []
+        for name in [theirs] if self.table.called(theirs) else filter(None, theirs.split("+")):
+            avoided = "request" if own in OF_ANSWERS else "answer"
+            found = sorted(self.table.called(name), key=lambda path: vocabulary.side(path) == avoided)
+            if not found and own not in OPTIONAL:
+                message = f"there is no field {name} to use as the {own}; the fields are {self.listed}"
+                raise HistoryError(self.table.records[0].source, None, message)
+            paths += found[:1]
+        return paths
+
+    @property
+    def listed(self) -> str:
+        """The fields of the log, for a message."""
+        return (
+            ", ".join(path for path in self.table.paths if not self.table.holds_only_objects(path)) or "none"
+        )
+
+    @property
+    def has_events(self) -> bool:
+        return bool(self.reading.fields("event"))
+
+    def assign(self, paths: Iterable[str], role: str, function: str = ANY) -> None:
+        for path in paths:
+            self.reading.roles.setdefault(path, {})[function] = role
+
+    def fields_of(self, role: str, function: str) -> list[str]:
+        """Return `Reading.fields` for a role that is settled, quickly."""
+        if (role, function) not in self._settled:
+            self._settled[role, function] = self.reading.fields(role, function)
+        return self._settled[role, function]
+
+    def is_free(self, path: str, function: str = ANY) -> bool:
+        """Return whether neither a field nor an object around it has a role for a function."""
+        if path in self.stated or self.reading.role(path, function) is not None:
+            return False
+        while path := path.rpartition(".")[0]:
+            if self.reading.role(path, function) not in (None, "function", "function-event", "event"):
+                return False
+        return True
+
+    def free(self, hint: Hint | None = None, function: str = ANY) -> list[str]:
+        """Return the fields without a role that no option names, those that fit a hint best first."""
+        mapped = {path for paths in self.mapped.values() for path in paths}
+        paths = [path for path in self.table.paths if path not in mapped and self.is_free(path, function)]
+        return sorted(paths, key=hint.rank) if hint else paths
+
+    def of_kind(self, *kinds: str | None) -> list[Call]:
+        """Return the calls of all functions of some of `vocabulary.KINDS`."""
+        chosen = (calls for function, calls in self.calls.items() if vocabulary.kind_of(function) in kinds)
+        return [call for calls in chosen for call in calls]
+
+    def asked(self, path: str, calls: Iterable[Call]) -> list[Any]:
+        """Return a field of the request of each call."""
+        column = self.table.column(path)
+        return [column[call.request] for call in calls]
+
+    def answered(self, path: str, calls: Iterable[Call]) -> list[Any]:
+        """Return a field of the answer of each call; None without an answer."""
+        column = self.table.column(path)
+        return [None if call.answer is None else column[call.answer] for call in calls]
+
+    def of_requests(self, paths: Iterable[str]) -> list[str]:
+        """Return those of some fields that may belong to a request."""
+        return [path for path in paths if vocabulary.side(path) != "answer" and not self.is_sealed(path)]
+
+    def of_answers(self, paths: Iterable[str]) -> list[str]:
+        """Return those of some fields that may belong to an answer."""
+        paths = [path for path in paths if self.has_events or vocabulary.side(path) != "request"]
+        return [path for path in paths if not self.is_sealed(path)]
+
+    def words_of(self, path: str, calls: Iterable[Call]) -> Counter[str]:
+        """Count the words of a field in the answers to some calls."""
+        words = self.table.words(path)
+        return Counter(words[call.answer] for call in calls if call.answer is not None)
+
+    def is_sealed(self, path: str) -> bool:
+        """Return whether a field lies inside a value, where its name says nothing about its role."""
+        outer = path.rpartition(".")[0]
+        is_inside = not vocabulary.VALUES.isdisjoint(map(vocabulary.plain, outer.split(".")))
+        holders = (each.rpartition(".")[0] for each in self.reading.fields("function"))
+        return is_inside and outer not in holders
+
+    def stated_meaning(self, path: str, word: str, function: str = ANY) -> str | None:
+        """Return what the user says that a word means: WORD, FIELD:WORD or FUNCTION:FIELD:WORD."""
+        words = dict.fromkeys([word, word.partition(":")[0], *[ANY] * (not vocabulary.is_no_error(word))])
+        own = [f"{name}:{each}" for each in words for name in (path, vocabulary.last_name(path))]
+        for spelling in (*(f"{function}:{each}" for each in own), *own, *words) if self.names.words else ():
+            if (meaning := self.names.words.get(spelling)) in MEANINGS:
+                return meaning
+        is_null = self.names.null in (word, word.partition(":")[0]) and self.names.null != "null"
+        if is_null and vocabulary.kind_of(function) == "read":
+            return "absent"
+        return self.reading.meaning(path, word, function) if self.names.reading else None
+
+    def mean(self, path: str, word: str, meaning: str, function: str = ANY) -> None:
+        """Enter the meaning of a word, unless the user has stated one."""
+        meaning = self.stated_meaning(path, word, function) or meaning
+        self.reading.outcomes.setdefault(path, {}).setdefault(word, {})[function] = meaning
+
+    def first(self, paths: Iterable[str], fits: Callable[[str], object]) -> list[str]:
+        """Return the first field that fits, as a list that is empty if none does."""
+        return next(([path] for path in paths if fits(path)), [])

@@ -1,0 +1,132 @@
+"""What a flag or a count says about each function.
+
+`false` is ambiguous. It may say that a read found nothing, that a cas compared unequal or that no answer
+came, and Go also leaves it in the answers of functions that don't use the flag.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from . import vocabulary
+from .reading import Alternative, Choice, Question
+from .records import is_empty
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from .guess import Call, Guess
+
+NO, YES = ("false", "0"), ("true", "1")
+MIN_UNUSED = 3
+"""If at least so many writes all leave a flag false, then writes don't use it."""
+
+
+def read_flag(guess: Guess, path: str, kind: str) -> None:
+    used = set(guess.table.words(path))
+    no = [word for word in NO if word in used] or [""]  # Go's `omitempty` and protobuf leave out false
+    yes = [word for word in YES if word in used]
+    for function, calls in guess.calls.items():
+        if path not in guess.stated and not guess.is_free(path, function):
+            continue
+        own = vocabulary.kind_of(function)
+        if kind in ("unknown", "failed", "refused"):
+            refusal = "mismatch" if own == "cas" else "fail"
+            meanings = dict.fromkeys(yes, {"unknown": "info", "failed": "error"}.get(kind, refusal))
+        elif kind in ("found", "not found"):
+            words = no if kind == "found" else yes
+            is_used = path in guess.mapped.get("found", ()) or _returns_nothing(guess, path, words, calls)
+            if own == "read" and not is_used:
+                continue  # it may say that a cache had the value
+            meanings = dict.fromkeys(words if own == "read" else (), "absent")
+        elif kind == "applied":
+            is_stated = path == "applied" or path in guess.mapped.get("applied", ())
+            having = guess.words_of(path, calls).keys()
+            is_used = own in ("cas", "lock") or (is_stated and bool(having & set(yes)) and no != [""])
+            is_omitted = no == [""] and (
+                not yes or (path == "applied" and "" in having and not having & set(yes))
+            )
+            meanings = dict.fromkeys(no if is_used and not is_omitted else (), "mismatch")
+        else:
+            meanings = _success(guess, path, function, no) if yes or no != [""] else {}
+        if meanings or kind != "applied" or not guess.words_of(path, calls).keys() & set(yes):
+            guess.assign([path], "outcome", function)
+            for word in guess.words_of(path, calls):
+                guess.mean(path, word, meanings.get(word, "ok"), function)
+
+
+def _returns_nothing(guess: Guess, path: str, words: Sequence[str], calls: Sequence[Call]) -> bool:
+    """Return whether the reads with one of some words in a field all have an empty result."""
+    own = guess.table.words(path)
+    marked = [call for call in calls if call.answer is not None and own[call.answer] in words]
+    results = (guess.answered(each, marked) for each in guess.reading.fields("result", calls[0].function))
+    return all(is_empty(value) or value == -1 for values in results for value in values)
+
+
+def _success(guess: Guess, path: str, function: str, no: Sequence[str]) -> dict[str, str]:
+    """Return what `false` means for a function in a flag such as `ok`, which Go also uses for "found"."""
+    kind, calls = vocabulary.kind_of(function), guess.calls[function]
+    own_words = guess.words_of(path, calls).keys()
+    if not own_words & set(no) or (own_words == {""} and kind != "cas"):  # only other functions have the flag
+        return {}
+    of_writes = guess.words_of(path, guess.of_kind("write", "insert"))
+    is_unused = of_writes.total() >= (1 if vocabulary.side(path) == "answer" or no == [""] else MIN_UNUSED)
+    is_unused = is_unused and of_writes.keys() <= {"", *no}
+    others = [
+        each for each in (*guess.reading.fields("error"), *guess.reading.fields("outcome")) if each != path
+    ]
+    has_errors = any(set(guess.table.words(each)) - {""} for each in others)
+    unexplained = _unexplained(guess, path, no, others)
+    fails_silently = any(vocabulary.kind_of(call.function) in ("write", "insert") for call in unexplained)
+    own = {"read": "absent", "cas": "mismatch", "lock": "mismatch"}.get(kind or "")
+    if own == "absent" and not _returns_nothing(
+        guess, path, no, [call for call in calls if call in unexplained] or calls
+    ):
+        own = None
+    is_never_true = guess.words_of(path, calls).keys() <= {"", *no}
+    if is_unused and (
+        own is None or (is_never_true and kind == "read" and not _returns_nothing(guess, path, no, calls))
+    ):
+        return {} if is_never_true or kind == "delete" else dict.fromkeys(no, "error")
+    if own and (is_unused or (has_errors and not fails_silently)):
+        return dict.fromkeys(no, own)
+    is_open = own and not fails_silently and any(call.function == function for call in unexplained)
+    if own and is_open and not guess.stated_meaning(path, no[0], function):
+        name = guess.table.short_name(path)
+        spelling = f"{function}:{name}:{no[0]}"
+        what = "found no value" if own == "absent" else "was refused"
+        said = f"a {function} with {name} {no[0] or 'missing'} {what}"
+        alternative = Alternative(said, Choice(words=((spelling, own),)))
+        guess.questions.append(Question(path, Choice(words=((spelling, "info"),)), (alternative,)))
+    return dict.fromkeys(no, "error")
+
+
+def _unexplained(guess: Guess, path: str, no: Sequence[str], others: Sequence[str]) -> set[Call]:
+    """Return the ended calls whose flag is false, although no other field reports a failure."""
+    words, reading = guess.table.words(path), guess.reading
+    return {
+        call
+        for calls in guess.calls.values()
+        for call in calls
+        if call.answer is not None and words[call.answer] in no and call.end < float("inf")
+        if all(
+            reading.meaning(each, guess.table.words(each)[call.answer], call.function) in (None, "ok")
+            for each in others
+        )
+    }
+
+
+def read_count(guess: Guess, path: str) -> None:
+    """Read a count of rows. A plain write may change none because its value is there, so it stays open."""
+    if not set(guess.table.words(path)) <= {"", *NO, *YES} or not guess.known_functions:
+        return
+    for function, calls in guess.calls.items():
+        words, kind = guess.words_of(path, calls), vocabulary.kind_of(function)
+        zero = [word for word in NO if word in words]
+        is_found = kind == "read" and words.keys() & set(YES) and _returns_nothing(guess, path, zero, calls)
+        if zero and (kind == "cas" or is_found):
+            guess.assign([path], "outcome", function)
+            for word in words:
+                guess.mean(
+                    path, word, "ok" if word not in zero else "absent" if is_found else "mismatch", function
+                )

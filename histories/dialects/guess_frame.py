@@ -1,0 +1,261 @@
+"""The first step of a guess: the function, event, times and client of each record.
+
+A log has either *whole operations*, each with a start and an end, or *events*: an invocation, and later a
+completion by the same client. The step ends with `Guess.calls`, which are alike for both.
+"""
+
+from __future__ import annotations
+
+import shlex
+from math import inf
+from typing import TYPE_CHECKING, Any
+
+from ..builder import NEMESIS
+from . import vocabulary
+from .guess import Call
+from .guess_times import guess_times, intervals, overlaps
+from .reading import ANY, SKIP
+from .records import word_of
+from .vocabulary import CLIENT, EVENT, FUNCTION, ID
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from .guess import Guess
+    from .reading import Reading
+    from .records import Table
+
+FUNCTION_FLAGS = {
+    **dict.fromkeys(("iswrite", "isput"), "true"),
+    **dict.fromkeys(("isread", "isget"), "false"),
+}
+"""Flags that tell writes from reads, each with the word of a write."""
+MIN_EVENTS = 8
+"""In fewer records, two words may alternate by chance."""
+
+
+def guess_frame(guess: Guess) -> None:
+    """Fill in the frame, or else `Guess.problems`."""
+    _guess_event(guess)
+    _guess_function(guess)
+    guess_times(guess)
+    is_whole = bool(guess.reading.fields("start") or guess.reading.fields("end"))
+    if not guess.has_events and not is_whole:
+        _guess_event_by_turns(guess)
+    _guess_client(guess)
+    if not guess.problems:
+        _find_calls(guess)
+
+
+def _meaning(guess: Guess, path: str, word: str) -> str | None:
+    both = vocabulary.event_in(word)
+    return guess.stated_meaning(path, word) or vocabulary.meaning_of_status(word) or (both and both[1])
+
+
+def _guess_event(guess: Guess) -> None:
+    def has_invocations(path: str) -> bool:
+        counts = guess.table.few_words(path)
+        meanings = {word: _meaning(guess, path, word) for word in counts}
+        begun = sum(count for word, count in counts.items() if meanings[word] == "invoke")
+        known = sum(count for word, count in counts.items() if meanings[word] not in (None, SKIP))
+        return 3 * begun >= known > 0 and (begun < known or EVENT.exactly(path)) and not guess.is_sealed(path)
+
+    paths = guess.reading.fields("event")
+    if not paths:
+        paths = guess.first(guess.mapped.get("type", guess.free(EVENT)), has_invocations)
+        for path in paths:
+            has_function = any(map(vocabulary.event_in, guess.table.few_words(path)))
+            guess.assign([path], "function-event" if has_function else "event")
+
+
+def _guess_event_by_turns(guess: Guess) -> None:
+    """Find the event among words that no list has: every other word of each client is the same."""
+    for path in guess.mapped.get("type") or filter(EVENT.fits, guess.free(EVENT)):
+        counts = guess.table.few_words(path)
+        if (
+            path == "type" and counts and all(_meaning(guess, path, word) for word in counts)
+        ):  # Elle lists only completions
+            guess.assign([path], "event")
+            return
+        if len(counts) < 2 or (counts.total() < MIN_EVENTS and set(counts) - {"true", "false", "0", "1"}):
+            continue
+        first = next(iter(counts))
+        begins = [word == first if word else None for word in guess.table.words(path)]
+        if any(_alternates(guess.table, each, begins) for each in _clients(guess)):
+            guess.assign([path], "event")
+            guess.mean(path, first, "invoke")
+            return
+    guess.assign(guess.mapped.get("type") or guess.first(guess.free(EVENT), EVENT.exactly), "event")
+
+
+def _guess_function(guess: Guess) -> None:
+    def known(path: str) -> int:
+        words = guess.table.few_words(path).items()
+        renamed = ((str(guess.names.words.get(word, word)), count) for word, count in words)
+        return sum(count for word, count in renamed if vocabulary.function_in(word))
+
+    if not guess.reading.fields("function"):
+        named = [path for path in guess.free(FUNCTION) if vocabulary.side(path) != "answer"]
+        # A key or a value may be called "w" or "set" too.
+        others = [path for path in named if not (vocabulary.KEY.fits(path) or vocabulary.VALUE.exactly(path))]
+        native = [path for path in named if path == "f"]
+        by_words = [path for path in others if 2 * known(path) > guess.table.few_words(path).total()]
+        by_name = [path for path in named if _may_name_functions(guess, path)]
+        guess.assign((native or sorted(by_words, key=lambda path: -known(path)) or by_name)[:1], "function")
+    for path in guess.reading.fields("function"):
+        for word in dict.fromkeys(map(_name, guess.table.column(path))):
+            if (function := _function(guess, path, word)) != word:
+                guess.reading.functions[word] = function
+
+
+def _may_name_functions(guess: Guess, path: str) -> bool:
+    counts = guess.table.few_words(path)
+    are_statuses = all(vocabulary.meaning_of_status(word) for word in counts)
+    is_named = FUNCTION.exactly(path) or (FUNCTION.fits(path) and not ID.fits(path))
+    is_flag = vocabulary.plain(vocabulary.last_name(path)) in FUNCTION_FLAGS
+    is_event = vocabulary.plain(path) == "kind" and "Value" in guess.table.paths  # Porcupine's
+    is_first = FUNCTION.rank(path)[0] < FUNCTION.names.index("name")
+    return bool(counts) and (is_named or is_flag) and (is_first or not (are_statuses or is_event))
+
+
+def _function(guess: Guess, path: str, word: str) -> str:
+    stated = guess.names.words.get(word) or guess.reading.functions.get(word)
+    if stated is not None:
+        return stated
+    if guess.reading.role(path) == "function-event" and (both := vocabulary.event_in(word)):
+        return both[0]
+    if word and (of_writes := FUNCTION_FLAGS.get(vocabulary.plain(vocabulary.last_name(path)))):
+        return "write" if {"1": "true", "0": "false"}.get(word, word.lower()) == of_writes else "read"
+    if not guess.known_functions or word in guess.known_functions or word == "":
+        return word
+    function = vocabulary.function_in(word)
+    is_plain = function == vocabulary.plain(word)  # `function_names.py` knows these
+    is_fault = vocabulary.is_fault(word)
+    return SKIP if is_fault else word if function is None or is_plain else function
+
+
+def _name(value: Any) -> str:
+    return value if type(value) is str else "" if isinstance(value, dict) else word_of(value)
+
+
+def functions_of(table: Table, reading: Reading) -> list[str]:
+    """Return the function of each record; "" if it names none."""
+    renamed = reading.functions
+    return [renamed.get(word, word) for word in map(_name, table.first_of(reading.fields("function")))]
+
+
+def _clients(guess: Guess) -> list[str]:
+    if guess.reading.fields("client") or "process" in guess.mapped:
+        return guess.reading.fields("client")
+    free = [path for path in guess.free(CLIENT) if not guess.is_sealed(path)]
+    named = [path for path in free if CLIENT.fits(path)]
+    return [*named, *sorted(filter(ID.fits, free), key=ID.rank)]
+
+
+def _guess_client(guess: Guess) -> None:
+    table, reading = guess.table, guess.reading
+    if guess.has_events:
+        begins = _event_meanings(guess)
+        candidates = _clients(guess)
+        if not reading.fields("client"):
+            others = [path for path in guess.free() if not vocabulary.KEY.fits(path)]
+            others = [
+                path for path in others if not vocabulary.VALUE.fits(path) and not table.is_opened(path)
+            ]
+            by_data = others if len(table.records) >= MIN_EVENTS else []
+            paired = guess.first([*candidates, *by_data], lambda path: _alternates(table, path, begins))
+            is_native = candidates[:1] == ["process"]
+            guess.assign(candidates[:1] if is_native else paired or candidates[:1], "client")
+    elif not reading.fields("client") and reading.fields("start") + reading.fields("end"):
+        spans = intervals(table, reading)
+        named = list(filter(CLIENT.fits, _clients(guess)))
+        chosen = guess.first(named, lambda path: not overlaps(table.words(path), spans))
+        # Porcupine's ClientId is optional, and then 0 throughout. Other overlaps are refused later.
+        guess.assign(chosen or guess.first(named, lambda path: _names_several(table, path)), "client")
+    _name_what_is_missing(guess)
+
+
+def _names_several(table: Table, path: str) -> bool:
+    return CLIENT.exactly(path) and len(set(table.words(path))) > 1
+
+
+def _event_meanings(guess: Guess) -> list[bool | None]:
+    """Enter the words that begin an operation. Return whether each record does; None if it is no event."""
+    path = guess.reading.fields("event")[0]
+    words = guess.table.words(path)
+    begins: dict[str, bool | None] = {"": None}
+    for word in dict.fromkeys(filter(None, words)):
+        meaning = guess.reading.meaning(path, word) or _meaning(guess, path, word)
+        if meaning is None and guess.reading.role(path) == "function-event":
+            meaning = "invoke" if vocabulary.function_in(word) else SKIP
+        if meaning in ("invoke", SKIP):
+            guess.mean(path, word, meaning)
+        begins[word] = None if meaning == SKIP else meaning == "invoke"
+    return [begins[word] for word in words]
+
+
+def _alternates(table: Table, path: str, begins: Sequence[bool | None]) -> bool:
+    """Return whether the records with each value of a field are invocations and completions in turn."""
+    is_open: dict[str, bool] = {}
+    for client, is_invocation in zip(table.words(path), begins, strict=True):
+        if is_invocation is not None and client != NEMESIS:
+            if not client or is_open.get(client, False) == is_invocation:
+                return False
+            is_open[client] = is_invocation
+    return True
+
+
+def _name_what_is_missing(guess: Guess) -> None:
+    reading = guess.reading
+    is_whole = not guess.has_events and bool(reading.fields("start") or reading.fields("end"))
+    needed = {"f": ("function", "the operation's name")}
+    if not is_whole and not guess.problems:
+        needed = {"process": ("client", "the client"), "type": ("event", "the event type"), **needed}
+    missing = {own: words for own, (role, words) in needed.items() if not reading.fields(role)}
+    if "process" in guess.table.paths and "value" in guess.table.paths and guess.has_events:
+        missing.pop("f", None)  # Elle's transactions have none
+    for path in reading.fields("event") if not missing else ():
+        words = [word for word in dict.fromkeys(guess.table.words(path)) if word]
+        unknown = [
+            word for word in words if not _meaning(guess, path, word) and not reading.meaning(path, word)
+        ]
+        if unknown and all(reading.meaning(path, word) != "invoke" for word in words):
+            example = shlex.quote(f"{unknown[0]}=invoke")
+            guess.problems.append(
+                (0, f"no {path} is known to begin an operation: say which does, as in --rename {example}")
+            )
+    if missing:
+        told = " or ".join(f"{words} ({own})" for own, words in missing.items())
+        option = ",".join(f"{own}=FIELD" for own in missing)
+        if "type" in missing:
+            option += ", or --map start=FIELD,end=FIELD if an entry is a whole operation"
+        guess.problems.append((0, f"no field was recognised as {told}: use --map {option}"))
+
+
+def _find_calls(guess: Guess) -> None:
+    table, reading = guess.table, guess.reading
+    functions = functions_of(table, reading)
+    calls: list[Call] = []
+    if guess.has_events:
+        path = reading.fields("event")[0]
+        open_calls: dict[str, int] = {}
+        clients = map(word_of, table.first_of(reading.fields("client")))
+        for number, (client, word) in enumerate(zip(clients, table.words(path), strict=True)):
+            meaning = reading.meaning(path, word, ANY)
+            is_fault = client == NEMESIS and not vocabulary.kind_of(functions[number])
+            if not word or meaning == SKIP or is_fault:
+                continue
+            if meaning == "invoke":
+                open_calls[client] = len(calls)
+                calls.append(Call(functions[number], number, None, number, inf))
+            elif (place := open_calls.pop(client, None)) is not None:
+                calls[place] = calls[place]._replace(answer=number, end=number)
+            else:
+                calls.append(Call(functions[number], number, number, number, number))
+    else:
+        for number, (function, span) in enumerate(zip(functions, intervals(table, reading), strict=True)):
+            if function:
+                calls.append(Call(function, number, number, *(span or (0, inf))))
+    for call in calls:
+        if call.function != SKIP:
+            guess.calls.setdefault(call.function, []).append(call)

@@ -1,0 +1,100 @@
+"""Finds the parts of the key that no plain name gives away: a value is read where it was written."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from math import prod
+from typing import TYPE_CHECKING, Any
+
+from . import vocabulary
+from .effects import tokens
+from .reading import Alternative, Choice, Question
+from .vocabulary import BOOKKEEPING, KEY, KEY_SPACE, LIKE_KEY, WRITES
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from .guess import Call, Guess
+
+MIN_AGREEMENT = 0.9
+"""The share of reads that must agree with a key. The others may be the violation."""
+MAX_CHANCE = 1e-3
+"""A field without a telling name is taken as the key only if it agrees with the reads beyond this chance."""
+
+
+def guess_key(guess: Guess) -> None:
+    """Add the fields that agree with the reads to the key, or ask about them."""
+    if "key" in guess.mapped or not guess.stated.isdisjoint(guess.reading.fields("key")):
+        return
+    reads, writes = guess.of_kind("read"), guess.of_kind(*WRITES)
+    free = [path for path in guess.free(LIKE_KEY) if not guess.reading.roles.get(path)]
+    for path in guess.of_requests(free) if reads and writes else ():
+        if not _may_be_key(guess, path, reads, writes):
+            continue
+        keys = guess.reading.fields("key")
+        agreement, chance = _agreement(guess, path, reads)
+        if agreement < MIN_AGREEMENT and not KEY.fits(path):
+            continue
+        is_named = KEY_SPACE.fits(path) or (not keys and LIKE_KEY.fits(path))
+        is_asked = not keys and vocabulary.side(path) == "request" and chance < 1
+        if is_named or is_asked or (not keys and chance < MAX_CHANCE and not _follows_client(guess, path)):
+            guess.assign([path], "key")
+            guess.remarks += (
+                [] if KEY.fits(path) else [f"the field {path} was read as {'part of ' * bool(keys)}the key"]
+            )
+        else:
+            name = guess.table.short_name(path)
+            option = "+".join([*map(guess.table.short_name, keys), name])
+            words = f"{name} is {'part of ' * bool(keys)}the key"
+            alternative = Alternative(words, Choice(fields=(("key", option),)), only_excuses=True)
+            guess.questions.append(Question(path, Choice(ignored=(name,)), (alternative,)))
+
+
+def _may_be_key(guess: Guess, path: str, reads: Sequence[Call], writes: Sequence[Call]) -> bool:
+    if guess.table.is_opened(path) or (BOOKKEEPING.fits(path) and not LIKE_KEY.fits(path)):
+        return False
+    read, written = guess.asked(path, reads), guess.asked(path, writes)
+    if not all(type(each) in (str, int) for each in (*read, *written)):
+        return False
+    different = {*read, *written}
+    is_address = all(vocabulary.ADDRESS.fullmatch(str(each)) for each in different)
+    is_status = any(hint.fits(path) for hint in (vocabulary.STATUS, vocabulary.ERROR, vocabulary.COUNT))
+    is_other = (is_address or is_status or BOOKKEEPING.parts & set(vocabulary.parts(path))) and not KEY.fits(
+        path
+    )
+    return len(different) > 1 and not set(read).isdisjoint(written) and not is_other
+
+
+def _agreement(guess: Guess, path: str, reads: Sequence[Call]) -> tuple[float, float]:
+    """Return the share of read values that were written with the same value of a field, and its chance."""
+    reading, column = guess.reading, guess.table.column(path)
+    keys = list(zip(*map(guess.table.words, reading.fields("key")), strict=True)) or [()] * len(column)
+    places: dict[Any, set[Any]] = defaultdict(set)
+    shares: dict[Any, Counter[Any]] = defaultdict(Counter)
+    for call in guess.of_kind(*WRITES):
+        shares[keys[call.request]][column[call.request]] += 1
+        for value in _values_of(guess, "argument", call):
+            places[keys[call.request], value].add(column[call.request])
+    agrees, chances = [], {}
+    for call in reads:
+        key = keys[call.request]
+        for value in _values_of(guess, "result", call):
+            if found := places.get((key, value)):
+                agrees.append(column[call.request] in found)
+                chances[key, value] = sum(shares[key][each] for each in found) / shares[key].total()
+    return (sum(agrees) / len(agrees) if agrees else 1.0), prod(chances.values())
+
+
+def _values_of(guess: Guess, role: str, call: Call) -> Collection[Any]:
+    number = call.answer if role == "result" else call.request
+    paths = guess.fields_of(role, call.function)
+    return () if number is None else tokens(guess.table.column(path)[number] for path in paths)
+
+
+def _follows_client(guess: Guess, path: str) -> bool:
+    """Return whether each client keeps to one value of a field, as it keeps to one node."""
+    clients = [guess.table.words(each) for each in guess.reading.fields("client")[:1]]
+    pairs = {
+        pair for words in clients for pair in zip(words, guess.table.words(path), strict=True) if pair[1]
+    }
+    return bool(pairs) and len(pairs) == len({client for client, _ in pairs})

@@ -1,0 +1,371 @@
+"""The third step of a guess: the fields that tell how an operation ended, and what each of their words means.
+
+A word that is not understood gets the meaning `error`, under which the operation may or may not have
+happened. That invents no violation. It could hide one, so such a word also gets a `Question`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from . import vocabulary
+from .effects import token
+from .guess_flags import NO, YES, read_count, read_flag
+from .guess_values import written_values
+from .reading import ANY, SKIP, Alternative, Choice, Question
+from .records import is_empty
+from .vocabulary import COUNT, ERROR, FLAGS, STATUS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from .guess import Guess
+
+NO_OUTCOME = ("error", "info")
+MAX_STATUSES = 12
+"""A field with more different words is no status, unless most of them are known."""
+MAX_QUESTIONS = 6
+"""If a field has more unfamiliar words, they are asked about together."""
+
+
+def guess_outcomes(guess: Guess) -> None:
+    """Fill in the roles outcome, error and mark, and `Reading.outcomes`."""
+    guess.assign([path for path in guess.free() if path in vocabulary.MARKS], "mark")
+    for path in guess.reading.fields("event"):
+        _read_statuses(guess, path)
+    _read_results(guess)
+    flags = _flags(guess)
+    for path in guess.reading.fields("error") or _errors(guess, flags):
+        guess.assign([path], "error")
+        _read_errors(guess, path)
+    for path in _statuses(guess, flags):
+        guess.assign([path], "outcome")
+        _read_statuses(guess, path)
+    for path, kind in flags.items():
+        read_flag(guess, path, kind)
+    for path in filter(COUNT.fits, guess.free()):
+        read_count(guess, path)
+    for path in [path for path in guess.reading.outcomes if path not in guess.stated]:
+        _distrust(guess, path)
+    _read_renamed(guess)
+
+
+def _unused(guess: Guess) -> list[str]:
+    """Return the fields of answers that have no role for any function."""
+    free = [path for path in guess.free() if not guess.reading.roles.get(path)]
+    free = [path for path in free if guess.has_events or vocabulary.side(path) != "request"]
+    return [
+        path
+        for path in free
+        if all(guess.is_free(path, each) for each in guess.calls) or _reports(guess, path)
+    ]
+
+
+def _reports(guess: Guess, path: str) -> bool:
+    """Return whether a field lies in the object that some function answers with."""
+    calls = (calls for function, calls in guess.calls.items() if guess.is_free(path, function))
+    return any(each is not None for own in calls for each in guess.answered(path, own))
+
+
+def _flags(guess: Guess) -> dict[str, str]:
+    """Return the fields that are flags, each with the name of its kind in `FLAGS`."""
+    found = {}
+    for path in _unused(guess):
+        kind = next((kind for kind, hint in FLAGS.items() if hint.fits(path)), None)
+        if kind and _is_flag(guess, path) and not (guess.has_events and _is_only_asked(guess, path)):
+            found[path] = kind
+    for own in ("unknown", "found", "applied"):
+        found |= dict.fromkeys(guess.mapped.get(own, ()), own)
+    stated = [path for path in guess.mapped.get("type", ()) if not guess.has_events and _is_flag(guess, path)]
+    return found | dict.fromkeys(stated, "success")
+
+
+def _is_flag(guess: Guess, path: str) -> bool:
+    return set(guess.table.words(path)) <= {"", *NO, *YES}
+
+
+def _is_only_asked(guess: Guess, path: str) -> bool:
+    return not any(word for calls in guess.calls.values() for word in guess.words_of(path, calls))
+
+
+def _errors(guess: Guess, flags: dict[str, str]) -> list[str]:
+    def is_error(path: str) -> bool:
+        if not ERROR.fits(path) and (guess.table.is_opened(path) or STATUS.fits(path)):
+            return False
+        words = Counter(guess.table.words(path))
+        if ERROR.fits(path):
+            is_about_retries = vocabulary.OF_RETRIES.fits(path) or COUNT.fits(path)
+            return not is_about_retries and (path != "reason" or words[""] > 0 or len(words) > 1)
+        # Under any name, a text that says "timed out" in a few records and nothing in the others is an error.
+        return 2 * words[""] > len(words) and any(map(vocabulary.is_plainly_error, words))
+
+    found = [
+        path for path in _unused(guess) if path not in flags and not guess.is_sealed(path) and is_error(path)
+    ]
+    return [path for path in found if not any(path.startswith(f"{each}.") for each in found)]
+
+
+def _statuses(guess: Guess, flags: dict[str, str]) -> list[str]:
+    def is_status(path: str) -> bool:
+        if guess.table.holds_only_objects(path) or guess.is_sealed(path) or _is_only_asked(guess, path):
+            return False
+        is_named = STATUS.exactly(path) or vocabulary.RESULT.exactly(path)
+        words = Counter(filter(None, guess.table.words(path))) if is_named else guess.table.few_words(path)
+        if not words:
+            return False
+        meanings = {
+            word: guess.stated_meaning(path, word) or vocabulary.meaning_of_status(word) for word in words
+        }
+        if all(word.isdigit() for word in words) and not STATUS.fits(path):
+            return words.keys() <= vocabulary.USUAL_HTTP and "200" in words and len(words) > 1
+        # A node's state is no status, although "leader" is a word of errors.
+        clear = [word for word in words if meanings[word] == "ok" or vocabulary.is_status(word)]
+        known = sum(words[word] for word in clear)
+        is_code = STATUS.fits(path) and "0" in words
+        is_unknown = vocabulary.plain(vocabulary.last_name(path)) in ("status", "outcome") and len(words) > 1
+        is_few = len(words) <= MAX_STATUSES
+        is_mostly_known = 2 * known > words.total() and ("ok" in meanings.values() or STATUS.fits(path))
+        return (is_named and bool(clear)) or is_mostly_known or (is_few and (is_code or is_unknown))
+
+    stated = [] if guess.has_events else [path for path in guess.mapped.get("type", ()) if path not in flags]
+    stated += [path for path in guess.reading.fields("outcome") if not _is_flag(guess, path)]
+    named = [path for path in _unused(guess) if _is_renamed(guess, path) and not _is_flag(guess, path)]
+    return list(
+        dict.fromkeys(
+            [
+                *stated,
+                *(
+                    path
+                    for path in _unused(guess)
+                    if path not in flags and path not in named and is_status(path)
+                ),
+            ]
+        )
+    )
+
+
+def _is_renamed(guess: Guess, path: str) -> bool:
+    """Return whether the user has given a meaning to a word of a field by naming both."""
+    names = (path, vocabulary.last_name(path))
+    return any(f":{spelling}".count(f":{name}:") for spelling in guess.names.words for name in names)
+
+
+def _read_statuses(guess: Guess, path: str) -> None:
+    counts = Counter(filter(None, guess.table.words(path)))
+    known = {word: guess.reading.meaning(path, word) or _status(guess, path, word) for word in counts}
+    for word in [word for word, meaning in known.items() if meaning is None]:
+        is_no_response = word in ("0", "-1") and "200" in counts  # as HTTP clients log it
+        known[word] = "error" if is_no_response else "ok" if _marks_values(guess, path, word) else None
+    if "ok" not in known.values():  # most operations succeed
+        usual = max((word for word in counts if known[word] is None), key=counts.__getitem__, default=None)
+        known |= {} if usual is None or not _is_usual(guess, usual, counts) else {usual: "ok"}
+    is_event = path in guess.reading.fields("event")
+    for word, meaning in known.items():
+        # In a whole operation, "invoke" is the last that was heard of it.
+        guess.mean(path, word, "info" if meaning == "invoke" and not is_event else meaning or "error")
+    _enter_by_function(guess, path, [word for word in counts if known[word] != "invoke"])
+    _ask(guess, path, [word for word, meaning in known.items() if meaning is None], may_be_ok=True)
+
+
+def _marks_values(guess: Guess, path: str, word: str) -> bool:
+    """Return whether a word stands only in the answers of reads, all of which returned a value."""
+    words = guess.table.words(path)
+    marked = [
+        call
+        for calls in guess.calls.values()
+        for call in calls
+        if call.answer is not None and words[call.answer] == word
+    ]
+    if not marked or any(vocabulary.kind_of(call.function) != "read" for call in marked):
+        return False
+    results = guess.reading.fields("result", marked[0].function)
+    return any(not any(map(is_empty, guess.answered(each, marked))) for each in results)
+
+
+def _is_usual(guess: Guess, word: str, counts: Counter[str]) -> bool:
+    return word == "0" or guess.has_events or 2 * counts[word] > counts.total()
+
+
+def _status(guess: Guess, path: str, word: str) -> str | None:
+    both = vocabulary.event_in(word)
+    is_flag = word in ("true", "false") and not guess.has_events
+    flag = ("ok" if word == "true" else "error") if is_flag else None
+    return (
+        guess.stated_meaning(path, word) or flag or (both[1] if both else vocabulary.meaning_of_status(word))
+    )
+
+
+def _enter_by_function(guess: Guess, path: str, words: Sequence[str]) -> None:
+    """Enter what the user has stated for single functions. Only a conditional write can mismatch."""
+    for function, calls in guess.calls.items():
+        for word in set(words).intersection(guess.words_of(path, calls)):
+            general = guess.reading.meaning(path, word)
+            meaning = guess.stated_meaning(path, word, function) or general or "error"
+            is_read = vocabulary.kind_of(function) == "read"
+            is_conditional = vocabulary.kind_of(function) == "cas" or guess.reading.fields(
+                "version", function
+            )
+            if meaning == "absent" and is_read and guess.names.null == "null":
+                meaning = "info"
+            elif meaning in ("absent", "mismatch") and not guess.stated_meaning(path, word, function):
+                fits = is_conditional or (
+                    meaning == "absent" and vocabulary.kind_of(function) in ("read", "delete")
+                )
+                meaning = meaning if fits else "error"
+                if not fits and not is_read:
+                    guess.questions.append(_question(guess, path, [word], [function], may_be_ok=False))
+            if meaning != general:
+                guess.reading.outcomes[path][word][function] = meaning
+
+
+def _read_errors(guess: Guess, path: str) -> None:
+    words = list(dict.fromkeys(filter(None, guess.table.words(path))))
+    known = {word: vocabulary.meaning_of_error(word) for word in words}
+    # Jepsen's clients choose between ok, fail and info themselves. A word such as "end" says less.
+    is_told = any(
+        set(guess.table.words(event)) <= {"", "invoke", "ok", "fail", "info"}
+        for event in guess.reading.fields("event")
+    )
+    for word, meaning in known.items():
+        guess.mean(path, word, meaning or "error")
+    if is_told:
+        guess.reading.outcomes[path] = {ANY: {ANY: "ok"}}
+    else:
+        _enter_by_function(guess, path, words)
+        _ask(guess, path, [word for word, meaning in known.items() if meaning is None], may_be_ok=False)
+
+
+def _read_results(guess: Guess) -> None:
+    """Find the words among results that are outcomes: "ok" for a write, "timeout" for a read."""
+    paths = {path for function in guess.calls for path in guess.reading.fields("result", function)}
+    written = None
+    for path in sorted(paths):
+        has_outcomes, failed_reads = False, []
+        for function, calls in guess.calls.items():
+            if guess.reading.role(path, function) != "result":
+                continue
+            texts = {each for each in guess.answered(path, calls) if type(each) is str and each}
+            known = {word: guess.stated_meaning(path, word, function) or _result_word(word) for word in texts}
+            if not any(known.values()) or (guess.has_events and vocabulary.VALUE.exactly(path)):
+                continue
+            written = written_values(guess) if written is None else written
+            known = {word: meaning for word, meaning in known.items() if token(word) not in written}
+            is_read = vocabulary.kind_of(function) == "read"
+            if not is_read and any(known.values()) and len(known) == len(texts) <= MAX_STATUSES:
+                has_outcomes = True
+                _ask_of_results(guess, path, function, [word for word in known if known[word] is None])
+            elif is_read:
+                known = {word: meaning for word, meaning in known.items() if meaning not in (None, "ok")}
+                failed_reads += [(function, word) for word in known if known[word] != "absent"]
+            else:
+                known = {word: meaning for word, meaning in known.items() if meaning}
+            for word, meaning in known.items():
+                guess.mean(path, word, meaning or "error", function)
+        for function, word in () if has_outcomes else failed_reads:
+            if not guess.stated_meaning(path, word, function) and not vocabulary.TIMEOUT.search(word):
+                spelling = f"{function}:{guess.table.short_name(path)}:{word}"
+                alternative = Alternative(f"{word!r} is a value", Choice(words=((spelling, "ok"),)))
+                guess.questions.append(Question(path, Choice(words=((spelling, "info"),)), (alternative,)))
+
+
+def _result_word(word: str) -> str | None:
+    meaning = vocabulary.meaning_of_status(word) if not word.isdigit() else None
+    return None if meaning in ("invoke", SKIP) else meaning
+
+
+def _ask_of_results(guess: Guess, path: str, function: str, words: Sequence[str]) -> None:
+    for word in words:
+        if not guess.stated_meaning(path, word, function):
+            guess.questions.append(_question(guess, path, [word], [function], may_be_ok=True))
+
+
+def _ask(guess: Guess, path: str, unfamiliar: Sequence[str], *, may_be_ok: bool) -> None:
+    """Add a question for each unfamiliar word that the user hasn't explained."""
+    functions: dict[str, list[str]] = {}
+    for function, calls in guess.calls.items():
+        for word in guess.words_of(path, calls).keys() & set(unfamiliar):
+            is_settled = vocabulary.kind_of(function) == "read" and guess.names.null == "null"
+            if not guess.stated_meaning(path, word, function) and not is_settled:
+                functions.setdefault(word, []).append(function)
+    groups: dict[str, list[str]] = {}
+    for word in sorted(functions):
+        groups.setdefault(word.partition(":")[0] if len(functions) > MAX_QUESTIONS else word, []).append(word)
+    if len(groups) > MAX_QUESTIONS:
+        groups = {ANY: sorted(functions)}
+    for name, words in groups.items():
+        having = list(dict.fromkeys(function for word in words for function in functions[word]))
+        guess.questions.append(_question(guess, path, [name], having, may_be_ok=may_be_ok))
+
+
+def _question(
+    guess: Guess, path: str, words: Sequence[str], functions: Sequence[str], *, may_be_ok: bool
+) -> Question:
+    word = words[0]
+    is_plain = guess.reading.role(path) == "error" and word != ANY and not word.lstrip("-").isdigit()
+    spelling = word if is_plain else f"{guess.table.short_name(path)}:{word}"
+    having = f"with the error {word!r}" if is_plain else f"with {guess.table.short_name(path)} {word}"
+    kinds = {vocabulary.kind_of(function) for function in functions}
+
+    def alternatives() -> Iterator[tuple[str, str]]:
+        if kinds == {"cas"}:
+            yield f"a cas {having} compared unequal", "mismatch"
+        if kinds - {"read"}:
+            yield f"operations {having} were refused", "fail"
+        if "read" in kinds and "write" not in kinds and not _says_absent_otherwise(guess):
+            yield f"reads {having} found no value", "absent"
+        if may_be_ok:
+            yield f"operations {having} succeeded", "ok"
+
+    others = (Alternative(said, Choice(words=((spelling, meaning),))) for said, meaning in alternatives())
+    return Question(path, Choice(words=((spelling, "info"),)), tuple(others))
+
+
+def _says_absent_otherwise(guess: Guess) -> bool:
+    return any(
+        "absent" in each.values() for words in guess.reading.outcomes.values() for each in words.values()
+    )
+
+
+def _distrust(guess: Guess, path: str) -> None:
+    """Question a word that was taken for "no answer came", if reads with it returned a written value."""
+    reading, words, suspects = guess.reading, guess.table.words(path), dict[str, str]()
+    written = None
+    for function, calls in guess.calls.items():
+        results = reading.fields("result", function) if vocabulary.kind_of(function) == "read" else []
+        if not results or path in results or reading.role(path, function) is None:
+            continue
+        failures = {
+            word for word in reading.outcomes[path] if reading.meaning(path, word, function) in NO_OUTCOME
+        }
+        marked = [call for call in calls if call.answer is not None and words[call.answer] in failures]
+        for call, value in zip(marked, guess.answered(results[0], marked), strict=True):
+            if not is_empty(value) and call.answer is not None:
+                written = written_values(guess) if written is None else written
+                if token(value) in written and not guess.stated_meaning(path, words[call.answer], function):
+                    suspects[words[call.answer]] = function
+    is_named = any(hint.exactly(path) for hint in (ERROR, STATUS, *FLAGS.values())) or path in reading.fields(
+        "event"
+    )
+    if suspects and not is_named and not any(path in paths for paths in guess.mapped.values()):
+        del reading.outcomes[path], reading.roles[path]
+        guess.questions[:] = [each for each in guess.questions if each.path != path]
+    elif suspects and reading.fields("event") != ["type"]:  # Jepsen's info is meant
+        name = guess.table.short_name(path)
+        for word, function in suspects.items():
+            spelling = f"{function}:{name}:{word}"
+            said = f"a {function} with {name} {word} returned the value that it shows"
+            alternative = Alternative(said, Choice(words=((spelling, "ok"),)))
+            guess.questions.append(Question(path, Choice(words=((spelling, "info"),)), (alternative,)))
+
+
+def _read_renamed(guess: Guess) -> None:
+    """Make each field an outcome for the functions whose words in it the user has given a meaning."""
+    for path in guess.table.paths if guess.names.words or guess.names.reading else ():
+        for function, calls in guess.calls.items():
+            is_outcome = guess.reading.role(path, function) == "outcome"
+            if is_outcome or (guess.is_free(path, function) and _is_renamed(guess, path)):
+                guess.assign([] if is_outcome else [path], "outcome", function)
+                for word in guess.words_of(path, calls):
+                    if guess.reading.meaning(path, word, function) is None:
+                        guess.mean(path, word, "ok", function)

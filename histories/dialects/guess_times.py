@@ -1,0 +1,255 @@
+"""Guesses the fields that hold times and their units, and computes when each whole operation ran."""
+
+from __future__ import annotations
+
+import re
+from itertools import pairwise, permutations
+from math import inf
+from statistics import median
+from typing import TYPE_CHECKING, Any
+
+from ..readers.times import UNITS, unit_since_1970
+from . import vocabulary
+from .vocabulary import DURATION, END, START, TIME
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from .guess import Guess
+    from .reading import Reading
+    from .records import Table
+    from .vocabulary import Hint
+
+Span = tuple[float, float]
+NUMBER = (int, float)
+MIN_RECORDS = 8
+"""In fewer records, any two columns of numbers may look like a start and an end."""
+MAX_CANDIDATES = 12
+SAMPLE = 200
+"""The records that show whether a field holds times."""
+UNIT_NAMES = {
+    "ns": "ns nano nanos nanoseconds nsec",
+    "us": "us micro micros microseconds usec",
+    "ms": "ms milli millis milliseconds msec",
+    "s": "s sec secs seconds",
+}
+
+
+def guess_times(guess: Guess) -> None:
+    """Fill in start, end, duration and time, as far as the log has them."""
+    reading = guess.reading
+    for role, hint in (("start", START), ("end", END), ("time", TIME), ("duration", DURATION)):
+        if not reading.fields(role) and role not in guess.mapped:
+            is_needed = role != "duration" or not (reading.fields("start") and reading.fields("end"))
+            guess.assign(_named(guess, hint) if is_needed else [], role)
+    if not guess.has_events:
+        _complete_interval(guess)
+    for role in ("start", "end", "time", "duration"):
+        for path in reading.fields(role):
+            if unit := _unit(guess.table, path, is_duration=role == "duration"):
+                reading.units.setdefault(path, unit)
+    if not guess.has_events and reading.fields("duration"):
+        _settle_duration(guess)
+
+
+def _named(guess: Guess, hint: Hint) -> list[str]:
+    def fits(path: str) -> bool:
+        if guess.is_sealed(path) or not hint.fits(path) or (hint is not DURATION and DURATION.fits(path)):
+            return False
+        if hint.exactly(path):  # its mistakes are reported
+            return vocabulary.side(path) == "entry" or _holds_times(guess.table, path)
+        if guess.has_events and hint is not TIME and not TIME.fits(path):
+            return False  # "req" and "reply" are more likely ids
+        is_other = vocabulary.ID.fits(path) or vocabulary.VALUE.fits(path) or vocabulary.STATUS.fits(path)
+        # "ret" and "response" are results, unless the name also speaks of time.
+        is_vague = vocabulary.RESULT.exactly(path) and not _may_end(guess, path)
+        return not is_other and not is_vague and _holds_times(guess.table, path)
+
+    def fits_data(path: str) -> bool:
+        values = guess.table.column(path)[:SAMPLE]
+        is_object = any(isinstance(each, dict | bool) for each in values)
+        return fits(path) and (not is_object or _holds_times(guess.table, path))
+
+    # In "request": {"time": ...} the object says which time it is.
+    side = {id(START): "request", id(END): "answer"}.get(id(hint))
+    inside = [path for path in guess.free(TIME) if vocabulary.side(path) == side and TIME.exactly(path)]
+    return guess.first(guess.free(hint), fits_data) or inside[:1]
+
+
+def _may_end(guess: Guess, path: str) -> bool:
+    return any(_is_interval(guess.table, start, path) for start in guess.reading.fields("start"))
+
+
+def _holds_times(table: Table, path: str) -> bool:
+    values = [each for each in table.column(path) if each not in (None, "")][:SAMPLE]
+    if not values or any(isinstance(each, bool | list) for each in values):
+        return False
+    is_text = not all(type(each) in NUMBER for each in values)
+    if is_text and not all(isinstance(each, dict) or re.search(r"\d|inf", str(each)) for each in values):
+        return False
+    return not is_text or not any(isinstance(each, ValueError) for each in table.stamps(path))
+
+
+def _is_interval(table: Table, start: str, end: str) -> bool:
+    """Return whether two fields advance together, the second a little ahead of the first."""
+    both = zip(table.stamps(start), table.stamps(end), strict=True)
+    pairs = [
+        (one, other) for one, other in both if type(one) in NUMBER and type(other) in NUMBER and other > 0
+    ]
+    if len(pairs) < 2 or any(other < one for one, other in pairs):
+        return False
+    if 2 * len(pairs) < len(table.records) - 1:
+        return False
+    starts = {one for one, _ in pairs}
+    length = median(other - one for one, other in pairs)
+    return 2 * len(starts) > len(pairs) and 0 < length <= max(starts) - min(starts)
+
+
+def _complete_interval(guess: Guess) -> None:
+    """Find the start or the end that no name gave away."""
+    reading = guess.reading
+    start, end, time, duration = (reading.fields(role) for role in ("start", "end", "time", "duration"))
+    if not (start and end) and not duration:
+        pairs = (
+            [] if {"start", "end"} <= guess.mapped.keys() else _possible_intervals(guess, start, end, time)
+        )
+        if len(pairs) == 1:
+            guess.assign(pairs[0][:1], "start")
+            guess.assign(pairs[0][1:], "end")
+        elif start or end:
+            own, words = ("end", "an end") if start else ("start", "a start")
+            guess.problems.append((0, f"no operation has {words} time: use --map {own}=FIELD"))
+    elif not start and not end and time:
+        _place_the_only_time(guess, time[0], duration[0])
+    if reading.fields("start") or reading.fields("end"):
+        for path in set(reading.fields("time")) - guess.stated:
+            del reading.roles[path]
+
+
+def _possible_intervals(
+    guess: Guess, start: list[str], end: list[str], time: list[str]
+) -> list[tuple[str, str]]:
+    table = guess.table
+    free = guess.free() if len(table.records) >= MIN_RECORDS else []
+    free = [
+        path
+        for path in free
+        if not (vocabulary.VALUE.fits(path) or (not start and vocabulary.RESULT.fits(path)))
+    ]
+    numbers = [path for path in free if not vocabulary.ID.fits(path) and _holds_times(table, path)]
+    return [
+        (one, other)
+        for one, other in permutations([*start, *end, *time, *numbers[:MAX_CANDIDATES]], 2)
+        if start in ([], [one]) and end in ([], [other]) and _is_interval(table, one, other)
+    ]
+
+
+def _place_the_only_time(guess: Guess, time: str, duration: str) -> None:
+    """Decide whether the time beside a duration is the start or the end: a client's calls don't overlap."""
+    table, reading, fitting = guess.table, guess.reading, []
+    for path in (time, duration):
+        if unit := _unit(table, path, is_duration=path == duration):
+            reading.units.setdefault(path, unit)
+    for role in ("start", "end"):
+        guess.assign([time], role)
+        fitting += [role] if _keeps_clients_apart(guess) else []
+    guess.assign([time], fitting[0] if len(fitting) == 1 else "time")
+    if len(fitting) != 1:
+        advice = f"use --map start={time} or --map end={time}"
+        guess.problems.append(
+            (0, f"{duration} is a duration, but {time} could be the start or the end: {advice}")
+        )
+
+
+def _keeps_clients_apart(guess: Guess) -> bool:
+    clients = guess.reading.fields("client") or guess.first(
+        guess.free(vocabulary.CLIENT), vocabulary.CLIENT.fits
+    )
+    spans = intervals(guess.table, guess.reading)
+    return bool(clients) and not overlaps(guess.table.words(clients[0]), spans)
+
+
+def _settle_duration(guess: Guess) -> None:
+    """Make sure that a duration can be added to the time stamp beside it."""
+    reading = guess.reading
+    stamps, duration = reading.fields("start") + reading.fields("end"), reading.fields("duration")[0]
+    if len(stamps) != 1 or (stamps[0] in reading.units) == (duration in reading.units):
+        return
+    if duration in reading.units:
+        advice = "log both the start and the end, and use --map start=FIELD,end=FIELD"
+        said = f"the duration is in {reading.units[duration]}, but the unit of {stamps[0]} is unknown"
+        guess.problems.append((0, f"{said}: {advice}"))
+    elif any(isinstance(each, str | dict) for each in guess.table.column(stamps[0])[:SAMPLE]):
+        # A date has no unit to share. Too large a unit makes the calls of a client overlap.
+        for unit in reversed(UNITS):
+            reading.units[duration] = unit
+            if _keeps_clients_apart(guess):
+                return
+        has_fractions = any(type(each) is float for each in guess.table.column(duration))
+        reading.units[duration] = "s" if has_fractions else "ns"
+
+
+def _unit(table: Table, path: str, *, is_duration: bool) -> str | None:
+    """Return the unit of a field by its form, its name or its size."""
+    first = next((each for each in table.column(path) if each not in (None, "", 0)), None)
+    if isinstance(first, dict) or (isinstance(first, str) and not re.fullmatch(r"-?[\d.,]+", first)):
+        return "ns"  # which dates are converted to
+    own = set(vocabulary.parts(vocabulary.last_name(path))[1:]) or {vocabulary.plain(path)}
+    named = next((unit for unit, names in UNIT_NAMES.items() if own & set(names.split())), None)
+    if named or is_duration:
+        return named
+    stamps = sorted(each for each in table.stamps(path) if type(each) in NUMBER and each > 0)
+    return unit_since_1970(stamps[0], stamps[len(stamps) // 2]) if stamps else None
+
+
+def stamps_of(table: Table, reading: Reading, role: str) -> list[Any]:
+    """Return the start, end, time or duration of each record as `Table.stamps` does."""
+    found: list[Any] = [None] * len(table.records)
+    for path in reading.fields(role):
+        found = [other if one is None else one for one, other in zip(found, table.stamps(path), strict=True)]
+    return found
+
+
+def starts_and_ends(table: Table, reading: Reading) -> tuple[list[Any], list[Any]]:
+    """Return the start and the end of each record, with the one that is missing derived from the duration."""
+    starts, ends = stamps_of(table, reading, "start"), stamps_of(table, reading, "end")
+    known = reading.fields("start") + reading.fields("end")
+    if len(known) != 1 or not reading.fields("duration"):
+        return starts, ends
+    unit = reading.units.get(known[0], "ns")
+    size = UNITS[reading.units.get(reading.fields("duration")[0], unit)]
+
+    def moved(stamp: Any, duration: Any, sign: int) -> Any:
+        if type(stamp) not in NUMBER or type(duration) not in NUMBER:
+            return duration if isinstance(duration, ValueError) else None
+        if duration == inf:
+            return inf
+        scaled = duration if size == UNITS[unit] else duration * size / UNITS[unit]
+        return stamp + sign * (round(scaled) if known[0] in reading.units and unit == "ns" else scaled)
+
+    durations = stamps_of(table, reading, "duration")
+    if reading.fields("start"):
+        return starts, [moved(*pair, 1) for pair in zip(starts, durations, strict=True)]
+    return [moved(*pair, -1) for pair in zip(ends, durations, strict=True)], ends
+
+
+def intervals(table: Table, reading: Reading) -> list[Span | None]:
+    """Return when each record's operation ran. It never ends without an end, and is None without a start."""
+    return [
+        (start, end if type(end) in NUMBER and end >= start else inf) if type(start) in NUMBER else None
+        for start, end in zip(*starts_and_ends(table, reading), strict=True)
+    ]
+
+
+def overlaps(clients: Sequence[str], spans: Sequence[Span | None]) -> bool:
+    """Return whether a client begins an operation during another of its own.
+
+    Calls that outlast the last start don't count: they may have been given up.
+    """
+    last = max((span[0] for span in spans if span), default=0)
+    own = sorted((client, *span) for client, span in zip(clients, spans, strict=True) if span)
+    is_long = len(own) >= MIN_RECORDS
+    return any(
+        one[0] == other[0] and other[1] < one[2] != inf and not (is_long and one[2] > last)
+        for one, other in pairwise(own)
+    )

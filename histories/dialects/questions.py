@@ -1,0 +1,269 @@
+"""The last step of a guess: which of the remaining fields may tell an outcome after all.
+
+Each word of such a field marks a group of calls. Three other readings of a group compete with "the field is
+harmless": its calls were refused, they were never answered, or they found no value. Each begins with odds
+that come from the field's name and shape. Every call that is seen or missed (`effects.py`) then multiplies
+them by how much likelier that is under the other reading. So a field whose groups behave alike casts no
+doubt, however it is called.
+
+Fair odds make a `Question`. Only whether a cas matched, and whether a read found a value, is ever taken
+without asking. Writes that vanish whenever a field has some value may well be the bug.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import cached_property
+from itertools import pairwise
+from math import inf, log
+from typing import TYPE_CHECKING, Any, TypeAlias
+
+from . import vocabulary
+from .effects import Effects
+from .guess_flags import NO, YES
+from .reading import ANY, Alternative, Choice, Question
+from .translation import Outcomes
+from .vocabulary import BOOKKEEPING, COUNT, ERROR, FLAGS, STATUS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from .guess import Call, Guess
+
+Groups: TypeAlias = "dict[str, dict[str, list[Call]]]"
+"""The successful calls by "read", "cas" or "write", and by their word in a field."""
+MAX_WORDS = 6
+"""A field with more different words is data, unless most records lack it."""
+BROKEN = 0.1
+"""How often a broken system is taken to lose a successful write, or to apply a refused one."""
+NAMED_ODDS, RARE_ODDS, ODDS = 5.0, 0.2, 0.05
+"""The first odds: of a field named like an outcome or used by cas alone, of a rare word, and of any other."""
+RARE = 1 / 3
+SLOW_FACTOR = 10
+"""Multiplies the odds of "never answered" if each call of the group took longer than nearly all others."""
+TOLD_FACTOR = 0.2
+"""Multiplies them if the log has another field for that."""
+ASKED_ODDS = 0.2
+CERTAIN_ODDS = {"mismatch": 40.0, "absent": 0.4}
+"""From these odds on, a meaning is taken. "No value" only turns a zero value into null."""
+LIKELIHOOD = {
+    "fail": {"seen": BROKEN / (1 - BROKEN), "missed": (1 - BROKEN) / BROKEN, "none": 1.0},
+    "info": {"seen": 0.5 / (1 - BROKEN), "missed": 0.5 / BROKEN, "none": 1.0},
+}
+"""By meaning and effect: how much likelier a write has that effect than if it had succeeded."""
+MOSTLY = 0.8
+
+
+def find_questions(guess: Guess) -> None:
+    """Ask about the fields without a role, or give them one where the data leave no doubt."""
+    _Weighing(guess).run()
+    for function, calls in guess.calls.items():
+        if vocabulary.plain(function) in ("acquire", "lock") and not guess.reading.fields("result", function):
+            _ask_for_token(guess, function, calls)
+
+
+class _Weighing:
+    def __init__(self, guess: Guess) -> None:
+        self._guess = guess
+
+    @cached_property
+    def _successful(self) -> list[Call]:
+        outcomes = Outcomes(self._guess.table, self._guess.reading)
+        calls = (call for calls in self._guess.calls.values() for call in calls)
+        return [
+            call for call in calls if call.end < inf and outcomes.of(call.answer, call.function)[0] == "ok"
+        ]
+
+    @cached_property
+    def _effects(self) -> Effects:
+        return Effects(self._guess, self._successful)
+
+    @cached_property
+    def _told(self) -> set[str]:
+        """The meanings that the log has a field for already."""
+        guess = self._guess
+        told = {
+            each
+            for words in guess.reading.outcomes.values()
+            for own in words.values()
+            for each in own.values()
+        }
+        for function, calls in guess.calls.items():
+            results = guess.reading.fields("result", function) if _kind(guess, function) == "cas" else []
+            if any(type(each) is bool for path in results for each in guess.answered(path, calls)):
+                told.add("mismatch")
+        return told | ({"info"} if "error" in told else set())
+
+    def run(self) -> None:
+        guess = self._guess
+        for path in guess.free():
+            if (BOOKKEEPING.fits(path) and not _is_named(path)) or guess.table.holds_only_objects(path):
+                continue
+            calls = [call for name, own in guess.calls.items() if guess.is_free(path, name) for call in own]
+            words = guess.words_of(path, calls)
+            is_sparse = len(words) > MAX_WORDS
+            if is_sparse and not _are_rare_texts(guess.answered(path, calls)):
+                continue
+            are_addresses = all(vocabulary.ADDRESS.fullmatch(word) for word in words if word)
+            if (len(words) > 1 or _is_named(path)) and not are_addresses:
+                self._weigh(path, self._groups(path, is_sparse=is_sparse))
+
+    def _weigh(self, path: str, groups: Groups) -> None:
+        """Take the likeliest reading of a field for each kind of call, or ask about the likely ones."""
+        guess, alternatives = self._guess, []
+        for kind, own in groups.items():
+            ranked = sorted(self._readings(path, kind, groups), reverse=True)
+            odds, word, meaning = ranked[0] if ranked else (-inf, "", "")
+            if meaning in CERTAIN_ODDS and odds >= log(CERTAIN_ODDS[meaning]) and len(own) == 2:
+                self._take(path, word, meaning, own[word])
+                continue
+            # If one word of a flag says no, the other doesn't.
+            likely = [
+                each for each in ranked if each[0] >= log(ASKED_ODDS) and (each[1] == word or len(own) > 2)
+            ]
+            alternatives += [
+                _alternative(guess, path, word, meaning, own[word]) for _, word, meaning in likely
+            ]
+        if alternatives:
+            assumed = Choice(ignored=(guess.table.short_name(path),))
+            if guess.reading.roles.get(path):  # --ignore would take that role away
+                assumed = Choice(
+                    words=tuple(
+                        (spelling, "ok") for each in alternatives for spelling, _ in each.choice.words
+                    )
+                )
+            guess.questions.append(Question(path, assumed, tuple(alternatives)))
+
+    def _readings(self, path: str, kind: str, groups: Groups) -> Iterator[tuple[float, str, str]]:
+        """Yield the logarithm of the odds that a word has a meaning, with both."""
+        own, reads = groups[kind], groups.get("read", {})
+        elsewhere = [words for other, words in groups.items() if other != kind]
+        is_cas_only = kind == "cas" and all(len(words) == 1 or words is reads for words in elsewhere)
+        is_cas_only = is_cas_only and "mismatch" not in self._told
+        for word, calls in own.items():
+            is_used = len(reads) > 1 or word not in ("", *NO)  # else it may be the zero value of Go
+            if is_used and any(self._found_value(call) for call in reads.get(word, ())):
+                continue  # a read with this word returned a value
+            is_special = is_cas_only and word != "" and all(word not in words for words in elsewhere)
+            if len(own) == 1 and not is_special and not (word in NO and _is_named(path) and kind != "read"):
+                continue
+            others = [call for each, rest in own.items() if each != word for call in rest]
+            says_no = FLAGS["refused"].fits(path) or word not in (*YES, "")
+            is_suggested = (_is_named(path) and word in NO) or (is_cas_only and says_no)
+            is_rare = len(calls) <= RARE * (len(calls) + len(others)) or len(others) <= 1
+            first = NAMED_ODDS if is_suggested else RARE_ODDS if is_rare else ODDS
+            for meaning, evidence in self._evidence(kind, calls, others, reads.get(word, ())):
+                is_told = meaning == "info" and meaning in self._told
+                if is_suggested or evidence > 0 or meaning == "absent":
+                    yield log(first * (TOLD_FACTOR if is_told else 1)) + evidence, word, meaning
+
+    def _found_value(self, read: Call) -> bool:
+        """Return whether a read is seen. If its result isn't empty, that needs no look at other calls."""
+        results = (
+            self._guess.answered(path, [read])[0] for path in self._guess.fields_of("result", read.function)
+        )
+        return any(results) or self._effects.of(read) == "seen"
+
+    def _groups(self, path: str, *, is_sparse: bool) -> Groups:
+        guess, words = self._guess, self._guess.table.words(path)
+        kinds = {
+            function: _kind(guess, function) for function in guess.calls if guess.is_free(path, function)
+        }
+        groups: Groups = {}
+        for call in self._successful:
+            if call.function in kinds and call.answer is not None:
+                word = ANY if words[call.answer] and is_sparse else words[call.answer]
+                groups.setdefault(kinds[call.function], {}).setdefault(word, []).append(call)
+        return groups
+
+    def _evidence(
+        self, kind: str, calls: Sequence[Call], others: Sequence[Call], reads: Sequence[Call]
+    ) -> Iterator[tuple[str, float]]:
+        """Yield each meaning that a group may have, with the logarithm of the evidence for it."""
+        effects, rest = Counter(map(self._effects.of, calls)), Counter(map(self._effects.of, others))
+        slow = log(SLOW_FACTOR) if _are_slow(calls, others) else 0.0
+        if kind == "read":
+            # An empty result is no surprise where the key may have had no value.
+            if rest.keys() == {"seen"} and "absent" not in self._told:
+                yield "absent", (effects["none"] + ("info" in self._told)) * log(1 / BROKEN)
+            yield "info", slow + effects["missed"] * log(1 / BROKEN) + effects["none"] * log(RARE)
+            return
+        evidence = {
+            meaning: sum(count * log(ratios[effect]) for effect, count in effects.items())
+            for meaning, ratios in LIKELIHOOD.items()
+        }
+        if kind == "cas":  # few fields part the calls that are seen from those that are missed
+            yield (
+                "mismatch",
+                evidence["fail"] + (min(rest["seen"], effects["missed"]) - rest["missed"]) * log(2),
+            )
+        else:
+            yield "fail", evidence["fail"]
+        unanswered = sum(self._effects.of(call) == "missed" for call in reads)
+        yield "info", evidence["info"] + slow + unanswered * log(1 / BROKEN)
+
+    def _take(self, path: str, word: str, meaning: str, calls: Sequence[Call]) -> None:
+        guess = self._guess
+        for function in {call.function for call in calls}:
+            guess.assign([path], "outcome", function)
+            for each in guess.words_of(path, guess.calls[function]):
+                guess.mean(path, each, meaning if each == word or (each and word == ANY) else "ok", function)
+        said = _alternative(guess, path, word, meaning, calls).words
+        guess.remarks.append(f"the reads and writes show that {said}")
+
+
+def _kind(guess: Guess, function: str) -> str:
+    kind = vocabulary.kind_of(function)
+    return (
+        kind if kind in ("read", "cas") else "cas" if guess.reading.fields("version", function) else "write"
+    )
+
+
+def _is_named(path: str) -> bool:
+    return any(
+        hint.fits(path) for hint in (COUNT, STATUS, ERROR, FLAGS["applied"], FLAGS["success"])
+    ) and not (BOOKKEEPING.parts & set(vocabulary.parts(path)))
+
+
+def _are_rare_texts(values: Sequence[Any]) -> bool:
+    """Return whether values may be errors, which differ in their details."""
+    present = [each for each in values if each not in (None, "")]
+    return len(present) <= RARE * len(values) and all(type(each) is str for each in present)
+
+
+def _are_slow(calls: Sequence[Call], others: Sequence[Call]) -> bool:
+    lengths = sorted(call.end - call.start for call in others)
+    return (
+        len(lengths) > MAX_WORDS
+        and min(call.end - call.start for call in calls) > lengths[len(lengths) * 9 // 10]
+    )
+
+
+def _alternative(guess: Guess, path: str, word: str, meaning: str, calls: Sequence[Call]) -> Alternative:
+    name, functions = guess.table.short_name(path), sorted({call.function for call in calls})
+    having = {"": f"without {name}", ANY: f"with {name}"}.get(word, f"with {name} {word}")
+    what = {
+        "absent": "found no value",
+        "mismatch": "compared unequal",
+        "fail": "was refused",
+        "info": "may or may not have happened",
+    }[meaning]
+    choice = Choice(words=tuple((f"{function}:{name}:{word}", meaning) for function in functions))
+    if word == "false" and meaning == "mismatch" and not guess.reading.roles.get(path):
+        choice = Choice(fields=(("applied", name),))
+    return Alternative(f"a {' or '.join(functions)} {having} {what}", choice, only_excuses=meaning == "info")
+
+
+def _ask_for_token(guess: Guess, function: str, calls: Sequence[Call]) -> None:
+    """Ask whether a number that comes with each lock, and mostly rises, is a fencing token."""
+    for path in guess.free(None, function):
+        numbers = [each for each in guess.answered(path, calls) if each is not None]
+        if len(numbers) < 2 or not all(type(each) is int for each in numbers):
+            continue
+        rises = sum(one < other for one, other in pairwise(numbers)) >= MOSTLY * max(
+            len(numbers) - 1, MAX_WORDS
+        )
+        if vocabulary.TOKEN.fits(path) or (rises and not BOOKKEEPING.fits(path) and path != "index"):
+            name = guess.table.short_name(path)
+            alternative = Alternative(f"{name} is a fencing token", Choice(fields=(("result", name),)))
+            guess.questions.append(Question(path, Choice(ignored=(name,)), (alternative,)))

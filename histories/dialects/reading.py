@@ -1,0 +1,129 @@
+"""`Reading`: what each field of a log means, and `Question`: a choice that the data leave open."""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+ANY = "*"
+"""Stands for every function, or every word, that is not listed."""
+SKIP = "skip"
+"""As a function or a meaning: the record is no operation."""
+PUT_IF_ABSENT = "put-if-absent"
+"""A function that is read as a cas from null."""
+VERSIONED_PUT = "put-if-version"
+"""What a put with a version is read as."""
+ROLES = {
+    "client": "who ran the operation; it pairs an invocation with its completion",
+    "start": "when the operation began",
+    "end": "when it ended; without one, it may or may not have happened",
+    "duration": "how long it took",
+    "time": "when an event happened",
+    "event": "whether the record is an invocation or a completion",
+    "function": "which operation it is",
+    "function-event": "both, as in put_start",
+    "key": "which object it is about; several fields make one key",
+    "argument": "what was written; several fields make one object",
+    "expected": "what a cas compares with",
+    "compared": "what a cas found; it matched if that is what it expected",
+    "result": "what was returned",
+    "value": "the argument of a write, and the result of a read",
+    "version": "the version that a put expects, or that a get returns",
+    "if-absent": "a flag that makes a put succeed only if the key has no value",
+    "outcome": "a word, flag or count that tells how it ended",
+    "error": "the same, and it is shown as the operation's error",
+    "mark": "one of splitbrain's own marks, such as final",
+    "none": "it says nothing about the data",
+}
+PARTS = {"value": ("argument", "result"), "function-event": ("function", "event")}
+"""The roles that consist of two others."""
+MEANINGS = {
+    "invoke": "it began",
+    "ok": "it happened",
+    "absent": "it found no value",
+    "mismatch": "its comparison failed, so it changed nothing",
+    "fail": "it did not happen",
+    "info": "it may or may not have happened",
+    "error": "as info, unless another field says more",
+    SKIP: "the record is no operation",
+}
+
+
+@dataclass
+class Reading:
+    """The meaning of a log's fields and words. Functions are named as `functions` translates them."""
+
+    roles: dict[str, dict[str, str]] = field(default_factory=dict)
+    """By field and function, one of `ROLES`."""
+    functions: dict[str, str] = field(default_factory=dict)
+    """By the log's word, the function. Other words name themselves."""
+    outcomes: dict[str, dict[str, dict[str, str]]] = field(default_factory=dict)
+    """By field, word and function, one of `MEANINGS`. The word of an empty or missing field is ""."""
+    units: dict[str, str] = field(default_factory=dict)
+    """By field of a time or a duration, its unit: s, ms, us or ns."""
+
+    def role(self, path: str, function: str = ANY) -> str | None:
+        return _for(self.roles.get(path, {}), function)
+
+    def fields(self, role: str, function: str = ANY) -> list[str]:
+        """Return the fields that have a role for a function."""
+        roles = ((path, self.role(path, function) or "") for path in self.roles)
+        return [path for path, own in roles if role == own or role in PARTS.get(own, ())]
+
+    def meaning(self, path: str, word: str, function: str = ANY) -> str | None:
+        """Return what a word in a field says about an operation, or None if the reading doesn't tell."""
+        words = self.outcomes.get(path, {})
+        listed = _for(words.get(word, {}), function)
+        return listed or (_for(words.get(ANY, {}), function) if word else None)
+
+
+def _for(by_function: Mapping[str, str], function: str) -> str | None:
+    return by_function.get(function) or by_function.get(ANY)
+
+
+class Choice(NamedTuple):
+    """A change to a reading, as the options `--map`, `--rename` and `--ignore` state it."""
+
+    fields: tuple[tuple[str, str], ...] = ()
+    words: tuple[tuple[str, str], ...] = ()
+    ignored: tuple[str, ...] = ()
+
+    @classmethod
+    def of_all(cls, choices: Iterable[Choice]) -> Choice:
+        every = list(choices)
+        return cls(
+            tuple(dict.fromkeys(pair for each in every for pair in each.fields)),
+            tuple(dict.fromkeys(pair for each in every for pair in each.words)),
+            tuple(dict.fromkeys(name for each in every for name in each.ignored)),
+        )
+
+    @property
+    def flags(self) -> str:
+        """The choice as it is typed in a shell."""
+        options = [("--map", "=".join(pair)) for pair in self.fields]
+        options += [("--rename", "=".join(pair)) for pair in self.words]
+        options += [("--ignore", name) for name in self.ignored]
+        escaped = ((flag, text.replace(",", "\\,")) for flag, text in options)
+        return " ".join(f"{flag} {shlex.quote(text)}" for flag, text in escaped)
+
+
+class Alternative(NamedTuple):
+    """Another reading. `words` completes a sentence that begins with "If"."""
+
+    words: str
+    choice: Choice
+    only_excuses: bool = False
+    """Whether the data fit it too loosely to put a valid history in doubt."""
+
+
+class Question(NamedTuple):
+    """A field that may mean something else than the reading says."""
+
+    path: str
+    assumed: Choice
+    """States what the reading assumes."""
+    alternatives: tuple[Alternative, ...]

@@ -1,0 +1,190 @@
+"""A reading as a TOML file, which `check --show-reading` prints and `--reading` takes.
+
+version = 1
+
+[fields]
+op = "function"
+ok = "outcome"
+value = { put = "argument", get = "result" }
+
+[outcomes.ok]
+false = { put = "info", get = "absent" }
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import textwrap
+import tomllib
+from typing import TYPE_CHECKING, Any
+
+from ..errors import printable
+from ..readers.times import UNITS
+from .reading import ANY, MEANINGS, ROLES, Reading
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping
+
+    from .log import Log
+
+VERSION = 1
+SECTIONS = ("version", "fields", "functions", "outcomes", "units")
+MAX_WORDS = 12
+"""If a field has more words, those that mean `error` are printed as one line."""
+WIDTH = 108
+
+
+def parse_reading(text: str) -> Reading:
+    """Read the TOML form of a reading.
+
+    Raises:
+        ValueError: it is not TOML, or not a reading. The message says where.
+    """
+    try:
+        document = tomllib.loads(text)
+    except RecursionError as error:
+        raise ValueError("it is nested too deeply") from error
+    if unknown := [name for name in document if name not in SECTIONS]:
+        raise ValueError(f"there is no section {unknown[0]!r}; a reading has {', '.join(SECTIONS)}")
+    if str(version := document.get("version", VERSION)) != str(VERSION):
+        raise ValueError(f"its version is {version!r}, and this splitbrain reads version {VERSION}")
+    roles = dict(_paths(_table(document.get("fields", {}), "fields")))
+    outcomes = _table(document.get("outcomes", {}), "outcomes")
+    functions = _table(document.get("functions", {}), "functions")
+    units = _table(document.get("units", {}), "units")
+    for word, function in functions.items():
+        if not isinstance(function, str) or not function:
+            raise ValueError(f"functions.{word} is {function!r}, expected the name of a function")
+    return Reading(
+        roles={path: _by_function(role, f"fields.{path}", ROLES) for path, role in roles.items()},
+        functions=functions,
+        outcomes={
+            path: {
+                word: _by_function(meaning, f"outcomes.{path}.{word}", MEANINGS)
+                for word, meaning in _table(words, f"outcomes.{path}").items()
+            }
+            for path, words in outcomes.items()
+        },
+        units={path: _one_of(unit, f"units.{path}", UNITS) for path, unit in units.items()},
+    )
+
+
+def _paths(fields: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield each field with its roles. TOML makes tables of a path that is written without quotes."""
+    for name, roles in fields.items():
+        if isinstance(roles, dict) and any(isinstance(each, dict) for each in roles.values()):
+            yield from _paths(roles, f"{prefix}{name}.")
+        else:
+            yield prefix + name, roles
+
+
+def _table(value: Any, where: str) -> dict[str, Any]:
+    if not isinstance(value, dict):
+        raise ValueError(f"{where} is {value!r}, expected a table")  # noqa: TRY004 - it is the file's mistake
+    return value
+
+
+def _by_function(value: Any, where: str, allowed: Collection[str]) -> dict[str, str]:
+    listed = value if isinstance(value, dict) else {ANY: value}
+    return {function: _one_of(word, where, allowed) for function, word in listed.items()}
+
+
+def _one_of(word: Any, where: str, allowed: Collection[str]) -> str:
+    if not isinstance(word, str) or word.strip().lower() not in allowed:
+        raise ValueError(f"{where} is {word!r}, expected one of {', '.join(allowed)}")
+    return word.strip().lower()
+
+
+def format_reading(log: Log, examples: Collection[str] = ()) -> str:
+    """Return the TOML form of a log's reading. `examples` are lines for the comment at its top."""
+    lines = [*(f"# {printable(line)}".rstrip() for line in examples), f"version = {VERSION}"]
+    for section in (_fields, _functions, _outcomes, _units):
+        if found := list(section(log)):
+            lines += ["", *found]
+    return "\n".join(lines)
+
+
+def _fields(log: Log) -> Iterator[str]:
+    yield from _comment(f"Roles: {', '.join(ROLES)}. A table gives one for each function.")
+    yield "[fields]"
+    reading, table = log.reading, log.table
+    claimed = [
+        path
+        for path in reading.roles
+        if reading.role(path) not in ("function", "function-event", "event", "none")
+    ]
+    for path in table.paths:
+        roles = reading.roles.get(path)
+        if not roles and (
+            table.holds_only_objects(path) or any(path.startswith(f"{each}.") for each in claimed)
+        ):
+            continue
+        having = log.functions_with(path)
+        own = {function: reading.role(path, function) or "none" for function in having}
+        doubts = [
+            each.words
+            for question in log.questions
+            if question.path == path
+            for each in question.alternatives
+        ]
+        comment = f"  # open: perhaps {printable(doubts[0])}" if doubts else ""
+        yield f"{_key(path)} = {_value(roles if roles and ANY in roles else own or {ANY: 'none'})}{comment}"
+
+
+def _functions(log: Log) -> Iterator[str]:
+    named = {
+        **{name: name for name in log.functions if name and name not in log.reading.functions.values()},
+        **log.reading.functions,
+    }
+    if named:
+        yield "[functions]"
+        yield from (f"{_key(word)} = {_text(function)}" for word, function in named.items())
+
+
+def _outcomes(log: Log) -> Iterator[str]:
+    outcomes = {path: words for path, words in log.reading.outcomes.items() if words}
+    if outcomes:
+        yield from _comment(f'Meanings: {", ".join(MEANINGS)}. "" is an empty field, and "*" any other word.')
+    for path, words in outcomes.items():
+        yield f"[outcomes.{_key(path)}]"
+        rest = {ANY: "error"}
+        shown = (
+            {word: each for word, each in words.items() if each != rest} | {ANY: rest}
+            if len(words) > MAX_WORDS
+            else words
+        )
+        for word, meanings in shown.items():
+            having = log.functions_with(path, word)
+            own = meanings if ANY in meanings else {each: meanings.get(each, "ok") for each in having}
+            is_result = any(log.reading.role(path, each) in ("result", "value") for each in having)
+            text = _value(meanings if is_result or not own else own, may_merge=not is_result)
+            yield f"{_key(word)} = {text}"
+
+
+def _units(log: Log) -> Iterator[str]:
+    units = {path: unit for path, unit in log.reading.units.items() if not log.has_dates(path)}
+    if units:
+        yield "[units]"
+        yield from (f"{_key(path)} = {_text(unit)}" for path, unit in units.items())
+
+
+def _comment(text: str) -> list[str]:
+    return [f"# {line}" for line in textwrap.wrap(text, WIDTH, break_on_hyphens=False)]
+
+
+def _value(by_function: Mapping[str, str], *, may_merge: bool = True) -> str:
+    words = set(by_function.values())
+    if len(words) == 1 and (may_merge or ANY in by_function):
+        return _text(words.pop())
+    return f"{{ {', '.join(f'{_key(function)} = {_text(word)}' for function, word in by_function.items())} }}"
+
+
+def _key(name: str) -> str:
+    return name if re.fullmatch(r"[A-Za-z0-9_-]+", name) else _text(name)
+
+
+def _text(text: str) -> str:
+    """Return a TOML string. Characters that a terminal would act on are escaped."""
+    quoted = json.dumps(text, ensure_ascii=False)
+    return "".join(each if each.isprintable() else f"\\U{ord(each):08x}" for each in quoted)

@@ -1,0 +1,174 @@
+"""The records of a log as a table, in which each field of a nested object has a column of its own.
+
+    {"Input": {"Op": "put", "Key": "x"}}    Input.Op is "put", and Input.Key is "x"
+    {"op": {"Put": {"key": "x"}}}           an enum of Rust: op is "Put", and op.key is "x"
+    {"args": ["x", 1]}                      args.0 is "x", and args.1 is 1
+    {"url": "http://n1/kv/x?q=1"}           url.path is "/kv/x"
+
+An object keeps its own column too, since it may be a value.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from math import inf
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..errors import HistoryError
+from ..keys import whole
+from ..readers.times import Times, is_infinite
+from . import vocabulary
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+MAX_DEPTH, MAX_MEMBERS, MAX_ARGUMENTS = 4, 40, 5
+"""A deeper or larger object, or a longer list, is a value and is not opened."""
+FEW_WORDS = 40
+"""A field with more different words names no function, event or status."""
+URL_NAMES = frozenset({"url", "URL", "Url", "uri", "URI", "Uri"})
+URL = re.compile(r"(?:\w+://[^/]*)?(/[^?#]*)")
+FLAG_WORDS = {"true": "true", "yes": "true", "t": "true", "false": "false", "no": "false", "f": "false"}
+"""The ways in which Python, spreadsheets and psql write flags."""
+
+
+class Record(NamedTuple):
+    """An object or a row, with its fields by path."""
+
+    source: str
+    line: int
+    fields: dict[str, Any]
+    spellings: Mapping[str, str]
+    """The text of the cells that may be strings; see `readers/spellings.py`."""
+
+    @classmethod
+    def of(cls, source: str, line: int, entry: Mapping[str, Any]) -> Record:
+        fields: dict[str, Any] = {}
+        _open(entry, "", fields)
+        return cls(source, line, fields, getattr(entry, "spellings", {}))
+
+    def error(self, message: str) -> HistoryError:
+        return HistoryError(self.source, self.line, message)
+
+
+def _open(members: Mapping[Any, Any], prefix: str, fields: dict[str, Any], depth: int = 0) -> None:
+    for name, value in members.items():
+        path = f"{prefix}{name}"
+        fields[path] = value
+        if isinstance(value, dict) and depth < MAX_DEPTH and len(value) <= MAX_MEMBERS:
+            inner = value
+            if len(value) == 1 and vocabulary.is_tag(str(name), str(tag := next(iter(value)))):
+                fields[path], inner = tag, value[tag]
+                if not isinstance(inner, dict):
+                    inner = {"args": inner if isinstance(inner, list) else [inner]}
+            _open(inner, f"{path}.", fields, depth + 1)
+        elif type(value) is str and name in URL_NAMES and (url := URL.match(value)):
+            fields[f"{path}.path"] = url[1]  # the host says which node was asked
+        elif type(value) is list and vocabulary.holds_arguments(str(name)) and _are_arguments(value):
+            _open(dict(enumerate(value)), f"{path}.", fields, depth + 1)
+
+
+def _are_arguments(values: list[Any]) -> bool:
+    return len(values) <= MAX_ARGUMENTS and not any(isinstance(each, list | dict) for each in values)
+
+
+def word_of(value: Any) -> str:
+    """Return a value as the word by which a reading lists it."""
+    if type(value) is str:
+        return FLAG_WORDS.get(value.lower(), value) if len(value) <= len("false") else value
+    if value is None or type(value) is int:
+        return "" if value is None else str(value)
+    if type(value) is bool:
+        return "true" if value else "false"
+    return json.dumps(whole(value), ensure_ascii=False, default=str)
+
+
+def is_empty(value: Any) -> bool:
+    """Return whether a value is missing, or is the zero value that Go writes for an unused field."""
+    return not value
+
+
+class Table:
+    """Records by number, and their fields as columns."""
+
+    def __init__(self, records: Sequence[Record]) -> None:
+        self.records = records
+        layouts = dict.fromkeys(tuple(record.fields) for record in records)
+        self.paths = list(dict.fromkeys(path for layout in layouts for path in layout))
+        self._parents = {path.rpartition(".")[0] for path in self.paths}
+        self._columns: dict[str, list[Any]] = {}
+        self._words: dict[str, list[str]] = {}
+        self._few_words: dict[str, Counter[str]] = {}
+        self._objects: dict[str, bool] = {}
+        self._stamps: dict[str, list[Any]] = {}
+        self._times = Times()
+
+    def column(self, path: str) -> list[Any]:
+        """Return the value of a field in each record; None where it is missing."""
+        if path not in self._columns:
+            self._columns[path] = [record.fields.get(path) for record in self.records]
+        return self._columns[path]
+
+    def words(self, path: str) -> list[str]:
+        if path not in self._words:
+            self._words[path] = list(map(word_of, self.column(path)))
+        return self._words[path]
+
+    def few_words(self, path: str) -> Counter[str]:
+        """Count the words of a field, if it has few. Objects, lists and empty fields are no words."""
+        if path not in self._few_words:
+            column, counts = self.column(path), Counter[str]()
+            for part in (column[: 10 * FEW_WORDS], column):  # most fields show soon that they have many
+                values = Counter(each for each in part if not isinstance(each, (dict, list)))
+                if len(values) > FEW_WORDS:
+                    break
+            else:
+                counts.update(
+                    {word_of(each): count for each, count in values.items() if each not in (None, "")}
+                )
+            self._few_words[path] = counts
+        return self._few_words[path]
+
+    def first_of(self, paths: Iterable[str]) -> list[Any]:
+        """Return for each record the first of some fields that it has."""
+        found: list[Any] = [None] * len(self.records)
+        for path in paths:
+            pairs = zip(found, self.column(path), strict=True)
+            found = [other if one is None or isinstance(one, dict) else one for one, other in pairs]
+        return found
+
+    def stamps(self, path: str) -> list[Any]:
+        """Return a field as times: each is a number, None, or the `ValueError` that says why it is none."""
+        if path not in self._stamps:
+            column = self.column(path)
+            are_plain = all(each is None or (type(each) is int and abs(each) < 2**64) for each in column)
+            self._stamps[path] = column if are_plain else list(map(self._stamp, column))
+        return self._stamps[path]
+
+    def _stamp(self, told: Any) -> Any:
+        try:
+            stamp = self._times.read(told)
+        except ValueError as error:
+            return inf if is_infinite(told) else error
+        return stamp if type(stamp) in (int, float) else None
+
+    def is_opened(self, path: str) -> bool:
+        """Return whether other fields lie inside this one."""
+        return path in self._parents
+
+    def holds_only_objects(self, path: str) -> bool:
+        if path not in self._objects:
+            kinds = set(map(type, self.column(path))) - {type(None)} if self.is_opened(path) else {str}
+            self._objects[path] = all(issubclass(kind, dict | list) for kind in kinds)
+        return self._objects[path]
+
+    def called(self, name: str) -> list[str]:
+        """Return the fields that a user may mean by a name: a path, or the end of one."""
+        return [name] if name in self.paths else [path for path in self.paths if path.endswith(f".{name}")]
+
+    def short_name(self, path: str) -> str:
+        """Return the last part of a path if that names no other field, or else the path."""
+        name = path.rpartition(".")[2]
+        return name if self.called(name) == [path] and not name.isdigit() else path

@@ -1,0 +1,421 @@
+"""Turns the records of a log into native entries, as a reading says.
+
+An event becomes one entry, and a whole operation becomes an invocation and a completion.
+Fields without a role stay with their operation as `unread`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..builder import FINAL_MARKS, NEMESIS, show
+from ..errors import Convention, Doubt
+from ..history import LAST
+from ..readers.clients import Clients
+from ..readers.rows import Row
+from ..readers.source import Entry
+from ..readers.spellings import settle_spellings
+from ..readers.times import UNITS, Times
+from ..unread import Field, Translated
+from . import vocabulary
+from .ends import Ends
+from .guess_frame import functions_of
+from .guess_times import stamps_of
+from .reading import ANY, PUT_IF_ABSENT, ROLES, SKIP, VERSIONED_PUT
+from .records import FLAG_WORDS, word_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from .reading import Reading
+    from .records import Record, Table
+
+PRECEDENCE = ("invoke", SKIP, "info", "fail", "absent", "mismatch", "error", "ok")
+"""Of the meanings that the fields of one record have, the first holds."""
+ZERO_WORDS = ("", "false", "0")
+"""Go leaves flags at these after an error, so they yield to it."""
+
+
+class Outcomes:
+    """Combines what the fields of a record say about its outcome."""
+
+    def __init__(self, table: Table, reading: Reading) -> None:
+        self._reading = reading
+        self._columns = {path: table.words(path) for path in reading.outcomes if path in table.paths}
+        self._known: dict[tuple[str, ...], tuple[str, str, str]] = {}
+
+    def of(self, number: int | None, function: str) -> tuple[str, str, str]:
+        """Return the meaning of a record, and the field and the word that gave it."""
+        if number is None:
+            return "info", "", ""
+        words = (function, *(column[number] for column in self._columns.values()))
+        if words not in self._known:
+            said = [
+                (meaning, path, word)
+                for path, word in zip(self._columns, words[1:], strict=True)
+                if self._reading.role(path, function) not in (None, "none")
+                if (meaning := self._reading.meaning(path, word, function))
+            ]
+            self._known[words] = min(said, key=_rank, default=("ok", "", ""))
+        return self._known[words]
+
+
+def _rank(said: tuple[str, str, str]) -> tuple[float, bool]:
+    meaning, _, word = said
+    yields = meaning in ("absent", "mismatch") and word in ZERO_WORDS
+    return PRECEDENCE.index("error") + 0.5 if yields else PRECEDENCE.index(meaning), word in ZERO_WORDS
+
+
+class _Layout(NamedTuple):
+    """The fields of one function."""
+
+    fields: Mapping[str, list[str]]
+    """By role."""
+    unread: list[Field]
+    shared: frozenset[str]
+    """The fields that other functions use. Go writes their zero values for this one too."""
+    request: str | None
+    answer: str | None
+    """The objects that a user's model gets whole, because they hold more than a value."""
+
+
+class Translation:
+    """The entries of one log. After `entries`, the attributes complete its history."""
+
+    def __init__(self, table: Table, reading: Reading, *, is_log: bool) -> None:
+        self._table, self._reading, self._is_log = table, reading, is_log
+        self._outcomes = Outcomes(table, reading)
+        self._layouts: dict[str, _Layout] = {}
+        self._expected: dict[int, Any] = {}
+        """By process, what its latest cas expects."""
+        self._assumed: Counter[str] = Counter()
+        """The operations that were taken for timeouts, by the reason."""
+        self.is_whole = not reading.fields("event")
+        self.clients, self.times = Clients(), Times()
+        self.remarks: list[str] = []
+        self.by_line = False
+        stamps = [path for role in ("start", "end", "time") for path in reading.fields(role)]
+        self._sizes = {role: self._size(role) for role in ("start", "end", "time")}
+        self.has_units = bool(stamps) and all(path in reading.units for path in stamps)
+
+    def _size(self, role: str) -> int:
+        """Return the nanoseconds of a role's unit; 1 unless all time stamps have one."""
+        stamps = [path for each in ("start", "end", "time") for path in self._reading.fields(each)]
+        known = [self._reading.units[path] for path in stamps if path in self._reading.units]
+        own = [self._reading.units.get(path) for path in self._reading.fields(role)]
+        return UNITS[(own[0] if own else None) or known[0]] if known else 1
+
+    def entries(self) -> Iterator[Entry]:
+        """Yield the native entries. Raises `HistoryError` for a record that doesn't fit the reading."""
+        rows = self._rows()
+        self.remarks += settle_spellings(rows)
+        self.clients.number(rows)
+        self.by_line = len({row.line for row in rows}) == len(rows)
+        yield from self._operations(rows) if self.is_whole else self._events(rows)
+        if self._assumed:
+            reasons = ", ".join(f"{count:,} {why}" for why, count in self._assumed.most_common(5))
+            total = self._assumed.total()
+            counted = (
+                "1 operation was taken for a timeout"
+                if total == 1
+                else f"{total:,} operations were taken for timeouts"
+            )
+            self.remarks.append(Convention(f"{counted}, which may or may not have happened: {reasons}"))
+
+    def _rows(self) -> list[Row]:
+        table, reading = self._table, self._reading
+        events = table.first_of(reading.fields("event"))
+        clients = table.first_of(reading.fields("client"))
+        has_client = bool(reading.fields("client"))
+        invoked: dict[Any, str] = {}
+        rows, skipped = [], []
+        for number, (record, named) in enumerate(
+            zip(table.records, functions_of(table, reading), strict=True)
+        ):
+            client = clients[number]
+            function = named or invoked.get(word_of(client), "")
+            meaning = self._outcomes.of(number, function)[0]
+            if client == NEMESIS and not self.is_whole and not vocabulary.kind_of(function):
+                rows.append(Row(number, record.line, {"process": NEMESIS}, {}, function, is_answer=False))
+            elif SKIP in (function, meaning) or (not named if self.is_whole else events[number] is None):
+                skipped.append((record, SKIP in (function, meaning)))
+            elif client is None and not self.is_whole:
+                raise record.error("no field was recognised as the client (process): use --map process=FIELD")
+            else:
+                if meaning == "invoke":
+                    invoked[word_of(client)] = function
+                fields = self._values(record, self._layout(function), meaning)
+                fields |= (
+                    {"process": client} if has_client and (client is not None or not self.is_whole) else {}
+                )
+                spellings = self._spellings(record, function) if record.spellings else {}
+                is_answer = meaning in ("ok", "absent", "mismatch")
+                rows.append(Row(number, record.line, fields, spellings, function, is_answer=is_answer))
+        if skipped:
+            self.remarks.append(self._remark_on_skipped(skipped))
+        return rows
+
+    def _layout(self, function: str) -> _Layout:
+        if function not in self._layouts:
+            self._layouts[function] = _layout_of(self._table, self._reading, function)
+        return self._layouts[function]
+
+    def _values(self, record: Record, layout: _Layout, meaning: str) -> dict[str, Any]:
+        fields, own, found = record.fields, layout.fields, {}
+        if key := own["key"]:
+            parts = [fields.get(path) for path in key]
+            found["key"] = parts[0] if len(key) == 1 else None if parts.count(None) == len(key) else parts
+        if self.is_whole or meaning == "invoke":
+            given = {path: fields[path] for path in own["argument"] if fields.get(path) is not None}
+            is_object = len(given) > 1
+            named = (
+                {vocabulary.last_name(path).lower(): value for path, value in given.items()}
+                if is_object
+                else None
+            )
+            found["value"] = named if is_object else next(iter(given.values()), None)
+            found |= {"expected": fields.get(own["expected"][0])} if own["expected"] else {}
+        if meaning != "invoke":
+            found["result"] = next(
+                (fields[path] for path in own["result"] if fields.get(path) is not None), None
+            )
+        return found
+
+    def _spellings(self, record: Record, function: str) -> dict[str, str]:
+        own, texts = self._layout(function).fields, record.spellings
+        names = {
+            "process": "client",
+            "key": "key",
+            "value": "argument",
+            "expected": "expected",
+            "result": "result",
+        }
+        return {
+            name: texts[own[role][0]]
+            for name, role in names.items()
+            if len(own[role]) == 1 and own[role][0] in texts
+        }
+
+    def _remark_on_skipped(self, skipped: list[tuple[Record, bool]]) -> str:
+        roles = ("client", "function", "event", "key", "argument", "result", "start", "end")
+        telling = {
+            path for layout in self._layouts.values() for role in roles for path in layout.fields[role]
+        }
+        for record, is_meant in skipped:
+            if not is_meant and sum(record.fields.get(path) is not None for path in telling) > 1:
+                lacking = self._reading.fields("function" if self.is_whole else "event")[0]
+                if not self._is_log:
+                    raise record.error(f"the entry has no {lacking}, unlike the others")
+                return Doubt(
+                    f"line {record.line} looks like an operation, but was skipped: it has no {lacking}"
+                )
+        return f"{len(skipped):,} objects in the log were skipped because they are not operations"
+
+    def _events(self, rows: list[Row]) -> Iterator[Entry]:
+        table, reading = self._table, self._reading
+        stamps = {role: stamps_of(table, reading, role) for role in ("start", "end", "time")}
+        running: set[int] = set()
+        is_native = reading.fields("client") == ["process"] and reading.fields("event") == ["type"]
+        for row in rows:
+            record = table.records[row.number]
+            is_invocation = self._outcomes.of(row.number, row.function)[0] == "invoke"
+            roles = ("start", "time", "end") if is_invocation else ("end", "time", "start")
+            known = (role for role in roles if type(stamps[role][row.number]) in (int, float))
+            role = next(known, None)
+            stamp = None if role is None else _scaled(stamps[role][row.number], self._sizes[role])
+            if row.fields["process"] == NEMESIS:
+                top = {name: value for name, value in record.fields.items() if "." not in name}
+                yield Entry(row.line, {**top, "process": NEMESIS, "f": row.function, "time": stamp})
+            elif is_invocation:
+                if row.fields["process"] in running and not is_native:  # the client gave up without a word
+                    self._assumed["without a completion"] += 1
+                    given_up = {
+                        "process": row.fields["process"],
+                        "type": "info",
+                        "time": self.times.place(stamp),
+                    }
+                    yield Entry(row.line, given_up)
+                running.add(row.fields["process"])
+                yield self._invocation(row, self.times.place(stamp))
+            else:
+                running.discard(row.fields["process"])
+                yield self._completion(row, self.times.place(stamp))
+
+    def _operations(self, rows: list[Row]) -> Iterator[Entry]:
+        """Yield the entries of each row, with each client's rows in the order of time."""
+        ends = Ends(self._table, self._reading, rows, self._outcomes)
+        size = self._sizes["start" if self._reading.fields("start") else "end"]
+        end_size = self._sizes["end"] if self._reading.fields("end") else size
+        for row, start, end, doubt in ends.in_order(end_size / size):
+            yield self._invocation(row, self.times.place(_scaled(start, size)))
+            time = LAST if end is None else self.times.place(_scaled(end, end_size))
+            yield self._completion(row, time, doubt)
+        self.remarks += ends.remarks()
+
+    def _begun(self, row: Row) -> tuple[str, Any]:
+        """Return the function and the argument of an operation, with its condition."""
+        record, own, value = (
+            self._table.records[row.number],
+            self._layout(row.function).fields,
+            row.fields.get("value"),
+        )
+        if own["version"] and not row.is_read:
+            return VERSIONED_PUT, [record.fields.get(own["version"][0]) or 0, value]
+        is_conditional = any(word_of(record.fields.get(path)) not in ZERO_WORDS for path in own["if-absent"])
+        if row.function == PUT_IF_ABSENT or (is_conditional and not row.is_read):
+            return "cas", [None, value]
+        if own["expected"] and vocabulary.kind_of(row.function) == "cas":
+            return row.function, [row.fields.get("expected"), value]
+        return "get" if own["version"] else row.function, value
+
+    def _invocation(self, row: Row, time: int | None) -> Entry:
+        record, layout = self._table.records[row.number], self._layout(row.function)
+        function, value = self._begun(row)
+        self._expected[row.fields["process"]] = row.fields.get("expected")
+        entry = {"process": row.fields["process"], "type": "invoke", "value": value, "time": time}
+        entry |= {"f": function} if function else {}
+        entry |= {"key": row.fields["key"]} if "key" in row.fields else {}
+        entry |= {
+            name: record.fields[name]
+            for name in layout.fields["mark"]
+            if name in FINAL_MARKS and name in record.fields
+        }
+        unread = {} if self.is_whole else _unread(record, layout, "request")
+        return Entry(row.line, Translated(entry, unread, _object(record, layout.request)))
+
+    def _completion(self, row: Row, time: int | None, doubt: str | None = None) -> Entry:
+        """Return the completion of a row. With a `doubt` its outcome is unknown, for that reason."""
+        record, layout = self._table.records[row.number], self._layout(row.function)
+        meaning, path, word = self._outcomes.of(row.number, row.function)
+        is_familiar = bool(word) and vocabulary.NO_ANSWER.search(word) is not None
+        is_answered = meaning in ("ok", "absent", "mismatch") or (meaning == "error" and not is_familiar)
+        if meaning == "error" and not vocabulary.TIMEOUT.search(word):
+            self._assumed[f"with {self._table.short_name(path)} {show(record.fields.get(path))}"] += 1
+        elif doubt and meaning not in ("error", "info"):
+            self._assumed[doubt] += 1
+        is_answered, meaning = (is_answered, meaning) if doubt is None else (False, "info")
+        entry: dict[str, Any] = {"process": row.fields["process"], "time": time}
+        entry |= self._answer(row, record, meaning, is_outcome=bool(word) and path in layout.fields["result"])
+        if not self.is_whole:
+            is_plain = row.function and self._begun(row)[0] == row.function and not layout.fields["if-absent"]
+            entry |= {"f": row.function} if is_plain else {}
+            entry |= {"key": row.fields["key"]} if "key" in row.fields else {}
+        entry |= {
+            name: record.fields[name] for name in layout.fields["mark"] if record.fields.get(name) is not None
+        }
+        errors = (record.fields.get(each) for each in layout.fields["error"])
+        entry["error"] = next(
+            (each for each in errors if vocabulary.meaning_of_error(word_of(each)) != "ok"), None
+        )
+        if entry["type"] == "ok":
+            entry["error"] = None
+        whole = _object(record, layout.answer) if is_answered else None
+        return Entry(row.line, Translated(entry, _unread(record, layout, "entry"), whole))
+
+    def _answer(self, row: Row, record: Record, meaning: str, *, is_outcome: bool) -> dict[str, Any]:
+        """Return the type of a completion with its value."""
+        kind, versions = vocabulary.kind_of(row.function), self._layout(row.function).fields["version"]
+        result = None if meaning == "absent" or (is_outcome and not row.is_read) else row.fields.get("result")
+        if meaning in ("info", "error", "fail"):
+            return {
+                "type": "fail" if meaning == "fail" else "info",
+                "value": None if self.is_whole else result,
+            }
+        if versions and row.is_read:
+            version = record.fields.get(versions[0])
+            is_blank = meaning == "absent" or (not version and result in ("", None))
+            return {"type": "ok", "value": [0, None] if is_blank else [version, result]}
+        if versions:  # a put to a missing key tells the version, which is 0
+            return {"type": "ok", "value": 0 if meaning == "absent" else None, "applied": meaning == "ok"}
+        is_conditional = kind == "cas" or bool(self._layout(row.function).fields["if-absent"])
+        compared = self._layout(row.function).fields["compared"]
+        if compared and record.fields.get(compared[0]) != self._expected.get(row.fields["process"]):
+            return {"type": "ok", "value": None, "applied": False}
+        if meaning == "mismatch" or (meaning == "absent" and is_conditional):
+            is_native = record.fields.get("applied") is False
+            is_refused = not (is_conditional or is_native) and kind in ("write", "insert", "lock", "delete")
+            echo = result if result == row.fields.get("value", result) else None
+            return {"type": "fail"} if is_refused else {"type": "ok", "value": echo, "applied": False}
+        if (
+            is_conditional
+            and type(result) is not bool
+            and self._begun(row)[1] not in (result, row.fields.get("value"))
+        ):
+            result = None  # an echo of the new value, or what was found
+        return {"type": "ok", "value": result}
+
+
+def _scaled(stamp: float, size: int) -> float:
+    """Convert a time stamp to nanoseconds. Whole seconds are set aside, since a float has too few digits."""
+    if type(stamp) is int or size == 1:
+        return stamp * size
+    whole = int(stamp)
+    return whole * size + round((stamp - whole) * size)
+
+
+def _object(record: Record, path: str | None) -> Any:
+    value = None if path is None else record.fields.get(path)
+    return value if isinstance(value, dict) else None
+
+
+def _unread(record: Record, layout: _Layout, part: str) -> dict[Field, Any]:
+    """Return the fields without a role. Those beside the request and the answer count as `part`."""
+    fields, unread = record.fields, {}
+    for field in layout.unread:
+        value = fields.get(field.name)
+        if value is not None and (value or field.name not in layout.shared):
+            flag = (
+                FLAG_WORDS.get(value.lower()) if type(value) is str and record.spellings is not None else None
+            )
+            own = field if field.part != "entry" or part == "entry" else Field("request", field.name)
+            unread[own] = value if flag is None else flag == "true"
+    return unread
+
+
+def _layout_of(table: Table, reading: Reading, function: str) -> _Layout:
+    fields = {role: reading.fields(role, function or ANY) for role in ROLES}
+    used = {path for role, paths in fields.items() if role != "none" for path in paths}
+    values = used - {*fields["function"], *fields["event"]}
+    is_native = fields["client"] == ["process"] and fields["event"] == ["type"]
+    unread = [
+        Field(vocabulary.side(path), path)
+        for path in table.paths
+        if path not in used and not (is_native and path in ("index", "node"))
+        if not table.holds_only_objects(path) and not any(path.startswith(f"{each}.") for each in values)
+    ]
+    shared = frozenset(path for path, roles in reading.roles.items() if set(roles.values()) != {"none"})
+    return _Layout(fields, unread, shared, *(_richer_object(table, names, hints) for names, hints in _WHOLES))
+
+
+_WHOLES = (
+    (
+        ("input", "request"),
+        (vocabulary.FUNCTION, vocabulary.KEY, vocabulary.VALUE, vocabulary.EXPECTED, vocabulary.NEW),
+    ),
+    (
+        ("output", "response", "result", "ret"),
+        (
+            vocabulary.VALUE,
+            vocabulary.RESULT,
+            vocabulary.ERROR,
+            vocabulary.FLAGS["unknown"],
+            vocabulary.FLAGS["found"],
+        ),
+    ),
+)
+"""The names of a request and of an answer, and the fields that it has if it holds just a value."""
+
+
+def _richer_object(table: Table, names: tuple[str, ...], hints: tuple[vocabulary.Hint, ...]) -> str | None:
+    for path in table.paths:
+        if vocabulary.plain(path) in names:
+            inner = (each for each in table.paths if each.rpartition(".")[0] == path)
+            usual = ("found", "exists", "unknown", "timeout")
+            if any(
+                not any(hint.exactly(each) for hint in hints)
+                and vocabulary.plain(vocabulary.last_name(each)) not in usual
+                for each in inner
+            ):
+                return path
+    return None

@@ -1,0 +1,274 @@
+"""A log is read right, or the verdict asks one question whose answers work."""
+
+import json
+import re
+import shlex
+
+import pytest
+
+import splitbrain
+from splitbrain.main import main
+
+
+def rows(*calls, **common):
+    """Return whole operations one after the other, each given as (op, value) or (op, value, more fields)."""
+    return [
+        {
+            "client": at % 2,
+            "op": op,
+            "value": value,
+            "start": 10 * at,
+            "end": 10 * at + 5,
+            **common,
+            **dict(*more),
+        }
+        for at, (op, value, *more) in enumerate(calls, 1)
+    ]
+
+
+def pairs(count):
+    """Return so many writes, each with a read of its value."""
+    return [(op, f"v{number}") for number in range(count) for op in ("put", "get")]
+
+
+def saved(folder, lines):
+    (folder / "log").write_text("".join(f"{json.dumps(each)}\n" for each in lines))
+    return str(folder / "log")
+
+
+STALE = [("put", "a"), ("put", "b"), ("get", "a")]
+
+
+@pytest.mark.parametrize(
+    "extra",
+    [
+        lambda at: {"zork": at % 3 == 0},
+        lambda at: {"zork": f"n{at % 3}"},
+        lambda at: {"zork": at},
+        lambda _: {"zork": False},
+        lambda at: {"state": "leader" if at % 4 else "follower"},
+        lambda at: {"note": "retried after a timeout"} if at % 3 == 1 else {},
+        lambda at: {"last_error": "timeout"} if at % 3 == 0 else {},
+        lambda _: {"timeout": 1},
+    ],
+    ids=["flag", "node", "unique", "constant", "state", "note", "earlier-error", "option"],
+)
+@pytest.mark.parametrize("valid", [True, False])
+def test_a_field_that_does_not_bear_on_the_results_casts_no_doubt(extra, valid):
+    lines = [line | extra(at) for at, line in enumerate(rows(*pairs(8), *([] if valid else STALE)))]
+    assert splitbrain.check(lines).valid is valid
+
+
+def test_a_node_that_loses_its_writes_is_a_violation_and_no_other_reading():
+    calls = [each for n in range(5) for each in (("put", n), ("put", 10 + n, {"zork": "n3"}), ("get", n))]
+    assert splitbrain.check(rows(*calls, zork="n1")).valid is False
+
+
+DOUBTFUL = {
+    "a flag that marks refusals": (rows(*pairs(3), ("put", "x", {"zork": True}), ("get", "v2")), True),
+    "a count of rows": (
+        rows(("put", "a", {"rowcount": 1}), ("put", "b", {"rowcount": 0}), ("get", "b")),
+        False,
+    ),
+    "Go's ok": (rows(("put", "a"), ("get", "a"), ("get", "", {"ok": False}), ok=True), False),
+    "a key": (rows(("put", 1, {"zork": "a"}), ("put", 2, {"zork": "b"}), ("get", 1, {"zork": "a"})), True),
+    "a part of a key": (
+        rows(("put", 1, {"zork": "a"}), ("put", 2, {"zork": "b"}), ("get", 1, {"zork": "a"}), key="k"),
+        True,
+    ),
+    "a condition": (rows(("put", "a"), ("put", "b"), ("get", "b"), if_absent=True), False),
+    "a conflict": (rows(("put", "a"), ("put", "b", {"status": 409}), ("get", "b"), status=200), False),
+    "an error": (rows(("put", "a"), ("put", "b", {"err": "code = 7, quota"}), ("get", "b")), False),
+    "two fields": (
+        rows(
+            *pairs(3), ("put", "x", {"zork": 1}), ("get", "v2"), ("put", "y", {"blip": "no"}), ("get", "v2")
+        ),
+        True,
+    ),
+}
+"""Logs, each with its verdict under the other reading."""
+
+
+@pytest.mark.parametrize("name", DOUBTFUL)
+def test_each_command_that_a_question_advises_settles_it(name, tmp_path):
+    lines, other = DOUBTFUL[name]
+    verdict = splitbrain.check(log := saved(tmp_path, lines))
+    assert verdict.valid == "unknown"
+    found = re.search(r"If that is so, use (.*?)\. If not, use (.*?)\.( A|$)", verdict.reason)
+    assert main(["check", log, *shlex.split(found[1])]) == int(not other)
+    assert main(["check", log, *shlex.split(found[2])]) == int(other)
+
+
+def test_a_refusal_names_all_that_is_missing():
+    lines = [
+        {"op": "put", "a": "x", "start": 1, "end": 2},
+        {"op": "get", "b": "y", "start": 3, "end": 4},
+    ]
+    with pytest.raises(
+        splitbrain.HistoryError, match=r"--map value=FIELD.*The fields are op, a, start, end, b"
+    ):
+        splitbrain.check(lines)
+    assert splitbrain.check(lines, map={"value": "a", "result": "b"}, initial=None).valid is False
+
+
+def test_assumed_timeouts_are_counted():
+    lines = rows(
+        ("put", 1), ("put", 2, {"ok": False}), ("put", 3, {"end": None, "ok": None}), ("get", 1), ok=True
+    )
+    counted = "2 operations were taken for timeouts, which may or may not have happened"
+    assert f"{counted}: 1 with ok false, 1 without an end" in splitbrain.check(lines).remarks
+
+
+def test_an_edited_reading_is_followed_and_travels_with_the_certificate(tmp_path, capsys):
+    log = saved(tmp_path, DOUBTFUL["a part of a key"][0])
+    assert main(["check", log, "--show-reading"]) == 0
+    shown = capsys.readouterr().out
+    assert 'is read as: get by process 1, key "k", result 1, outcome ok' in shown
+    (tmp_path / "mine.toml").write_text(re.sub(r'zork = "none"  # open.*', 'zork = "key"', shown))
+    verdict = splitbrain.check(log, reading=tmp_path / "mine.toml")
+    (tmp_path / "mine.toml").unlink()
+    assert verdict.valid is True
+    assert splitbrain.verify(json.loads(json.dumps(verdict.certificate)), log).holds is True
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("[fields\n", "is no reading"),
+        ("version = 2", "its version is 2"),
+        ("[feilds]", "no section 'feilds'"),
+        ('[fields]\nop = "verb"', "fields.op is 'verb', expected one of client"),
+        ('[outcomes.ok]\nfalse = "nope"', "outcomes.ok.false is 'nope'"),
+        ('[fields]\nkye = "key"', "the reading has kye as the key"),
+    ],
+)
+def test_a_mistake_in_a_reading_is_named(text, words, tmp_path, capsys):
+    (tmp_path / "mine.toml").write_text(text)
+    assert main(["check", saved(tmp_path, rows(*STALE)), "--reading", str(tmp_path / "mine.toml")]) == 64
+    assert words in " ".join(capsys.readouterr().err.split())
+
+
+def test_a_path_in_a_reading_needs_no_quotes(tmp_path):
+    lines = [
+        line | {"in": {"zork": line.pop("zork")}} for line in json.loads(json.dumps(DOUBTFUL["a key"][0]))
+    ]
+    (tmp_path / "mine.toml").write_text('[fields]\nin.zork = "key"')
+    assert (
+        splitbrain.check([{**each, "zork": None} for each in lines], reading=tmp_path / "mine.toml").valid
+        is True
+    )
+
+
+@pytest.mark.parametrize("valid", [True, False])
+def test_porcupines_operations_need_no_client_and_no_names_for_their_codes(valid):
+    calls = [
+        (1, "a", 1, 9),
+        (0, "a", 5, 12),
+        (1, "b", 13, 14),
+        (0, "b", 15, 18),
+        (0, "b" if valid else "a", 16, 19),
+    ]
+    lines = [
+        {
+            "ClientId": 0,
+            "Input": {"Op": op, "Value": value if op else ""},
+            "Call": call,
+            "Output": {"Value": "" if op else value},
+            "Return": end,
+        }
+        for op, value, call, end in calls
+    ]
+    assert splitbrain.check(lines).valid is valid
+
+
+@pytest.mark.parametrize("layout", ["ours", "rows"])
+@pytest.mark.parametrize(("seconds", "is_early"), [(1, True), (20, False)])
+def test_a_lease_may_be_timed_in_milliseconds_since_1970(layout, seconds, is_early):
+    first = 1_790_000_000_000
+    calls = [
+        ("grant", "k", 10, 10, 0),
+        ("leased-keys", None, None, ["k"], 100),
+        ("leased-keys", None, None, [], 1000 * seconds),
+    ]
+    if layout == "ours":
+        lines = [
+            {"process": 0, "type": kind, "f": f, "key": key, "value": value, "time": first + at + late}
+            for f, key, asked, told, at in calls
+            for kind, value, late in (("invoke", asked, 0), ("ok", told, 5))
+        ]
+    else:
+        lines = [
+            {"op": f, "key": key, "value": asked, "result": told, "start": first + at, "end": first + at + 5}
+            for f, key, asked, told, at in calls
+        ]
+    assert [each.kind for each in splitbrain.check(lines).violations] == ["early-expiry"] * is_early
+
+
+@pytest.mark.parametrize(("tokens", "valid"), [((3, 4), True), ((4, 3), "unknown")])
+def test_a_token_beside_the_owner_of_a_lock_may_be_a_fence(tokens, valid):
+    lines = [
+        {"process": 0, "type": kind, "f": f, "value": value}
+        for token in tokens
+        for f, told in (("acquire", {"owner": "a", "token": token}), ("release", None))
+        for kind, value in (("invoke", None), ("ok", told))
+    ]
+    assert splitbrain.check(lines).valid == valid
+    assert splitbrain.check(lines, "fenced-lock", map={"result": "token"}).valid is (valid is True)
+
+
+@pytest.mark.parametrize(("last", "valid"), [("d", True), ("c", False)])
+def test_a_cas_may_answer_with_the_value_that_it_found(last, valid):
+    swaps = [("cas", new, {"old": old, "result": "a"}) for old, new in ("bc", "ad")]
+    assert splitbrain.check(rows(("put", "a"), *swaps, ("get", last))).valid is valid
+
+
+@pytest.mark.parametrize(
+    ("model", "calls"),
+    [
+        ("fifo-queue", [("enq", None, {"item": 1}), ("deq", None, {"item": 1})]),
+        (
+            "rw-register",
+            [("txn", None, {"steps": [["w", "x", 1]]}), ("txn", None, {"steps": [["r", "x", 1]]})],
+        ),
+        (
+            "bank",
+            [
+                ("read", None, {"balances": {"a": 5, "b": 5}}),
+                ("transfer", None, {"from": "a", "to": "b", "amount": 2}),
+                ("read", None, {"balances": {"a": 3, "b": 7}}),
+            ],
+        ),
+    ],
+)
+def test_other_data_types_are_read_from_their_own_fields(model, calls):
+    lines = [{name: each for name, each in line.items() if name != "value"} for line in rows(*calls)]
+    verdict = splitbrain.check(lines, **({"initial": {"a": 5, "b": 5}} if model == "bank" else {}))
+    assert (verdict.model, verdict.valid) == (model, True)
+
+
+def test_a_transaction_ran_in_the_order_of_its_answer():
+    asked, told = [["w", 1, 5], ["r", 1, None]], [["r", 1, None], ["w", 1, 5]]
+    lines = [
+        {"process": 0, "type": kind, "f": "txn", "value": each}
+        for kind, each in (("invoke", asked), ("ok", told))
+    ]
+    assert splitbrain.check(lines).valid is True
+
+
+def test_the_function_writes_the_files_that_the_command_writes(tmp_path):
+    files = {name: tmp_path / name for name in ("certificate", "witness", "dot", "junit")}
+    assert splitbrain.check(rows(*STALE), **files).valid is False
+    beginnings = {name: file.read_text()[:5].lower() for name, file in files.items()}
+    assert beginnings == {"certificate": '{"ver', "witness": "<!doc", "dot": "digra", "junit": "<?xml"}
+
+
+def test_the_function_follows_a_file(tmp_path):
+    calls = [("write", 1, 1), ("write", 2, 2), ("read", None, 1)]
+    lines = [
+        {"process": 0, "type": kind, "f": f, "value": value}
+        for f, asked, told in calls
+        for kind, value in (("invoke", asked), ("ok", told))
+    ]
+    assert splitbrain.check(saved(tmp_path, lines), follow=True).valid is False
+    with pytest.raises(splitbrain.UsageError, match="needs the path"):
+        splitbrain.check(lines, follow=True)

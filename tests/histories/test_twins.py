@@ -1,0 +1,43 @@
+"""However one history is written, it gets its verdict or one question, and never the opposite verdict."""
+
+from collections import Counter
+
+import pytest
+
+import splitbrain
+from splitbrain.analysis.options import CheckOptions
+from splitbrain.analysis.shown_reading import shown_reading
+
+from .twins import advised, judge, write_twin
+
+SEEDS = [
+    range(16),
+    pytest.param(range(16, 150), marks=pytest.mark.slow),
+    pytest.param(range(150, 3000), marks=[pytest.mark.nightly, pytest.mark.timeout(1800)]),
+]
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+def test_no_dialect_gets_the_opposite_verdict_and_most_need_no_option(seeds, tmp_path):
+    fates = Counter()
+    for seed in seeds:
+        twin = write_twin(seed, tmp_path)
+        fate, said = judge(twin)
+        fates[fate] += 1
+        assert fate != "opposite", (seed, said)
+        assert splitbrain.check(twin.log, reading=twin.reading).valid is twin.valid, seed
+        for options in advised(said) if fate == "unknown" else ():
+            assert "If that is so" not in splitbrain.check(twin.log, **options).reason, (seed, options)
+    assert fates["right"] >= 0.9 * len(seeds)
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+def test_the_reading_that_is_shown_gives_the_same_history(seeds, tmp_path):
+    for seed in seeds:
+        twin = write_twin(seed, tmp_path)
+        text, error = shown_reading(twin.log, CheckOptions())
+        if error is None:
+            twin.reading.write_text(text)
+            stated = splitbrain.load_history(twin.log, reading=twin.reading)
+            assert list(stated) == list(splitbrain.load_history(twin.log)), seed
+            assert stated.log.questions == [], seed
