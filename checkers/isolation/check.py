@@ -104,15 +104,17 @@ def check_isolation(
         # One of the two is wrong, and only a search could say which.
         verdict = verdict if is_real else CheckResult(consistency, "unknown", METHOD, OVERRULED)
     if is_real:
-        ruled_out = f"That rules out {consistency}."
+        holds: str | None = ""
         with suppress(BudgetExceeded), checking(watch.look):
-            ruled_out = _rule_out(inference, consistency, verdict.violations, model.name)
+            holds = _strongest_holding(inference, consistency, verdict.violations, model.name)
+        weaker = " and all weaker levels" if holds is None else holds and f"; {holds} holds"
+        ruled_out = f"That rules out {consistency}{weaker}."
         doubt = "" if is_real is True else f" {UNCONFIRMED}"
         verdict = replace(verdict, reason=f"{verdict.reason} {ruled_out}{doubt}")
         proof = of_anomaly(inference, model.name, consistency, verdict.violations[0])
         kind = STRICT if consistency == levels.DEFAULT else WEAKER
         violations = tuple(
-            Violation(kind, each.summary, {"anomaly": each.kind, **each.evidence})
+            Violation(kind, each.summary, {"anomaly": each.kind, **each.evidence, "holds": holds})
             for each in verdict.violations
         )
         verdict = replace(verdict, violations=violations, certificate=proof)
@@ -197,8 +199,11 @@ def _reorderings(inference: Inference, level: str, most_reordered: float) -> Ite
         yield inference
 
 
-def _rule_out(inference: Inference, consistency: str, violations: Sequence[Violation], model: str) -> str:
-    """Return a sentence that names the failed level and the strongest weaker one that holds."""
+def _strongest_holding(
+    inference: Inference, consistency: str, violations: Sequence[Violation], model: str
+) -> str | None:
+    """Return the strongest weaker level that holds; None if none does, and "" if one was not decided."""
+    none_holds = True
     found = {violation.kind for violation in violations}
     for level in reversed(levels.LEVELS):
         if (
@@ -211,9 +216,10 @@ def _rule_out(inference: Inference, consistency: str, violations: Sequence[Viola
             continue
         weaker = _decide(inference, level, model, MAX_REORDERED_FOR_REMARK)
         if weaker.valid is True:
-            return f"That rules out {consistency}; {level} holds."
+            return level
+        none_holds &= weaker.valid is False
         found |= {violation.kind for violation in weaker.violations}
-    return f"That rules out {consistency} and all weaker levels."
+    return None if none_holds else ""
 
 
 def _explain(inference: Inference, consistency: str, model: str) -> CheckResult | None:

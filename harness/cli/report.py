@@ -7,10 +7,15 @@ from typing import TYPE_CHECKING
 
 import click
 
+from splitbrain.histories import HistoryError
+from splitbrain.histories.directories import holds_history
+
 from ..errors import USAGE, VALID, UsageError
+from ..report.history_report import write_history_report
 from ..report.issue.folder import write_issue
 from ..report.run_page import write_report
 from ..store.directory import RunDirectory
+from ..store.recognise import is_run
 from .options import PATH, emit
 
 if TYPE_CHECKING:
@@ -32,6 +37,8 @@ def report(runs: tuple[Path, ...], *, issue: Path | None, kind: str | None, json
 
     It holds the verdict and its proof, sanity checks, measurements, and a timeline of operations, faults,
     leaders and notes. The exit code is 0 if it was written, whatever the verdict.
+
+    RUN may also be a Jepsen store or a history file, which is checked first.
     """
     if issue is not None:
         if len(runs) > 1:
@@ -45,8 +52,9 @@ def report(runs: tuple[Path, ...], *, issue: Path | None, kind: str | None, json
     code = VALID
     for run in runs:
         try:
-            path, verdict = write_report(RunDirectory(run))
-        except UsageError as error:
+            is_history = not is_run(run) and (run.is_file() or (run.is_dir() and holds_history(run)))
+            path, verdict = write_history_report(run) if is_history else write_report(RunDirectory(run))
+        except (UsageError, HistoryError) as error:
             code = USAGE
             click.echo(f"splitbrain: {error}", err=True)
             continue

@@ -126,7 +126,5 @@ def test_an_operation_without_a_key_among_those_that_have_one_is_named(refusal):
 def test_a_history_that_is_taken_for_a_run_is_told_from_one(tmp_path, capsys):
     (tmp_path / "history.jsonl").write_text(history(("write", 1, 1)))
     for path in (tmp_path, tmp_path / "history.jsonl"):
-        assert main(["report", str(path)]) == 64
-        assert (
-            f"{path} is not a run directory: it has no run.json. For a page about" in capsys.readouterr().err
-        )
+        assert main(["report", str(path), "--issue", str(tmp_path / "issue")]) == 64
+        assert f"{path} is not a run directory: it has no run.json." in capsys.readouterr().err

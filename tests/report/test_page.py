@@ -102,7 +102,7 @@ def test_without_scripts_the_page_still_says_why(stale):
         in page.text
     )
     assert page.tags.count("svg") == 1
-    assert page.tags.count("tr") == 4
+    assert page.tags.count("tr") == 8  # the witness and the prefix, each with a heading and three operations
     assert "needs JavaScript" in page.text
 
 

@@ -266,8 +266,10 @@ watchers.push((moment) => {
     }
     rows.push(row);
   }
-  find("noted").replaceChildren(...rows);
-  find("noted-at").textContent = seconds(moment);
+  if (find("noted")) { // only a run has notes
+    find("noted").replaceChildren(...rows);
+    find("noted-at").textContent = seconds(moment);
+  }
   schedule();
 });
 

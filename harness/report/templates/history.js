@@ -26,6 +26,7 @@ for (const name of ["invoke", "span", "process", "status", "function", "key", "l
   if (data[name]) { data[name] = await unpack(data[name]); }
 }
 const labels = await unpackTexts(data.labels);
+const unread = data.unread ? await unpackTexts(data.unread) : [];
 const invoke = sums(data.invoke), time = data.time && sums(data.time);
 const complete = invoke.map((position, i) => position + data.span[i]);
 const timeEnd = time && time.map((begin, i) => begin + Math.max(0, data.length[i]));
@@ -51,7 +52,7 @@ const indexOf = (position) => {
 // One row per process. If there are many, a process reuses the row that became free last, since a client continues
 // under a new process number after an operation with an unknown outcome.
 const MAX_PROCESSES_WITH_OWN_ROW = 40;
-const rowOf = new Int32Array(count), rowNames = [];
+const rowOf = new Int32Array(count), nextInRow = new Int32Array(count).fill(-1), rowNames = [];
 (function pack() {
   const lifetimes = new Map();
   for (let i = 0; i < count; i++) {
@@ -76,5 +77,10 @@ const rowOf = new Int32Array(count), rowNames = [];
     rowNames[chosen].push([lifetime.first, process]);
     rowOfProcess.set(process, chosen);
   }
-  for (let i = 0; i < count; i++) { rowOf[i] = rowOfProcess.get(data.process[i]); }
+  const last = new Int32Array(rows.length).fill(-1);
+  for (let i = 0; i < count; i++) {
+    const row = rowOf[i] = rowOfProcess.get(data.process[i]);
+    if (last[row] >= 0) { nextInRow[last[row]] = i; }
+    last[row] = i;
+  }
 })();

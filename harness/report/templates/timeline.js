@@ -63,8 +63,8 @@ function show(number) {
 function home() {
   const chosen = [...marks.keys()];
   if (!chosen.length) {
-    const moment = time && data.run?.moment, start = moment ? Math.max(0, first(count, (i) => time[i] >= moment) - 80) : 0;
-    lookAt(begins[start], begins[Math.min(count - 1, start + 120)]);
+    const moment = time && data.run?.moment, start = moment ? Math.max(0, first(count, (i) => time[i] >= moment) - 40) : 0;
+    lookAt(begins[start], Math.max(ends[Math.min(count - 1, start + 60)], begins[Math.min(count - 1, start + 60)]));
     return;
   }
   const low = Math.min(...chosen.map((i) => begins[i])), high = Math.max(...chosen.map((i) => ends[i]));
@@ -111,7 +111,8 @@ function neighbour(direction) {
 }
 
 // The description of one operation.
-const seconds = (microseconds) => (microseconds / 1e6).toFixed(microseconds < 1e7 ? 6 : 3) + " s";
+// Where the unit of a file's time stamps is unknown, they are shown as it has them.
+const seconds = (microseconds) => data.ticks ? String(microseconds) : (microseconds / 1e6).toFixed(microseconds < 1e7 ? 6 : 3) + " s";
 function describe(i) {
   const on = data.key ? ", key " + data.keys[data.key[i]] : "";
   const lines = [label(i) + on + ", " + clientName(data.process[i])];
@@ -121,6 +122,7 @@ function describe(i) {
   if (data.rank && data.rank[i]) {
     lines.push("number " + data.rank[i] + " in the linearization");
   }
+  if (unread[i]) { lines.push("not checked: " + unread[i]); }
   if (marks.has(i)) { lines.push(marks.get(i).why); }
   return lines;
 }
@@ -229,17 +231,23 @@ function bar(pen, x, i) {
     pen.setLineDash([]);
   }
   const inset = 5, room = Math.floor((wide - inset - 4) / CHARACTER_WIDTH);
-  if (room >= (role ? Math.min(label(i).length, 18) : 3) && tall >= 12) {
-    const words = label(i);
+  const beside = right + (state === 2 || open ? TAIL_WIDTH + 4 : 4);
+  const gap = (nextInRow[i] < 0 ? Infinity : x(begins[nextInRow[i]])) - beside - 4;
+  const fitsBeside = label(i).length > room && gap >= label(i).length * CHARACTER_WIDTH;
+  if (!role && fitsBeside && tall >= 12 && wide > 3) {
+    pen.fillStyle = colours.soft;
+    pen.fillText(label(i), beside, y + tall / 2 + 0.5);
+  } else if (room >= (role ? Math.min(label(i).length, 18) : 1) && tall >= 12) {
+    // In a narrow bar the value says more than the function, so that shrinks to its initial.
+    const words = label(i).length <= room ? label(i) : label(i).replace(/^(\S)\S* /, "$1 ");
     pen.fillStyle = role ? colours[role + "-ink"] : !ours(i) ? colours.soft : colours["bar-ink"];
-    const fitting = words.length <= room ? words : words.slice(0, room - 1) + "…";
+    const fitting = words.length <= room ? words : room < 3 ? words[0] : words.slice(0, room - 1) + "…";
     pen.fillText(fitting, left + inset, y + tall / 2 + 0.5);
     if (state === 1) {
       pen.fillRect(left + inset, y + tall / 2, Math.min(words.length, room) * CHARACTER_WIDTH, 1);
     }
   } else if (role && tall >= 12) {
     // A marked operation always has its label: beside the bar, if that is too small.
-    const beside = right + (state === 2 || open ? TAIL_WIDTH + 4 : 4);
     pen.globalAlpha = 0.85;
     pen.fillStyle = colours.panel;
     pen.fillRect(beside - 2, y, label(i).length * CHARACTER_WIDTH + 5, tall);
@@ -307,6 +315,14 @@ function ticks(room) {
   for (let at = Math.ceil(first / size) * size; at <= last; at += size) { found.push(at); }
   return found;
 }
+// The time of the event at a position: the end of one of the operations before it, or else the last beginning.
+const MAX_RUNNING = 500;
+function timeOfEvent(position, last) {
+  for (let i = last; i >= Math.max(0, last - MAX_RUNNING); i--) {
+    if (complete[i] === position && data.span[i] && data.length[i] >= 0) { return timeEnd[i]; }
+  }
+  return time[last];
+}
 function drawAxis() {
   const [pen, width] = prepare(axis, AXIS_HEIGHT), x = scale(width);
   pen.font = "11px system-ui, sans-serif";
@@ -319,9 +335,9 @@ function drawAxis() {
     if (left < GUTTER || left > width - 20) { continue; }
     pen.beginPath(); pen.moveTo(left, 4); pen.lineTo(left, 28); pen.stroke();
     const i = Math.min(count - 1, Math.max(0, upper(at)));
-    const clock = (at / 1e6).toFixed(to - from < 1e5 ? 4 : 2) + " s";
+    const clock = data.ticks ? String(at) : (at / 1e6).toFixed(to - from < 1e5 ? 4 : 2) + " s";
     pen.fillText(begins === time ? clock : at.toLocaleString("en"), left + 3, 14);
-    if (begins !== time && time) { pen.fillText(seconds(time[i]), left + 3, 26); }
+    if (begins !== time && time) { pen.fillText(seconds(timeOfEvent(at, i)), left + 3, 26); }
   }
   pen.fillStyle = colours.fault;
   const spans = data.faults.map((fault) => [...faultSpan(fault).map(x), fault[0]]).sort((one, other) => one[0] - other[0]);

@@ -6,33 +6,42 @@ is drawn on a canvas, only as far as it is in view, so that 100,000 operations o
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.histories.history import LAST
+
 from ..explanation import paragraph, where_the_proof_is
-from ..history_data import history_data, key_text
+from ..history_data import MICROSECOND, SECOND, history_data, key_text, origin_of, unread_text
 from ..pages import for_script, render
+from ..run_timeline import lanes, notes_data
 from ..text import clock, plural, printable
 from ..verdict import UNDECIDED, WORDS
+from .further import anomalies_of, lost_rows, prefix_of
 from .graph import draw_graph
 from .svg import draw_bars
 from .view import POSITIONS, Event, Witness, clearest_first, witness_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
     from splitbrain.histories import History
 
 
 MAX_WITNESSES = 10
+MIN_CHARTED, MAX_CHARTED_SECONDS = 50, 30 * 86_400
+"""Fewer operations get no charts of latency and throughput."""
 DATA_EDGES = ("reads", "overwrites")
 """The edges that say where a value came from."""
 
 
 def render_page(verdict: Mapping[str, Any], history: History, proof: Mapping[str, Any] | None = None) -> str:
     """Return the page of a verdict on a history; `proof` is the certificate of a valid one."""
-    parts = common_parts(verdict, history, proof)
+    parts = common_parts(verdict, history, proof, with_charts=True)
     hint = where_the_proof_is(verdict) if verdict["valid"] != "unknown" else ""
-    return render("witness.html", **parts, proof=hint, facts=list(_facts(verdict, history)))
+    remarks = [printable(each) for each in dict.fromkeys([*history.notes, *verdict.get("remarks", ())])]
+    return render("witness.html", **parts, proof=hint, remarks=remarks, facts=list(_facts(verdict, history)))
 
 
 def common_parts(
@@ -40,17 +49,30 @@ def common_parts(
     history: History,
     proof: Mapping[str, Any] | None = None,
     more: Mapping[str, Any] | None = None,
+    *,
+    with_charts: bool = False,
 ) -> dict[str, Any]:
-    """Return what the templates need of any verdict; `more` is further data for the script."""
+    """Return what the templates need of any verdict; `more` is further data for the script.
+
+    `with_charts` adds the data for the charts of a history that is no run.
+    """
     violations = clearest_first(verdict.get("violations", ()))
+    lost, lost_in_all = lost_rows(violations, history)
+    losses = [each for each in violations if "lost" in (each.get("evidence") or {})]
+    if lost:  # the table has them all
+        violations = [each for each in violations if not any(each is other for other in losses[1:])]
     kinds = [each.get("kind") for each in violations]
     firsts = {kinds.index(kind) for kind in set(kinds)}
     chosen = sorted(range(len(kinds)), key=lambda number: number not in firsts)[:MAX_WITNESSES]
     sections = [_section(violations[number], verdict.get("context"), f"v{number + 1}") for number in chosen]
+    for row in (row for each in sections for row in each["operations"]):
+        row["unread"] = unread_text(history, bisect_left(history.invoke, row["event"].position))
     spots = [_spot(each) for each in sections if each["operations"]]
     data = history_data(
         history, spots[0]["focus"] if spots else None, proof if verdict["valid"] is True else None
     )
+    charts = _charts(data, history, sections) if with_charts else {}
+    origin = origin_of(history)
     word = WORDS[verdict["valid"]]
     source = printable(str(verdict.get("file") or verdict.get("run") or "a history"))
     first = sections[0]["witness"] if sections else None
@@ -68,8 +90,41 @@ def common_parts(
         "notes": list(history.notes),
         "positions": POSITIONS,
         "clock": clock,
-        "data": for_script({**data, "spots": spots, **(more or {})}),
+        "prefix": prefix_of(violations[chosen[0]], verdict, history, proof) if violations else None,
+        "anomalies": anomalies_of(verdict, history),
+        "lost": lost,
+        "lost_in_all": lost_in_all,
+        "has_faults": bool(data["faults"]),
+        "origin": origin and f"{datetime.fromtimestamp(origin // SECOND, UTC):%Y-%m-%d %H:%M:%S} UTC",
+        **charts,
+        "data": for_script({**data, "spots": spots, **charts, **(more or {})}),
     }
+
+
+def _charts(
+    data: Mapping[str, Any], history: History, sections: Sequence[Mapping[str, Any]]
+) -> dict[str, Any]:
+    """Return the data of the charts as a run has them, if the history has times in a known unit."""
+    if data["time"] is None or data["ticks"] or len(history) < MIN_CHARTED:
+        return {}
+    last = max(history.time[-1], *(each for each in history.end_time if each != LAST))
+    ended = max(1, (last - origin_of(history)) // MICROSECOND)
+    if ended > MAX_CHARTED_SECONDS * 10**6:  # its clock did not begin with the test
+        return {}
+    faults = [
+        {"fault": name, "effect": name, "began": began / 1e6, "ended": None if end is None else end / 1e6}
+        for name, _, _, began, end in data["faults"]
+        if began is not None
+    ]
+    moment = sections[0]["witness"].moment if sections else None
+    run = {
+        "ended": ended,
+        "lanes": lanes({"context": {"faults": faults}, "violations": []}, {}, {}, ended * MICROSECOND),
+        "skips": [],
+        "moment": None if moment is None else round(moment * 1e6),
+        **notes_data({}, None),
+    }
+    return {"run": run}
 
 
 def _facts(verdict: Mapping[str, Any], history: History) -> Iterator[tuple[str, str]]:

@@ -21,7 +21,7 @@ DEPENDENCIES = ("ww", "wr", "rw")
 MAX_DETAIL_CHARS = 2_000
 FAULT_LAG_SECONDS = 0.1
 """The last answer of a system may come this long before the fault that stops it."""
-NOT_SHOWN = ("explanation", "signature", "cause", "refused", "cited_operations", "key")
+NOT_SHOWN = ("explanation", "signature", "cause", "refused", "cited_operations", "key", "holds")
 POSITIONS = "An operation's position is the index of its invocation in the history, counted from 0."
 
 

@@ -1,0 +1,260 @@
+"""What a page shows beyond a witness: the longest valid prefix, the anomalies by count, and lost elements.
+
+All of it is computed from the history when the page is made, within a few seconds, so checking costs no more.
+"""
+
+from __future__ import annotations
+
+import re
+from array import array
+from bisect import bisect_left
+from collections import Counter
+from contextlib import suppress
+from dataclasses import replace
+from itertools import groupby, islice
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.checkers.budget import Budget, BudgetExceeded
+from splitbrain.checkers.isolation import levels
+from splitbrain.checkers.isolation.check import check_isolation
+from splitbrain.checkers.linearizability.check import UNSET
+from splitbrain.checkers.linearizability.explain.prefix import longest_prefix
+from splitbrain.checkers.models import BUILT_IN
+from splitbrain.checkers.models.base import ModelMismatch
+from splitbrain.checkers.values import freeze, show
+from splitbrain.histories.dialects.vocabulary import ADDRESS
+from splitbrain.histories.directories import files_of
+from splitbrain.histories.errors import HistoryError
+from splitbrain.histories.history import INFO, OK
+
+from ..history_data import time_text
+from ..text import plural, printable
+from .labels import label_of, value_text
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from splitbrain.checkers.models import Model
+    from splitbrain.histories import History, Operation
+
+SECONDS = 3.0
+STEPS_SHOWN, OPTIONAL_SHOWN = 8, 3
+MAX_ROUNDS = 50
+MAX_LOST_ROWS = 200
+PAUSE = 10**9
+"""Nanoseconds between two lost elements from which they get rows of their own."""
+NODE = re.compile(rb'(?:"node":|:node)\s*"([^"\\]{1,80})"')
+
+
+class StepRow(NamedTuple):
+    """An operation in the table of a prefix."""
+
+    label: str
+    who: str
+    says: str
+    """The state after a step, or why it is illegal."""
+    position: int
+
+
+class PrefixView(NamedTuple):
+    """The end of a prefix. `scope` says which operations it orders."""
+
+    scope: str
+    length: int
+    steps: Sequence[StepRow]
+    state: str
+    illegal: Sequence[StepRow]
+    optional: Sequence[StepRow] = ()
+
+
+def _model(verdict: Mapping[str, Any]) -> Model | None:
+    return next((each() for each in BUILT_IN if each.name == verdict.get("model")), None)
+
+
+def _at(history: History, position: int) -> Operation:
+    return history[bisect_left(history.invoke, position)]
+
+
+def _row(history: History, operation: Operation, says: str) -> StepRow:
+    fields = {name: getattr(operation, name) for name in ("f", "value", "result", "status", "applied")}
+    who = ", ".join(filter(None, [time_text(history, operation.time), operation.by, operation.place]))
+    return StepRow(label_of(fields), printable(who), printable(says), operation.invoke)
+
+
+def prefix_of(
+    violation: Mapping[str, Any],
+    verdict: Mapping[str, Any],
+    history: History,
+    proof: Mapping[str, Any] | None,
+) -> PrefixView | None:
+    """Return the longest valid prefix before a violation of linearizability, if there is one to show."""
+    evidence, model = violation.get("evidence") or {}, _model(verdict)
+    cut = evidence.get("furthest") or evidence.get("cut")
+    stuck = cut["stuck"] if cut else evidence.get("stuck")
+    if violation.get("kind") != "LIN" or stuck is None or "anomaly" in evidence or not history:
+        return None
+    prefix = None
+    if model is not None and not model.dependencies:
+        with suppress(BudgetExceeded, ModelMismatch):
+            prefix = longest_prefix(
+                history, model, stuck, Budget(SECONDS), (proof or {}).get("initial", UNSET)
+            )
+    if prefix is not None and prefix.illegal:
+        return PrefixView(
+            f"key {show(evidence['key'])}" if history.keyed else "the history",
+            len(prefix.steps),
+            [_row(history, each, show(state)) for each, state in prefix.steps[-STEPS_SHOWN:]],
+            printable(show(prefix.state)),
+            [_row(history, each, why) for each, why in prefix.illegal],
+            [_row(history, each, show(state)) for each, state in prefix.optional[-OPTIONAL_SHOWN:]],
+        )
+    if not cut or "order" not in cut:
+        return None
+    # A user's model is not run for a page, so this is how far its search of the witness came.
+    steps = [_row(history, _at(history, each), "") for each in cut["order"][-STEPS_SHOWN:]]
+    illegal = _row(history, _at(history, stuck), f"the model refuses it in the state {cut['words']}")
+    return PrefixView("the operations above", cut["order_in_all"], steps, printable(cut["words"]), [illegal])
+
+
+class Anomalies(NamedTuple):
+    """The anomalies of a history by name. `is_all` says whether the counting came to its end."""
+
+    holds: str | None
+    """The strongest level that holds; None if none does, and "" if that is not known."""
+    counts: Sequence[tuple[str, int]]
+    is_all: bool
+
+
+def anomalies_of(verdict: Mapping[str, Any], history: History) -> Anomalies | None:
+    """Count the anomalies of transactions that share no transaction.
+
+    The checker shows one cycle of each class. So forget what the transactions of each witness have read,
+    which invents no anomaly, and check again.
+    """
+    found = [
+        each["evidence"] for each in verdict.get("violations", ()) if "holds" in (each.get("evidence") or {})
+    ]
+    if not found:
+        return None
+    holds, level, model = found[0]["holds"], verdict["checks"][0]["checker"], _model(verdict)
+    counts: Counter[str] = Counter()
+    budget, forgotten = Budget(SECONDS), set[int]()
+    for _ in range(MAX_ROUNDS):
+        fresh = set[int]()
+        for each in found:
+            members = {bisect_left(history.invoke, operation["position"]) for operation in each["operations"]}
+            is_new = any(history.status[index] == OK for index in members - forgotten - fresh)
+            counts[each["anomaly"]] += is_new or not forgotten
+            fresh |= members
+        if fresh <= forgotten or model is None or not model.dependencies or level not in levels.LEVELS:
+            break
+        forgotten |= fresh
+        result = check_isolation(_without_reads(history, forgotten), model, consistency=level, budget=budget)
+        if result.valid is not False:
+            return Anomalies(
+                holds, _named(counts), result.valid is True or forgotten.issuperset(range(len(history)))
+            )
+        found = [each.evidence for each in result.violations]
+    return Anomalies(holds, _named(counts), is_all=False)
+
+
+def _named(counts: Counter[str]) -> list[tuple[str, int]]:
+    return [(levels.in_words(name), count) for name, count in counts.most_common() if count]
+
+
+def _without_reads(history: History, indices: Collection[int]) -> History:
+    status, results = array("q", history.status), list(history.results)
+    for index in indices:
+        if status[index] == OK:
+            status[index], results[index] = INFO, None
+    versions = {index: each for index, each in history.versions.items() if index not in indices}
+    return replace(history, status=status, results=results, versions=versions)
+
+
+class LostRow(NamedTuple):
+    """Elements that one node acknowledged one after the other, and that the same final reads lack."""
+
+    node: str
+    when: str
+    total: int
+    elements: str
+    lacking: str
+
+
+def lost_rows(violations: Sequence[Mapping[str, Any]], history: History) -> tuple[list[LostRow], int]:
+    """Return the rows of the table of lost elements, by node and time, and how many elements there are."""
+    lacking: dict[Any, list[Operation]] = {}
+    for evidence in (each.get("evidence") or {} for each in violations):
+        if isinstance(evidence.get("lost"), list) and evidence.get("stuck") is not None:
+            read = _at(history, evidence["stuck"])
+            key, lost = history.key[read.index], set(map(freeze, evidence["lost"]))
+            for each in _final_reads(history, read):
+                for element in lost.difference(map(freeze, each.result) if each.index != read.index else ()):
+                    lacking.setdefault((key, element), []).append(each)
+    if not lacking:
+        return [], 0
+    adds: dict[Any, Operation] = {}
+    for index, (key, value) in enumerate(zip(history.key, history.values, strict=True)):
+        if value is not None and (element := (key, freeze(value))) in lacking and element not in adds:
+            adds[element] = history[index]
+    nodes = _nodes(history, [*adds.values(), *(read for reads in lacking.values() for read in reads)])
+    placed = sorted(
+        (
+            nodes[add.index],
+            add.invoke,
+            ", ".join(dict.fromkeys(nodes[read.index] for read in lacking[element])),
+            add.index,
+        )
+        for element, add in adds.items()
+    )
+    rows = (
+        _lost_row(history, node, run, readers)
+        for (node, readers), group in groupby(placed, key=lambda each: (each[0], each[2]))
+        for run in _runs([history[each[3]] for each in group])
+    )
+    return list(islice(rows, MAX_LOST_ROWS)), len(adds)
+
+
+def _final_reads(history: History, read: Operation) -> list[Operation]:
+    """Return a read that lacks elements, and the other final reads of its key: a checker names only one."""
+    others = (history[index] for index in sorted(history.final - {read.index}))
+    alike = (each for each in others if (each.f, each.key, each.status) == (read.f, read.key, "ok"))
+    return [read, *(each for each in alike if isinstance(each.result, list))]
+
+
+def _runs(adds: Sequence[Operation]) -> Iterator[list[Operation]]:
+    run: list[Operation] = []
+    for add in adds:
+        if run and (add.time or 0) - (run[-1].time or 0) > PAUSE:
+            yield run
+            run = []
+        run.append(add)
+    yield run
+
+
+def _lost_row(history: History, node: str, adds: Sequence[Operation], readers: str) -> LostRow:
+    moments = dict.fromkeys(time_text(history, each.time) or each.place for each in (adds[0], adds[-1]))
+    elements = value_text([each.value for each in adds])[1:-1]
+    lacking = readers if readers.count(",") < STEPS_SHOWN else plural(readers.count(",") + 1, "reader")
+    return LostRow(printable(node), " to ".join(moments), len(adds), printable(elements), printable(lacking))
+
+
+def _nodes(history: History, operations: Sequence[Operation]) -> dict[int, str]:
+    """Return by index the node that answered each operation, or else its client."""
+    nodes = {}
+    for operation in operations:
+        unread = history.unread.get(operation.index, {}).values()
+        named = (each for each in unread if isinstance(each, str) and ADDRESS.fullmatch(each))
+        nodes[operation.index] = next(named, operation.by)
+    if (lines := history.lines) is None:
+        return nodes
+    wanted = {lines[each.complete or each.invoke]: each.index for each in operations}
+    with suppress(OSError, HistoryError):  # a history doesn't keep the field `node`, and its file may be gone
+        source = files_of(Path(history.source))[0]
+        if source.is_file():
+            with source.open("rb") as file:
+                for number, line in enumerate(islice(file, max(wanted)), start=1):
+                    if number in wanted and len(found := NODE.findall(line)) == 1:
+                        nodes[wanted[number]] = found[0].decode(errors="replace")
+    return nodes
