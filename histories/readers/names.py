@@ -65,9 +65,9 @@ def is_ours(fields: Mapping[str, Any]) -> bool:
         return True
     from ..dialects import vocabulary  # noqa: PLC0415 - only for other entries
 
-    hints = {"f": vocabulary.FUNCTION, "key": vocabulary.KEY, "value": vocabulary.VALUE}
-    others = [str(name) for name in fields if name not in NATIVE_FIELDS]
-    if any(own not in fields and any(map(hint.exactly, others)) for own, hint in hints.items()):
+    if "f" not in fields and any(
+        vocabulary.FUNCTION.exactly(str(name)) for name in fields.keys() - NATIVE_FIELDS
+    ):
         return False
     return has_our_type or not (
         vocabulary.function_in(fields["type"]) or vocabulary.meaning_of_status(fields["type"])
