@@ -6,6 +6,8 @@ as failed instead if all of this holds:
 
 - it made one attempt to connect, to its own node, and that was refused;
 - it wrote to no socket, whoever opened it;
+- no *foreign* thread wrote or connected meanwhile. A thread is foreign unless it is a session's own, or runs
+  a session's event loop. Nothing tells for which operation such a thread, as that of a pool, is working;
 - its session had no open socket, and no *shared* socket was open, on which another thread may have sent the
   request. A socket is shared if it was opened outside of any session, or has outlived its session.
 """
@@ -15,10 +17,12 @@ from __future__ import annotations
 import os
 import socket
 import sys
+import threading
 from contextlib import suppress
 from contextvars import ContextVar
 from functools import wraps
 from typing import TYPE_CHECKING, Any, NamedTuple
+from weakref import WeakSet
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -42,6 +46,14 @@ class _Socket(NamedTuple):
 
 
 _shared: set[_Socket] = set()
+_sessions: WeakSet[Connections] = WeakSet()
+_sessions_lock = threading.RLock()
+_this_thread = threading.local()
+
+
+def claim_thread() -> None:
+    """Note that this thread is not foreign: it works only for the session that its context names."""
+    _this_thread.is_claimed = True
 
 
 class Connections:
@@ -52,16 +64,21 @@ class Connections:
         self.sockets: set[_Socket] = set()
         self.dialled: list[str] = []
         self.may_have_sent = False
+        with _sessions_lock:
+            _sessions.add(self)
 
     def adopt_thread(self) -> None:
         """From now on, watch the sockets of this thread and of the tasks that it starts."""
+        claim_thread()
         _current.set(self)
 
     def begin(self) -> None:
         """Note that an operation begins."""
         self.adopt_thread()
         self.dialled = []
-        self.may_have_sent = _has_open(self.sockets) or _has_open(_shared)
+        self.may_have_sent = False  # first, so that a write of another thread is never overwritten
+        if _has_open(self.sockets) or _has_open(_shared):
+            self.may_have_sent = True
 
     def end_session(self) -> None:
         """Note that the adapter has closed its connection. What is still open belongs to a pool."""
@@ -91,14 +108,26 @@ def watch_connections() -> None:
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     if event == "socket.connect":
         _note_connection(*arguments)
-    elif event in WAYS_OUT and (session := _current.get()) is not None:
-        session.may_have_sent = True
+    elif event in WAYS_OUT:
+        _note_write()
+
+
+def _note_write() -> None:
+    """Tell each session for which this thread may be working that a request may have left."""
+    if getattr(_this_thread, "is_claimed", False) and (own := _current.get()) is not None:
+        own.may_have_sent = True
+        return
+    with _sessions_lock:
+        for session in _sessions:
+            session.may_have_sent = True
 
 
 def _note_connection(opened: socket.socket, address: Any) -> None:
     session = _current.get()
     sockets = _shared
-    if session is not None:
+    if session is None:
+        _note_write()
+    else:
         session.dialled.append(address[0])
         sockets = session.sockets
     with suppress(OSError):
@@ -108,10 +137,9 @@ def _note_connection(opened: socket.socket, address: Any) -> None:
 def _noting_writes(send: Callable[..., Any]) -> Callable[..., Any]:
     @wraps(send)
     def note_and_send(sender: socket.socket, *arguments: Any, **options: Any) -> Any:
-        session = _current.get()
         # An event loop is woken through a pair of Unix sockets, which leads to no server.
-        if session is not None and not session.may_have_sent and sender.family != socket.AF_UNIX:
-            session.may_have_sent = True
+        if sender.family != socket.AF_UNIX:
+            _note_write()
         return send(sender, *arguments, **options)
 
     return note_and_send

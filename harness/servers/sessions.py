@@ -13,7 +13,7 @@ from splitbrain.systems.contract import Complete
 from splitbrain.systems.errors import ABORT, refusal
 
 from .adapter import ADAPTERS_MISTAKE, Aborted, Failed
-from .connections import Connections, is_caused_by
+from .connections import Connections, claim_thread, is_caused_by
 from .launch import blame, error_text
 from .roles import clients_role, method_of
 from .streams import Stream
@@ -88,6 +88,7 @@ class Caller:
 def _run_loop(loop: asyncio.AbstractEventLoop) -> None:
     import asyncio  # noqa: PLC0415  as above
 
+    claim_thread()
     with asyncio.Runner(loop_factory=lambda: loop) as runner:  # which cancels the tasks that are left
         runner.get_loop().run_forever()
 

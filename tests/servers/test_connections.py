@@ -4,7 +4,8 @@ import subprocess
 import sys
 
 PROGRAM = """
-import http.client, socket
+import contextvars, http.client, socket
+from concurrent.futures import ThreadPoolExecutor
 from splitbrain.servers import Failed, ServerNode, Servers
 from splitbrain.servers.connections import watch_connections
 from splitbrain.servers.sessions import Caller, Session
@@ -26,10 +27,17 @@ class Lazy(Servers):
     def both(self, db):
         self.pooled.sendall(b"write")
         self.refused(db)
+    def in_a_pool(self, db):
+        threads.submit(context.run, write).result()
+        self.refused(db)
     def broken(self, db):
         raise Failed("closed") from ConnectionError()
 
-adapter = Lazy()
+def write():
+    with socket.create_connection(store.getsockname()) as link:
+        link.sendall(b"write")
+
+adapter, threads = Lazy(), ThreadPoolExecutor(1)
 node = ServerNode("n1", "server", 1, "127.0.0.1", 1, "data", "home")
 one, other = (Session(adapter, node, Caller(1.0)) for _ in range(2))
 def outcome(f, session=one):
@@ -37,6 +45,13 @@ def outcome(f, session=one):
 
 assert [outcome("refused"), outcome("broken"), outcome("refused")] == ["fail"] * 3
 assert adapter.connects == 3, "a broken session is replaced"
+context = contextvars.Context()
+assert outcome("in_a_pool") == "info", "a pool's thread has written, and closed its socket"
+assert outcome("refused", other) == "fail", "that was before this operation"
+one.disconnect()
+context = contextvars.copy_context()
+assert outcome("in_a_pool") == "info", "a thread that another session started may work for this one"
+one.disconnect()
 outcome("pool", other)
 assert outcome("refused") == "fail", "another session's socket was not used"
 assert outcome("both") == "info", "it was used"
