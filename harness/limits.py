@@ -40,6 +40,7 @@ CLIENTS = Limit("clients in a run", 10_000)
 DURATION = Limit("the duration of a run", 1_000_000, "s")
 OPERATIONS = Limit("operations in a run", 100_000_000)
 FAULTS = Limit("faults in a plan", 10_000)
+TRIALS = Limit("trials in a plan", 10_000)
 TESTS = Limit("tests in a campaign", 10_000)
 JOBS = Limit("worker processes", 1_024)
 

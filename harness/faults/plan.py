@@ -30,7 +30,7 @@ from msgspec.structs import force_setattr
 from ..agent.disk.crash_points import ANY_POINT, CALLS, is_disk_effect
 from ..compat.plans import current_plan
 from ..errors import UsageError
-from ..limits import FAULTS
+from ..limits import DURATION, FAULTS, TRIALS
 from ..support.typed_json import Count, Seconds, check_values, from_json, load_json
 from .targets import Cluster, check_target, links_between, read_aim
 from .trials import KILL, Trial
@@ -126,13 +126,24 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     def __post_init__(self) -> None:
         if self.trials and self.faults:
             raise ValueError("trials need a quiet cluster, so a plan has either `trials` or `faults`")
-        if len(self.faults) > FAULTS.most:
-            raise ValueError(FAULTS.exceeded(len(self.faults)))
+        self._check_limits()
         uses = Counter(fault.id for fault in self.faults)
         doubled = sorted(name for name, count in uses.items() if count > 1)
         if doubled:
             raise ValueError(f"the fault id {doubled[0]!r} is used twice")
         force_setattr(self, "faults", tuple(sorted(self.faults, key=lambda fault: fault.instant)))
+
+    def _check_limits(self) -> None:
+        trials = self.trials or ()
+        at_messages = [fault for trial in trials for fault in trial.faults]
+        waits = sum(fault.seconds for fault in at_messages) + sum(trial.rest for trial in trials)
+        for limit, found in (
+            (FAULTS, len(self.faults) + len(at_messages)),
+            (TRIALS, len(trials)),
+            (DURATION, waits),
+        ):
+            if found > limit.most:
+                raise ValueError(limit.exceeded(found))
 
     @property
     def fault_names(self) -> set[str]:

@@ -107,6 +107,7 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
 
     The `rival` runs while a message is held, or else after the operation. `reads` have to succeed for the
     trial to count. A trial that `listens` waits until the work that it caused in the background has ended.
+    Before the first of those, the cluster is listened to at rest: for `rest` seconds, if that is given.
     """
 
     before: tuple[Call, ...] = ()
@@ -116,6 +117,7 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     reads: tuple[Call, ...] = ()
     then: tuple[Call, ...] = ()
     listens: bool = False
+    rest: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
 
     def __post_init__(self) -> None:
         if any(fault.fault in HOLDS for fault in self.faults[1:]):
@@ -124,7 +126,7 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     @property
     def patience(self) -> float:
         """Seconds that clients must wait. One that gave up on a held operation would hide what it did."""
-        return sum(fault.seconds for fault in self.faults) + 2 * RIVAL_SECONDS
+        return sum(fault.seconds for fault in self.faults) + self.rest + 2 * RIVAL_SECONDS
 
     @property
     def calls(self) -> list[Call]:

@@ -58,6 +58,12 @@ def test_flags_past_a_limit_are_refused(refused, command, said):
     assert said in refused(command)
 
 
+def trials(count, *faults):
+    at = {"asker": "app", "asked": "db", "label": "COMMIT"}
+    trial = {"operation": {"f": "read"}, "faults": [{**fault, "at": at} for fault in faults]}
+    return json.dumps({"seed": 1, "duration": 0, "trials": [trial] * count})
+
+
 @pytest.mark.parametrize(
     ("plan", "said"),
     [
@@ -72,6 +78,9 @@ def test_flags_past_a_limit_are_refused(refused, command, said):
             json.dumps({"seed": 1, "duration": 1, "faults": [{"id": str(n), **KILL} for n in range(10_001)]}),
             "faults in a plan is 10,000, not 10,001",
         ),
+        (trials(10_001), "trials in a plan is 10,000, not 10,001"),
+        (trials(5_001, *[{"fault": "lose-reply"}] * 2), "faults in a plan is 10,000, not 10,002"),
+        (trials(20, {"fault": "stall", "seconds": 86_000}), "a run is 1,000,000 s, not 1,720,000 s"),
     ],
     ids=lambda each: each[:50],
 )
