@@ -25,6 +25,6 @@ def needs_of_plan(path: Path) -> tuple[Needs, float]:
     """
     systems_come_from_a_file()
     plan, tests = read_plan(path)
-    tested = {(test.system, test.on, test.settings) for test in tests}
-    needs = needs_of_all([needs_of(registry.find("systems", name), on, words) for name, on, words in tested])
+    tested = {(test.system, test.on, test.settings, test.faults, test.plan) for test in tests}
+    needs = needs_of_all([needs_of(registry.find("systems", each[0]), *each[1:]) for each in tested])
     return needs, 3600 * (plan.hours or 0)

@@ -23,8 +23,10 @@ if TYPE_CHECKING:
 
 STORE, PAGES, JUNIT = "splitbrain-runs", "splitbrain-pages", "splitbrain.xml"
 EXPORT = f"splitbrain serve --store {STORE} --export {PAGES}"
-IMAGE = "python:3.12-bookworm"
-"""It has git and a C compiler, which the slim images lack, and the Debian packages that adapters name."""
+USUAL_PYTHON = "3.12"
+WHEEL_TAGS = re.compile(r"-(?P<python>\w+(?:\.\w+)*)-(?P<abi>\w+)-(?P<platform>[\w.]+)\.whl(?:$|[\[#?])")
+"""The end of a wheel's name says where it installs, as in `-cp311-cp311-linux_x86_64.whl`."""
+JOB_PLATFORM = re.compile(r"any|(?:many)?linux\w*_x86_64")
 INDEX = "PIP_INDEX_URL"
 BY_NAME = re.compile(r"splitbrain\s*(\[[^\]]*\])?\s*([<>=!~][^@/]*)?", re.IGNORECASE)
 ALWAYS = "if: ${{ !cancelled() }}"
@@ -52,6 +54,19 @@ class Job:
     def from_index(self) -> bool:
         """Whether splitbrain is installed by name. It is not on PyPI, so that takes a private index."""
         return BY_NAME.fullmatch(self.install.strip()) is not None
+
+    @property
+    def python(self) -> str:
+        """The version of Python for the job. A wheel with compiled code installs only on its own."""
+        tags = WHEEL_TAGS.search(self.install)
+        if tags and (version := re.match(r"cp3(\d+)", tags["python"])):
+            return f"3.{version[1]}"
+        return USUAL_PYTHON
+
+    @property
+    def image(self) -> str:
+        """It has git and a C compiler, which slim images lack, and the Debian packages that adapters name."""
+        return f"python:{self.python}-bookworm"
 
     @property
     def minutes(self) -> int:
@@ -98,6 +113,14 @@ class Job:
             )
         if self.from_index:
             yield f"splitbrain is not on PyPI, so the job fails unless {INDEX} names an index of your own."
+        tags = WHEEL_TAGS.search(self.install)
+        if tags and (
+            tags["abi"].endswith("t") or not any(map(JOB_PLATFORM.fullmatch, tags["platform"].split(".")))
+        ):
+            yield (
+                f"The wheel is for {tags['abi']} on {tags['platform']}, and the job has the usual Python on "
+                "Debian for x86-64; give --install a wheel for that, or a folder or git URL."
+            )
         if not self.setup:
             for each in self.needs.others:
                 yield f"The job needs {each}; install or build it with --setup COMMAND."
@@ -140,10 +163,17 @@ def github(job: Job, _file: str) -> str:
     """Return a workflow for GitHub Actions."""
     if job.needs.packages:
         # On the runner itself apt would start the servers, and have other versions.
-        machine = ["container:", f"  image: {IMAGE}", *(["  options: --privileged"] * job.needs.privileged)]
+        machine = [
+            "container:",
+            f"  image: {job.image}",
+            *(["  options: --privileged"] * job.needs.privileged),
+        ]
         steps = []
     else:
-        machine, steps = [], ["- uses: actions/setup-python@v7", "  with:", '    python-version: "3.12"']
+        machine, steps = (
+            [],
+            ["- uses: actions/setup-python@v7", "  with:", f'    python-version: "{job.python}"'],
+        )
     steps.append("- name: Install")
     if job.from_index:
         steps += ["  env:", f"    {INDEX}: ${{{{ secrets.{INDEX} }}}}"]
@@ -172,11 +202,11 @@ def gitlab(job: Job, _file: str) -> str:
     rules = ["rules:", *(f'  - if: $CI_PIPELINE_SOURCE == "{each}"' for each in ("schedule", "web"))]
     return _text(
         f"# Runs {'on every push' if job.on_push else 'by hand'}, and on a schedule if the project has one.",
-        *["# The runner must be privileged: the job makes network namespaces."] * job.needs.privileged,
+        *["# The runner must be privileged: the job makes namespaces."] * job.needs.privileged,
         "# Written by `splitbrain ci gitlab`; it is yours to change.",
         f"{job.name}:",
         *_indent(2, *(() if job.on_push else rules)),
-        *_indent(2, f"image: {IMAGE}", f"timeout: {job.minutes} minutes", "script:"),
+        *_indent(2, f"image: {job.image}", f"timeout: {job.minutes} minutes", "script:"),
         *_indent(4, *(f"- {_yaml(command)}" for command in script)),
         *_indent(2, "artifacts:", "  when: always", "  paths:", f"    - {STORE}", f"    - {PAGES}"),
         *_indent(4, "reports:", f"  junit: {JUNIT}"),
@@ -193,7 +223,7 @@ def container(job: Job, file: str) -> str:
         f"#   docker build -f {_join(file)}{argument} -t splitbrain .",
         f'#   docker run --rm{privileged} -v "$PWD:/work" splitbrain {_join(*job.command())}',
         "# Written by `splitbrain ci container`; it is yours to change.",
-        f"FROM {IMAGE}",
+        f"FROM {job.image}",
         *[f"ARG {INDEX}"] * job.from_index,
         *["WORKDIR /opt/source", "COPY . ."] * (is_path or bool(job.setup)),
         *(f"RUN {command}" for command in job.preparation()),

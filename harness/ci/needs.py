@@ -20,7 +20,7 @@ from ..plugins import registry
 from ..plugins.allowed_code import code_files
 from ..plugins.siblings import imports_of
 from ..plugins.source_files import FILE_MODULE_PREFIX, roots_of
-from ..runner.prepare import RunOptions, prepare
+from ..runner.prepare import RunOptions, named_plan, prepare
 from ..servers.builds import IMAGE, PROGRAM, asked_builds
 from ..servers.compose.project import TOOLS as PROJECT_TOOLS
 from ..servers.images import TOOLS, Image
@@ -29,6 +29,8 @@ from ..simulation.programs import are_in_python, programs_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.systems.system import System
 
     from ..plugins.registry import Plugin
 
@@ -53,17 +55,22 @@ class Needs(NamedTuple):
 
 
 def needs_of(
-    found: Plugin, on: str | None, settings: Sequence[str] = (), faults: Sequence[str] | None = ()
+    found: Plugin,
+    on: str | None,
+    settings: Sequence[str] = (),
+    faults: Sequence[str] | None = (),
+    plan: str | None = None,
 ) -> Needs:
     """Return what a job needs to run a system on a backend; None is the system's own choice.
 
-    `settings` are as `--setting` takes them.
+    `settings`, `faults` and `plan` are as the flags of `run` take them.
     """
     system = found.value
     nodes = [role.node for role in system.roles.values()]
     programs = [node.command for node in programs_of(nodes)]
     is_server = not can(system, STEPS)
-    privileged = is_server or _needs_a_disk(faults) or has(on or system.defaults.get("on", ""), NAMESPACES)
+    needs_a_disk = _needs_a_disk(faults) or _plan_needs_a_disk(system, plan)
+    privileged = is_server or needs_a_disk or has(on or system.defaults.get("on", ""), NAMESPACES)
     wanted = [*getattr(system, "packages", {}).values()]
     wanted += filter(None, (_package_for(command[0]) for command in programs if command))
     if can(system, BUILDS):
@@ -115,6 +122,18 @@ def _needs_a_disk(faults: Sequence[str] | None) -> bool:
     """Return whether a fault may need FUSE and a mount namespace, which a plain container lacks."""
     named = {split_aim(name)[0] for name in faults or ()}.intersection(registry.names("faults"))
     return any(hits_disks(registry.find("faults", name).value) for name in named)
+
+
+def _plan_needs_a_disk(system: type[System], name: str | None) -> bool:
+    """Return whether a plan has such a fault, or waits for a call on the disk."""
+    if name is None:
+        return False
+    try:
+        faults = named_plan(system, name).faults
+    except UsageError:  # `refusal` tells the user
+        return False
+    has_trigger = any(fault.when is not None and fault.when.on_disk for fault in faults)
+    return has_trigger or _needs_a_disk([fault.fault for fault in faults])
 
 
 def needs_of_all(several: Sequence[Needs]) -> Needs:

@@ -68,7 +68,7 @@ def ci(
         needs, seconds = needs_of_plan(Path(system))
     else:
         found = registry.find("systems", system)
-        needs = needs_of(found, asked["on"], asked["settings"], asked["faults"])
+        needs = needs_of(found, asked["on"], asked["settings"], asked["faults"], asked["plan"])
         searched = search_options(found, asked)
         if searched is None:
             needs = needs._replace(simulated=False)

@@ -357,7 +357,7 @@ def _plan(
     if options.plan is not None:
         if options.faults is not None or options.time_limit is not None:
             raise UsageError("A plan sets the faults and the duration; leave out --faults and --time-limit.")
-        return _read_plan(_plan_path(system, options.plan), system)
+        return named_plan(system, options.plan)
     if bugs and options.faults is None:
         plan = plan_of(system, bugs[0])
         if options.nodes is not None:
@@ -408,6 +408,11 @@ def _check_fits(plan: Plan, bug: Bug, spec: RunSpec) -> None:
             f"The plan of {bug.name} doesn't fit {len(spec.members)} nodes ({str(error).removesuffix('.')}); "
             "leave out --nodes, or name --faults."
         ) from error
+
+
+def named_plan(system: type[System], name: str) -> Plan:
+    """Return the plan that `--plan` names: a file, a run or `bug:NAME`."""
+    return _read_plan(_plan_path(system, name), system)
 
 
 def _read_plan(path: Path, system: type[System]) -> Plan:

@@ -269,3 +269,21 @@ def test_a_maelstrom_program_in_python_is_searched_with_its_own_workload(written
     assert search[-3:] == ["--workload=g-set", "--nodes=3", '--setting=args=["set"]']
     ended = splitbrain(*search[1:], "--seeds=2", "--jobs=1")
     assert ended.code in (0, 2), ended.err
+
+
+@pytest.mark.parametrize("service", ["github", "gitlab", "container"])
+def test_a_job_has_the_python_of_its_wheel_and_a_foreign_wheel_is_named(written, service):
+    text, warnings = written(service, "kv", "--install", "./splitbrain-1.0-cp311-cp311-linux_x86_64.whl")
+    assert (set(re.findall(r"\b3\.\d+", text)), warnings) == ({"3.11"}, "")
+    foreign = written(service, "kv", "--install", "./splitbrain-1.0-cp313-cp313-macosx_14_0_arm64.whl")
+    assert "The wheel is for cp313 on macosx_14_0_arm64" in foreign.err
+
+
+@pytest.mark.parametrize(("fault", "is_privileged"), [("kill", False), ("full-disk", True)])
+def test_a_job_gets_the_privileges_that_the_faults_of_a_plan_or_campaign_need(written, fault, is_privileged):
+    plan = {"seed": 0, "duration": 9, "faults": [{"id": "a", "fault": fault, "at": 1, "for": 1}]}
+    Path("plan.json").write_text(json.dumps(plan))
+    assert ("privileged" in written("gitlab", "kv", "--", "--plan", "plan.json").out) == is_privileged
+    for faults in ('plan = "plan.json"', f'faults = ["{fault}"]'):
+        Path("night.toml").write_text(f'hours = 1\n[[tests]]\nsystem = "kv"\non = "local"\n{faults}\n')
+        assert ("privileged" in written("gitlab", "night.toml").out) == is_privileged
