@@ -6,7 +6,8 @@ There is no proxy. The segments wait in the packet queue, while their data goes 
     {"tap": {connection, is_reply, passes}}                 the answer; what doesn't pass resets both ends
     {"untapped": {node, connection}}                        the connection has ended
 
-Each direction of a connection has one question open at most, so to hold a message is to answer late. The
+Each direction of a connection has one question open at most, so to hold a message is to answer late. A
+question is about one write, so that what counts as sent together does not depend on our own speed. The
 agent parses nothing and writes nothing down. Only the controller sees all hosts, in one order, and can tell
 which operation a message belongs to.
 """
@@ -14,11 +15,12 @@ which operation a message belongs to.
 from __future__ import annotations
 
 import base64
+from collections import deque
 from dataclasses import dataclass, field
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
-from .tcp import ACK, FIN, RST, SEQUENCE_NUMBERS, SYN, Connection, Segment, segment_in
+from .tcp import ACK, FIN, PSH, RST, SEQUENCE_NUMBERS, SYN, Connection, Segment, segment_in
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -34,10 +36,20 @@ class _Direction:
     expected: int = 0
     asked: list[Segment] = field(default_factory=list)
     """The segments that the controller decides on."""
-    waiting: list[Segment] = field(default_factory=list)
-    """Those that came since. `new_data` is what they hold, without what was sent again."""
-    new_data: bytes = b""
+    waiting: deque[tuple[Segment, bytes]] = field(default_factory=deque)
+    """Those that came since, each with the part of its data that was not sent before."""
     has_ended: bool = False
+
+    def next_write(self) -> tuple[list[Segment], bytes]:
+        """Take the waiting segments of one write of the sender, which ends with PSH, and their new data."""
+        segments, data = [], bytearray()
+        while self.waiting:
+            segment, new_data = self.waiting.popleft()
+            segments.append(segment)
+            data += new_data
+            if new_data and segment.flags & PSH:
+                break
+        return segments, bytes(data)
 
 
 @dataclass
@@ -96,8 +108,7 @@ class Tap:
             return
         new_data = segment.data[already_seen:]
         direction.expected = (direction.expected + len(new_data)) % SEQUENCE_NUMBERS
-        direction.new_data += new_data
-        direction.waiting.append(segment)
+        direction.waiting.append((segment, new_data))
         if segment.flags & FIN:
             direction.has_ended = True
 
@@ -113,8 +124,7 @@ class Tap:
         direction = tapped.directions[is_reply]
         if direction.asked or not direction.waiting:
             return
-        segments, direction.waiting = direction.waiting, []
-        data, direction.new_data = direction.new_data, b""
+        segments, data = direction.next_write()
         if not data:
             self._pass(segments)
             return
@@ -138,8 +148,8 @@ class Tap:
             self._pass(segments)
             return
         tapped.is_cut = True
-        self._cut([*segments, *direction.waiting])
-        direction.waiting, direction.new_data = [], b""
+        self._cut([*segments, *(segment for segment, _ in direction.waiting)])
+        direction.waiting.clear()
 
     def _pass(self, segments: list[Segment]) -> None:
         for segment in segments:

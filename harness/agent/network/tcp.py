@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 if TYPE_CHECKING:
     from .packet_queue import Packet
 
-FIN, SYN, RST, ACK = 0x01, 0x02, 0x04, 0x10
+FIN, SYN, RST, PSH, ACK = 0x01, 0x02, 0x04, 0x08, 0x10
 TCP_HEADER = struct.Struct(">HHIIBB")
 """Ports, sequence number, acknowledgement, header length and flags."""
 SEQUENCE_NUMBERS = 1 << 32

@@ -9,8 +9,15 @@ from typing import ClassVar, NamedTuple
 MAX_REQUEST_BYTES = 16 << 20
 """A reader keeps a request until it is whole. A length beyond this is more likely a misread stream."""
 
+NAMES_WITH_DIGITS = (
+    r"oauth[12]|auth0|saml2|fido2|2fa|x509|sha(?:1|256|512)|md5|crc32|base(?:32|64)|utf(?:8|16)|ipv[46]|http[23]"
+    r"|i18n|l10n|k8s|ec2|s3|b2[bc]|p2p|e2e|mp[34]|web3|v\d"
+)
+"""Well-known words whose digits are no value."""
+
 _NAME_PART = re.compile(r"[^/:{}|]+")
-_PLAIN_WORDS = re.compile(r"v\d|[_.-]?[A-Z]?[a-z]{1,16}(?:(?:[_.-]{1,2}|[A-Z](?=[a-z]{2}))[a-z]{1,16}){0,4}")
+_NAME_WITH_DIGITS = re.compile(rf"(?<![^\W_])(?:{NAMES_WITH_DIGITS})(?![^\W_])", re.IGNORECASE)
+_PLAIN_WORDS = re.compile(r"[_.-]?[A-Z]?[a-z]{1,16}(?:(?:[_.-]{1,2}|[A-Z](?=[a-z]{2}))[a-z]{1,16}){0,4}")
 _HEXADECIMAL = re.compile(r"[a-f]{7,}")
 
 
@@ -28,9 +35,17 @@ class Request(NamedTuple):
     """Whether it is in one transaction with the connection's previous request."""
     lease: float = 0.0
     """The seconds after which a lock that it takes expires."""
+    may_write: bool = True
+    """False only if it is known to change no data."""
+    values: bytes = b""
+    """Its arguments as text, in which keys and IDs are looked for. They are never stored."""
+    sets_up: bool = False
+    """Whether it only sets the connection up or checks it, as a login or a ping does. It is no step."""
 
 
 ANYTHING = "*"
+UNKNOWN_PROTOCOL = "an unknown protocol"
+SET_UP = Request("", may_write=False, sets_up=True)
 
 
 class Reply(NamedTuple):
@@ -38,12 +53,17 @@ class Reply(NamedTuple):
 
     summary: str
     has_data: bool = False
+    changed_nothing: bool = False
+    """Whether it proves that the request had no effect, as `UPDATE 0` does."""
+    values: bytes = b""
 
 
 class Protocol(ABC):
     """Reads one connection from its first byte. It gets the bytes of each direction in pieces of any size."""
 
     name: ClassVar[str]
+    pushed = 0
+    """How many messages the server has sent that answer no request."""
 
     @staticmethod
     @abstractmethod
@@ -52,22 +72,34 @@ class Protocol(ABC):
 
     @abstractmethod
     def requests(self, data: bytes) -> list[Request]:
-        """Take the client's next bytes, and return the requests that they complete. Handshakes are left out.
+        """Take the client's next bytes, and return the requests that they complete.
 
         Raises:
             UnreadableError: the stream is malformed.
         """
 
     @abstractmethod
-    def reply(self, data: bytes) -> Reply:
-        """Describe the reply that begins with these bytes."""
+    def replies(self, data: bytes) -> list[Reply]:
+        """Take the server's next bytes, and return a reply for each request that they answer, in order.
+
+        A request is answered once it has taken effect. An invitation to send more is no answer.
+
+        Raises:
+            UnreadableError: the stream is malformed, or goes on in another protocol.
+        """
+
+    @property
+    @abstractmethod
+    def unfinished_bytes(self) -> int:
+        """How many of the client's bytes are kept, because they are not a whole request yet."""
 
 
 def without_values(name: bytes) -> str:
     """Return a key or a path with `?` for each part that is not plain words, as in `user:?:cart`."""
 
     def masked(part: re.Match[str]) -> str:
-        if _PLAIN_WORDS.fullmatch(part[0]) and not _HEXADECIMAL.search(part[0]):
+        words = _NAME_WITH_DIGITS.sub("word", part[0])
+        if _PLAIN_WORDS.fullmatch(words) and not _HEXADECIMAL.search(words):
             return part[0]
         return "?"
 

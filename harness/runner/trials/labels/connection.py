@@ -3,52 +3,77 @@
 from __future__ import annotations
 
 import hashlib
+from collections import deque
 
-from .base import Protocol, Reply, Request, UnreadableError
+from .base import SET_UP, UNKNOWN_PROTOCOL, Protocol, Reply, Request, UnreadableError
 from .http1 import Http1
 from .postgresql import PostgreSQL
 from .redis import Redis
+from .sql import first_table
 
 PROTOCOLS: tuple[type[Protocol], ...] = (PostgreSQL, Redis, Http1)
 RECOGNISED_BYTES = 8
 MAX_LABEL_CHARACTERS = 400
-"""An ORM lists every column. Beyond this length a label keeps its two ends, and a digest of the whole."""
+"""An ORM lists every column. Beyond this length a label keeps its two ends, its table, and a digest."""
 
 
 class ConnectionReader:
-    """Labels what a client sends. Whatever the bytes are, it raises nothing."""
+    """Labels what a client sends, and tells when it is answered. Whatever the bytes are, it raises nothing.
+
+    Requests that came in one piece count as one, since no fault fits between them. That is answered when the
+    last of them is.
+    """
 
     def __init__(self) -> None:
-        self._protocol: Protocol | None = None
-        self._start = b""
         self.unreadable = ""
         """What the connection speaks, if it can't be read: "TLS", for example."""
+        self._protocol: Protocol | None = None
+        self._start = b""
+        self._unanswered: deque[list[Request]] = deque()
+        self._replies: list[Reply] = []
+        """Those to the first pieces of `_unanswered`."""
+
+    @property
+    def pushed(self) -> int:
+        """How many messages the server has sent that answer no request."""
+        return self._protocol.pushed if self._protocol else 0
+
+    @property
+    def unfinished_bytes(self) -> int:
+        """How many of the client's bytes wait for the rest of their request."""
+        return self._protocol.unfinished_bytes if self._protocol else len(self._start)
 
     def request(self, data: bytes) -> Request | None:
-        """Take the client's next bytes. Requests that came together are one: no fault fits between them."""
+        """Take the client's next bytes, and return the request that they complete."""
         if self.unreadable:
             return None
         try:
             requests = self._read(data)
         except UnreadableError as error:
-            self.unreadable, self._protocol = str(error), None
+            self.unreadable = str(error)
             return None
         if not requests:
             return None
-        return Request(
-            label=_presentable("; ".join(dict.fromkeys(request.label for request in requests))),
-            touches=frozenset().union(*(request.touches for request in requests)),
-            continues=requests[0].continues,
-            lease=max(request.lease for request in requests),
-        )
+        self._unanswered.append(requests)
+        return _one_request(requests)
 
-    def reply(self, data: bytes) -> Reply:
-        """Describe the reply that begins with these bytes."""
-        if self._protocol is None:
-            if not self.unreadable:  # the server spoke first, or answered a few bytes
-                self.unreadable = "an unknown protocol"
-            return Reply("")
-        return self._protocol.reply(data)
+    def replies(self, data: bytes) -> list[Reply]:
+        """Take the server's next bytes, and return a reply for each request that they answer, in order."""
+        if self.unreadable:
+            return []
+        if self._protocol is None:  # the server spoke first, or answered a few bytes
+            self.unreadable = UNKNOWN_PROTOCOL
+            return []
+        try:
+            self._replies += self._protocol.replies(data)
+        except UnreadableError as error:
+            self.unreadable = str(error)
+        answered = []
+        while self._unanswered and len(self._replies) >= len(self._unanswered[0]):
+            requests = self._unanswered.popleft()
+            answered.append(_one_reply(requests, self._replies[: len(requests)]))
+            del self._replies[: len(requests)]
+        return answered
 
     def _read(self, data: bytes) -> list[Request]:
         if self._protocol is None:
@@ -60,6 +85,30 @@ class ConnectionReader:
         return self._protocol.requests(data)
 
 
+def _one_request(together: list[Request]) -> Request:
+    requests = [request for request in together if not request.sets_up]
+    if not requests:
+        return SET_UP
+    return Request(
+        label=_presentable("; ".join(dict.fromkeys(request.label for request in requests))),
+        touches=frozenset().union(*(request.touches for request in requests)),
+        continues=requests[0].continues,
+        lease=max(request.lease for request in requests),
+        may_write=any(request.may_write for request in requests),
+        values=b" ".join(request.values for request in requests),
+    )
+
+
+def _one_reply(requests: list[Request], replies: list[Reply]) -> Reply:
+    pairs = [pair for pair in zip(requests, replies, strict=True) if not pair[0].sets_up]
+    return Reply(
+        summary=next((reply.summary for _, reply in reversed(pairs) if reply.summary), ""),
+        has_data=any(reply.has_data for _, reply in pairs),
+        changed_nothing=all(reply.changed_nothing for request, reply in pairs if request.may_write),
+        values=b" ".join(reply.values for _, reply in pairs),
+    )
+
+
 def _protocol_of(start: bytes) -> Protocol:
     for protocol in PROTOCOLS:
         if protocol.recognises(start):
@@ -68,7 +117,7 @@ def _protocol_of(start: bytes) -> Protocol:
         raise UnreadableError("TLS")
     if start.startswith(b"PRI * HT"):
         raise UnreadableError("HTTP/2")
-    raise UnreadableError("an unknown protocol")
+    raise UnreadableError(UNKNOWN_PROTOCOL)
 
 
 def _presentable(label: str) -> str:
@@ -77,4 +126,7 @@ def _presentable(label: str) -> str:
         return label
     digest = hashlib.sha256(label.encode()).hexdigest()[:6]
     end = MAX_LABEL_CHARACTERS // 3
+    table = first_table(label)
+    if table is not None and table.end() > end and table.start() < len(label) - end:
+        return f"{label[:end]} ... {table[0][: end // 2]} ...{digest}... {label[-end:]}"
     return f"{label[:end]} ...{digest}... {label[-end:]}"

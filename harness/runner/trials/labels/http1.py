@@ -1,59 +1,134 @@
-"""Labels for HTTP/1: the method and the path. Queries, headers and bodies are left out."""
+"""Labels for HTTP/1: the method and the path. Queries, headers and bodies are left out.
+
+A request counts from the end of its head, since a server may act without reading the body. A reply counts
+from the head of the final response, since a client may act without reading that body.
+"""
 
 from __future__ import annotations
 
 import re
+from collections import deque
+from http import HTTPStatus
 
 import h11
 
 from .base import ANYTHING, Protocol, Reply, Request, UnreadableError, without_values
 
+SAFE_METHODS = (b"GET", b"HEAD", b"OPTIONS")
+"""They only read (RFC 9110, section 9.2.1)."""
+LONGEST_EMPTY_BODY = len(b"null\n")
+MAX_HEAD_BYTES = 1 << 20
+MALFORMED = "malformed HTTP/1"
+
 _METHOD = re.compile(rb"(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) ")
-_STATUS_LINE = re.compile(rb"HTTP/1\.[01] (\d{3})")
 _AUTHORITY = re.compile(rb"^\w+://[^/]*")
 """A request to a proxy names the host, and may name a user and a password."""
-_EMPTY_BODIES = (b"", b"[]", b"{}", b"null")
 
 
 class Http1(Protocol):
-    """Reads requests with h11."""
+    """Reads both directions with h11. That expects to take part, so each message gets a parser of its own."""
 
     name = "HTTP/1"
 
     def __init__(self) -> None:
-        self._parser = h11.Connection(h11.SERVER)
-        self._label = ""
+        self._request_parser = h11.Connection(h11.SERVER, MAX_HEAD_BYTES)
+        self._response_parser: h11.Connection | None = None
+        self._unanswered: deque[h11.Request] = deque()
+        self._late_body = bytearray()
+        """What came of a request's body after its head. The keys in it are reported with the reply."""
 
     @staticmethod
     def recognises(start: bytes) -> bool:
         return _METHOD.match(start) is not None
 
+    @property
+    def unfinished_bytes(self) -> int:
+        return len(self._request_parser.trailing_data[0])
+
     def requests(self, data: bytes) -> list[Request]:
-        requests = []
-        while data and self._ends_a_request(data):
-            requests.append(Request(self._label, frozenset({ANYTHING})))
-            # h11 reads no further request until it has sent a response, so each gets a parser of its own.
-            data, _ = self._parser.trailing_data
-            self._parser = h11.Connection(h11.SERVER)
+        requests: list[Request] = []
+        self._request_parser.receive_data(data)
+        while (event := _next_event(self._request_parser)) is not h11.NEED_DATA:
+            if isinstance(event, h11.Request):
+                self._unanswered.append(event)
+                requests.append(_request(event))
+            elif isinstance(event, h11.Data) and requests:
+                requests[-1] = requests[-1]._replace(values=b"%s %s" % (requests[-1].values, event.data))
+            elif isinstance(event, h11.Data):
+                self._late_body += event.data[: max(0, MAX_HEAD_BYTES - len(self._late_body))]
+            else:
+                rest, _ = self._request_parser.trailing_data
+                self._request_parser = h11.Connection(h11.SERVER, MAX_HEAD_BYTES)
+                if rest:
+                    self._request_parser.receive_data(rest)
         return requests
 
-    def _ends_a_request(self, data: bytes) -> bool:
-        self._parser.receive_data(data)
-        try:
-            while (event := self._parser.next_event()) is not h11.NEED_DATA:
-                if isinstance(event, h11.Request):
-                    path = _AUTHORITY.sub(b"", event.target.partition(b"?")[0])
-                    self._label = f"{event.method.decode()} {without_values(path)}"
-                elif isinstance(event, h11.EndOfMessage):
-                    return True
-        except h11.RemoteProtocolError:
-            raise UnreadableError("malformed or upgraded HTTP/1") from None
-        return False
+    def replies(self, data: bytes) -> list[Reply]:
+        replies: list[Reply] = []
+        while data:
+            if self._response_parser is None and not self._unanswered:
+                self.pushed += 1  # such as 408, before an idle connection is closed
+                break
+            if self._response_parser is None:
+                self._response_parser = _parser_after(self._unanswered.popleft())
+            self._response_parser.receive_data(data)
+            data = self._read_response(self._response_parser, replies)
+        return replies
 
-    def reply(self, data: bytes) -> Reply:
-        status_line = _STATUS_LINE.match(data)
-        if status_line is None:
-            return Reply("")
-        status = status_line[1].decode()
-        body = data.partition(b"\r\n\r\n")[2].strip()
-        return Reply(status, has_data=status == "200" and body not in _EMPTY_BODIES)
+    def _read_response(self, parser: h11.Connection, replies: list[Reply]) -> bytes:
+        """Add the response to `replies` if its head is whole. Return the bytes that follow its end."""
+        while (event := _next_event(parser)) is not h11.NEED_DATA:
+            if parser.their_state is h11.SWITCHED_PROTOCOL:
+                raise UnreadableError(_upgraded_to(event))
+            if isinstance(event, h11.Response):
+                replies.append(_reply(event, b"%s %s" % (self._late_body, parser.trailing_data[0])))
+                self._late_body.clear()
+            elif isinstance(event, h11.EndOfMessage):
+                self._response_parser = None
+                return parser.trailing_data[0]
+        return b""
+
+
+def _next_event(parser: h11.Connection) -> object:
+    try:
+        return parser.next_event()
+    except h11.RemoteProtocolError:
+        raise UnreadableError(MALFORMED) from None
+
+
+def _parser_after(request: h11.Request) -> h11.Connection:
+    """Return a parser for the response to a request. Its method and an upgrade decide what may follow."""
+    parser = h11.Connection(h11.CLIENT, MAX_HEAD_BYTES)
+    upgrades = [header for header in request.headers if header[0] == b"upgrade"]
+    parser.send(h11.Request(method=request.method, target=b"/", headers=[(b"host", b"any"), *upgrades]))
+    parser.send(h11.EndOfMessage())
+    return parser
+
+
+def _upgraded_to(response: object) -> str:
+    if isinstance(response, h11.InformationalResponse):
+        protocol = dict(response.headers).get(b"upgrade", b"").lower()
+        if protocol in (b"websocket", b"h2c"):
+            return "WebSocket" if protocol == b"websocket" else "HTTP/2"
+    return "a protocol that HTTP/1 was upgraded to"
+
+
+def _request(head: h11.Request) -> Request:
+    path = _AUTHORITY.sub(b"", head.target.partition(b"?")[0])
+    return Request(
+        f"{head.method.decode()} {without_values(path)}",
+        frozenset({ANYTHING}),
+        may_write=head.method not in SAFE_METHODS,
+        values=b" ".join([head.target, *(value for _, value in head.headers)]),
+    )
+
+
+def _reply(head: h11.Response, body: bytes) -> Reply:
+    """The body may be still to come, so its stated length tells whether it is more than `[]` or `null`."""
+    headers = dict(head.headers)
+    is_empty = b"content-length" in headers and int(headers[b"content-length"]) <= LONGEST_EMPTY_BODY
+    return Reply(
+        str(head.status_code),
+        has_data=head.status_code == HTTPStatus.OK and not is_empty,
+        values=b"%s %s" % (headers.get(b"location", b""), body),
+    )

@@ -1,104 +1,261 @@
-"""Labels for PostgreSQL (protocol 3): the statement, whether it is sent as text or was prepared."""
+"""Labels for PostgreSQL (protocol 3): the statement, whether it is sent as text or was prepared.
+
+The server may say much before a statement has taken effect: that it was parsed, a notice, the first rows, or
+an invitation to send the data of a COPY. So requests and replies are paired as the manual's "Message Flow"
+describes:
+
+- A Query is answered by ReadyForQuery, which follows the commit.
+- So is an Execute that a Sync follows.
+- An Execute that only a Flush follows is answered when it is complete. The later Sync then commits it, and
+  is a request of its own.
+"""
 
 from __future__ import annotations
 
 import re
 import struct
+from collections import deque
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from .base import MAX_REQUEST_BYTES, Protocol, Reply, Request, UnreadableError
-from .sql import label_of, tables_of
+from .base import ANYTHING, MAX_REQUEST_BYTES, SET_UP, Protocol, Reply, Request, UnreadableError
+from .sql import label_of, may_write, tables_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
 HEADER = struct.Struct(">cI")
 """The type of a message, and its length without the type. The first messages of a client have no type."""
-LENGTH_BYTES = 4
+COUNT_BYTES, LENGTH_BYTES, UUID_BYTES = 2, 4, 16
+INTEGER_BYTES = (2, 4, 8)
 STARTUP, SPECIAL = b"\x00\x03", b"\x04\xd2"
 """How the code of a first message begins. The special ones ask for encryption, or cancel a query."""
 TLS_HANDSHAKE = b"\x16"
-QUERY, PARSE, BIND, CLOSE = b"Q", b"P", b"B", b"C"
-ROW, COMPLETE, ERROR = b"D", b"C", b"E"
+
+# What a client sends.
+QUERY, PARSE, BIND, EXECUTE, CLOSE, FLUSH, SYNC = b"Q", b"P", b"B", b"E", b"C", b"H", b"S"
+FUNCTION_CALL, COPY_DONE, COPY_FAIL = b"F", b"c", b"f"
+# What a server sends.
+ROW, COMPLETE, SUSPENDED, EMPTY, ERROR, READY = b"D", b"C", b"s", b"I", b"E", b"Z"
+NOTIFICATION, COPY_BOTH = b"A", b"W"
+IDLE = b"I"
 
 _SQLSTATE = re.compile(rb"\0C([0-9A-Z]{5})\0")
 _COMMAND_TAG = re.compile(rb"[A-Z ]{1,30}[\d ]{0,20}")
+_PLAIN_WRITE = re.compile(r"(?:INSERT|UPDATE|DELETE)\b[^;]*", re.IGNORECASE)
+_BEGIN = re.compile(r"(?:BEGIN|START TRANSACTION)\b.*", re.IGNORECASE)
+_COMMIT = re.compile(r"(?:COMMIT|END)(?: WORK| TRANSACTION)?", re.IGNORECASE)
+_ROLLBACK = re.compile(r"(?:ROLLBACK|ABORT)(?: WORK| TRANSACTION)?", re.IGNORECASE)
+_PARAMETER = re.compile(rb"\$\d+")
+_NOT_TEXT = re.compile(rb"[^ -~]")
+
+UNKNOWN_STATEMENT = Request("EXECUTE ?", frozenset({ANYTHING}))
+
+
+@dataclass(eq=False)
+class _Awaited:
+    """A message of the client that the server has to answer. `request` is None for an Execute's own Sync."""
+
+    kind: bytes
+    request: Request | None
+    summary: str = ""
+    has_data: bool = False
+    rows: list[bytes] = field(default_factory=list)
+
+    def reply(self) -> Reply:
+        is_plain = self.request is not None and _PLAIN_WRITE.fullmatch(self.request.label)
+        changed_nothing = bool(is_plain) and self.summary == "0 rows"
+        return Reply(self.summary, self.has_data, changed_nothing, b" ".join(self.rows))
 
 
 class PostgreSQL(Protocol):
-    """Reads the simple and the extended protocol. Parameters and passwords are never looked at."""
+    """Reads the simple and the extended protocol. Passwords are never looked at."""
 
     name = "PostgreSQL"
 
     def __init__(self) -> None:
-        self._unread = b""
-        self._has_started = False
+        self._from_client, self._from_server = bytearray(), bytearray()
+        self._has_started = self._is_replicating = False
+        self._single_bytes = 0
+        """The server answers each request for encryption with one byte."""
+        self._statements: dict[bytes, Request] = {}
+        self._portals: dict[bytes, Request] = {}
+        self._awaited: deque[_Awaited] = deque()
+        self._complete: list[_Awaited] = []
+        """The Executes that wait only for their Sync."""
+        self._unsynced = self._flushed = False
+        """Whether an Execute came since the last Sync, and whether a Flush came after it."""
         self._is_in_transaction = False
-        self._prepared: dict[bytes, str] = {}
+        self._writes: set[_Awaited] = set()
+        """The statements that may have written, and are not committed."""
 
     @staticmethod
     def recognises(start: bytes) -> bool:
         return start[:2] == b"\0\0" and start[4:6] in (STARTUP, SPECIAL)
 
+    @property
+    def unfinished_bytes(self) -> int:
+        return len(self._from_client)
+
+    # The client's side
+
     def requests(self, data: bytes) -> list[Request]:
-        self._unread += data
-        if not self._skip_startup():
-            return []
-        requests, consumed = [], 0
-        for kind, body in _messages(self._unread):
-            consumed += HEADER.size + len(body)
-            if label := self._statement_in(kind, body):
-                requests.append(self._request(label))
-        self._unread = self._unread[consumed:]
-        if len(self._unread) >= HEADER.size:
-            _check_length(HEADER.unpack_from(self._unread)[1])
-        return requests
+        self._from_client += data
+        awaited = self._take_startup()
+        for kind, body in _take_messages(self._from_client) if self._has_started else ():
+            if (one := self._take(kind, body, follows_a_request=bool(awaited))) is not None:
+                self._awaited.append(one)
+                awaited.append(one)
+        return [one.request for one in awaited if one.request is not None]
 
-    def _skip_startup(self) -> bool:
-        while not self._has_started and len(self._unread) >= LENGTH_BYTES:
-            if self._unread.startswith(TLS_HANDSHAKE):
+    def _take_startup(self) -> list[_Awaited]:
+        unread = self._from_client
+        while not self._has_started and len(unread) >= LENGTH_BYTES:
+            if unread.startswith(TLS_HANDSHAKE):
                 raise UnreadableError("TLS")
-            length = int.from_bytes(self._unread[:LENGTH_BYTES])
-            _check_length(length)
-            if len(self._unread) < length:
+            length = _checked(int.from_bytes(unread[:LENGTH_BYTES]))
+            if len(unread) < length:
                 break
-            self._has_started = self._unread[4:6] == STARTUP
-            self._unread = self._unread[length:]
-        return self._has_started
+            self._has_started = unread[4:6] == STARTUP
+            del unread[:length]
+            if self._has_started:
+                self._awaited.append(_Awaited(QUERY, SET_UP))  # ReadyForQuery ends the login too
+                return [self._awaited[-1]]
+            self._single_bytes += 1
+        return []
 
-    def _statement_in(self, kind: bytes, body: bytes) -> str:
-        """Return the label of the statement that a message runs, or "" if it runs none."""
-        first, _, rest = body.partition(b"\0")
-        second = rest.partition(b"\0")[0]
+    def _take(self, kind: bytes, body: bytes, *, follows_a_request: bool) -> _Awaited | None:
+        """Take a message of the client, and return it if the server has to answer it."""
+        name = body.partition(b"\0")[0]
         if kind == QUERY:
-            return label_of(first.decode(errors="replace"))
-        if kind == BIND:  # it names a portal, and then the statement
-            return self._prepared.get(second, "EXECUTE ?")
+            return self._run(QUERY, _statement(name))
+        if kind == EXECUTE:
+            return self._run(EXECUTE, self._portals.get(name, UNKNOWN_STATEMENT))
+        if kind == FUNCTION_CALL:  # as for large objects
+            return self._run(QUERY, Request("FUNCTION CALL", frozenset({ANYTHING})))
+        if kind == SYNC:
+            return self._sync(is_separate=self._flushed and not follows_a_request)
+        self._remember(kind, body)
+        return None
+
+    def _remember(self, kind: bytes, body: bytes) -> None:
+        """Take a message of the client that runs nothing."""
+        name, _, rest = body.partition(b"\0")
+        second, _, parameters = rest.partition(b"\0")
         if kind == PARSE:
-            self._prepared[first] = label_of(second.decode(errors="replace"))
-        elif kind == CLOSE and first.startswith(b"S"):
-            self._prepared.pop(first[1:], None)
-        return ""
+            self._statements[name] = _statement(second)
+        elif kind == BIND:
+            statement = self._statements.get(second, UNKNOWN_STATEMENT)
+            formats = int.from_bytes(parameters[:COUNT_BYTES])
+            values = _fields(parameters[(1 + formats) * COUNT_BYTES :])
+            self._portals[name] = statement._replace(values=b"%s %s" % (statement.values, values))
+        elif kind == CLOSE:
+            (self._statements if name.startswith(b"S") else self._portals).pop(name[1:], None)
+        elif kind == FLUSH:
+            self._flushed = True
+        elif kind in (COPY_DONE, COPY_FAIL):
+            # The server ignores a Sync during a COPY, so the Execute waits for another.
+            while self._awaited and self._awaited[-1].request is None:
+                self._awaited.pop()
+                self._unsynced, self._flushed = True, False
 
-    def _request(self, label: str) -> Request:
-        request = Request(label, tables_of(label), continues=self._is_in_transaction)
-        for statement in label.upper().split("; "):
-            if statement.startswith(("BEGIN", "START TRANSACTION")):
+    def _run(self, kind: bytes, request: Request) -> _Awaited:
+        awaited = _Awaited(kind, request)
+        continues, writes = self._is_in_transaction or self._unsynced, request.may_write
+        if writes:
+            self._writes.add(awaited)
+        for statement in request.label.split("; "):
+            if _BEGIN.fullmatch(statement):
                 self._is_in_transaction = True
-            elif statement in ("COMMIT", "END", "ROLLBACK"):
-                self._is_in_transaction = False
-        return request
+            elif (commits := _COMMIT.fullmatch(statement)) or _ROLLBACK.fullmatch(statement):
+                writes |= bool(commits and self._writes)
+                self._is_in_transaction, self._writes = False, set()
+        self._unsynced, self._flushed = kind == EXECUTE, False
+        awaited.request = request._replace(continues=continues, may_write=writes)
+        return awaited
 
-    def reply(self, data: bytes) -> Reply:
-        summary, has_rows = "", False
-        for kind, body in _messages(data):
-            if kind == ROW:
-                has_rows = True
-            elif kind == COMPLETE and (tag := _COMMAND_TAG.match(body)):
-                summary = _in_words(tag[0].decode())
-            elif kind == ERROR and (state := _SQLSTATE.search(body)):  # its text may quote values
-                summary = f"error {state[1].decode()}"
-        return Reply(summary, has_rows)
+    def _sync(self, *, is_separate: bool) -> _Awaited:
+        follows_execute, self._unsynced = self._unsynced, False
+        if follows_execute and not is_separate:
+            return _Awaited(SYNC, None)
+        if follows_execute and not self._is_in_transaction:
+            return _Awaited(SYNC, Request("SYNC", continues=True, may_write=bool(self._writes)))
+        return _Awaited(SYNC, SET_UP)
+
+    # The server's side
+
+    def replies(self, data: bytes) -> list[Reply]:
+        if self._is_replicating:
+            self.pushed += 1
+            return []
+        skipped = min(self._single_bytes, len(data))
+        self._single_bytes -= skipped
+        self._from_server += data[skipped:]
+        answered = []
+        for kind, body in _take_messages(self._from_server):
+            if kind == READY:
+                answered += self._ready(body)
+            elif kind == NOTIFICATION:
+                self.pushed += 1
+            elif kind == COPY_BOTH:
+                self._is_replicating = True
+            elif self._awaited:
+                # If the commit at a Sync fails, that is the outcome of its statement.
+                is_commit = self._awaited[0].request is None and bool(self._complete)
+                self._note(self._complete[-1] if is_commit else self._awaited[0], kind, body)
+        following = next((awaited for awaited in self._awaited if awaited.kind != EXECUTE), None)
+        if following is None or following.request is not None:
+            answered, self._complete = [*answered, *self._complete], []
+        return [awaited.reply() for awaited in answered if awaited.request is not None]
+
+    def _note(self, awaited: _Awaited, kind: bytes, body: bytes) -> None:
+        if kind == ROW:
+            awaited.has_data = True
+            awaited.rows.append(_fields(body))
+        elif kind == COMPLETE and (tag := _COMMAND_TAG.match(body)):
+            awaited.summary = _in_words(tag[0].decode())
+            awaited.has_data |= awaited.summary[0] in "123456789"
+            if awaited.reply().changed_nothing:
+                self._writes.discard(awaited)
+        elif kind == ERROR and (state := _SQLSTATE.search(body)):  # its text may quote values
+            awaited.summary = f"error {state[1].decode()}"
+        if self._awaited[0].kind == EXECUTE and kind in (COMPLETE, SUSPENDED, EMPTY, ERROR):
+            self._complete.append(self._awaited.popleft())
+
+    def _ready(self, status: bytes) -> list[_Awaited]:
+        """Return all that ReadyForQuery answers. After an error, the Executes up to the Sync were skipped."""
+        answered, self._complete = self._complete, []
+        while self._awaited:
+            answered.append(self._awaited.popleft())
+            if answered[-1].kind != EXECUTE:
+                break
+        if not self._awaited and status == IDLE:
+            self._is_in_transaction, self._writes = False, set()
+        return answered
+
+
+def _statement(text: bytes) -> Request:
+    label = label_of(text.decode(errors="replace"))
+    if not label:  # pools check a connection with an empty statement
+        return SET_UP
+    return Request(label, tables_of(label), may_write=may_write(label), values=_PARAMETER.sub(b"", text))
+
+
+def _fields(data: bytes) -> bytes:
+    """Return a list of parameters or columns as text. Binary integers and UUIDs are known by their size."""
+    fields, position = [], COUNT_BYTES
+    for _ in range(int.from_bytes(data[:COUNT_BYTES])):
+        start = position + LENGTH_BYTES
+        position = start + max(0, int.from_bytes(data[position:start], signed=True))  # -1 is NULL
+        if position > len(data):
+            break
+        value = data[start:position]
+        if len(value) in INTEGER_BYTES and _NOT_TEXT.search(value):
+            value = b"%d" % int.from_bytes(value)
+        elif len(value) == UUID_BYTES and _NOT_TEXT.search(value):
+            value = value.hex().encode()
+        fields.append(value)
+    return b" ".join(fields)
 
 
 def _in_words(command_tag: str) -> str:
@@ -110,18 +267,19 @@ def _in_words(command_tag: str) -> str:
     return command_tag
 
 
-def _check_length(length: int) -> None:
+def _checked(length: int) -> int:
     if not LENGTH_BYTES <= length <= MAX_REQUEST_BYTES:
         raise UnreadableError("malformed PostgreSQL")
+    return length
 
 
-def _messages(data: bytes) -> Iterator[tuple[bytes, bytes]]:
-    """Yield the type and the body of each whole message."""
-    position = 0
-    while position + HEADER.size <= len(data):
-        kind, length = HEADER.unpack_from(data, position)
-        end = position + 1 + length
-        if length < LENGTH_BYTES or end > len(data):
+def _take_messages(unread: bytearray) -> Iterator[tuple[bytes, bytes]]:
+    """Remove each whole message from the unread bytes, and yield its type and its body."""
+    while len(unread) >= HEADER.size:
+        kind, length = HEADER.unpack_from(unread)
+        end = len(kind) + _checked(length)
+        if end > len(unread):
             return
-        yield kind, data[position + HEADER.size : end]
-        position = end
+        body = bytes(unread[HEADER.size : end])
+        del unread[:end]
+        yield kind, body

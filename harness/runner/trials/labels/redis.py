@@ -4,9 +4,20 @@ from __future__ import annotations
 
 import hashlib
 import re
+from collections import deque
 from itertools import pairwise
 
-from .base import ANYTHING, MAX_REQUEST_BYTES, Protocol, Reply, Request, UnreadableError, without_values
+from .base import (
+    ANYTHING,
+    NAMES_WITH_DIGITS,
+    SET_UP,
+    Protocol,
+    Reply,
+    Request,
+    UnreadableError,
+    without_values,
+)
+from .resp import ARRAY, ERROR, INTEGER, MALFORMED, PUSH, RespReader, Value
 
 HANDSHAKE = frozenset(
     {
@@ -20,6 +31,7 @@ HANDSHAKE = frozenset(
         "INFO",
         "PING",
         "QUIT",
+        "REPLCONF",
         "SCRIPT",
         "SELECT",
     }
@@ -30,73 +42,108 @@ SCRIPTS = ("EVAL", "FCALL")
 DIGEST_CHARACTERS = 6
 SECONDS_OF_UNIT = {b"EX": 1.0, b"PX": 0.001}
 
-_LENGTH = re.compile(rb"([*$])(\d{1,9})\r\n")
-_UNFINISHED_LENGTH = re.compile(rb"([*$]\d{0,9}\r?)?")
+READS = re.compile(
+    r"M?GET|GET(BIT|RANGE)|STRLEN|EXISTS|TYPE|P?TTL|KEYS|DBSIZE|TIME|[HSZ]?SCAN|BIT(COUNT|POS)|PFCOUNT|\w+_RO"
+    r"|H(M?GET|GETALL|KEYS|VALS|LEN|EXISTS)|L(INDEX|LEN|RANGE|POS)|S(CARD|MEMBERS|M?ISMEMBER|RANDMEMBER)"
+    r"|[SZ](INTER|UNION|DIFF)|Z(CARD|COUNT|M?SCORE|(REV)?RANK|(REV)?RANGE(BYSCORE|BYLEX)?)"
+    r"|X(LEN|(REV)?RANGE|READ|PENDING|INFO)|JSON\.M?GET|FT\.SEARCH"
+    r"|MULTI|DISCARD|(UN)?WATCH|WAIT|[PS]?(UN)?SUBSCRIBE|PUBSUB|ROLE|CLUSTER|SENTINEL"
+)
+"""Commands that change no data. Any other may."""
+NO_EFFECT_IF_EMPTY = re.compile(
+    r"\w*(POP|MOVE)\w*|XREADGROUP|DEL|UNLINK|[LSZ]REM|HDEL|H?SETNX|P?EXPIRE|ZREMRANGEBY\w+|XACK|EXEC"
+)
+"""Commands that have changed nothing if their reply is nil, empty or 0."""
+STREAMS = ("MONITOR", "PSYNC", "SYNC")
+"""After these the server only pushes, and a replica only acknowledges."""
+PUBLISHED = (b"message", b"pmessage", b"smessage")
+
 _COMMAND = re.compile(rb"[A-Za-z][\w.]{0,31}")
-_STATUS = re.compile(rb"\+(OK)\r|-([A-Z]{1,20}) ")
-_PREFIX = re.compile(rb"(?!.*@)(?:(?=[a-f]*[g-z])[a-z]{3,16}[-_.]){1,4}")
-_STRING = re.compile(rb"(?:^|\n)\$[1-9]")
+_ERROR_CODE = re.compile(rb"[A-Z]{1,20}(?= )")
+_PREFIX = re.compile(rb"(?!.*@)(?:(?:%s|(?=[a-f]*[g-z])[a-z]{3,16})[-_.]){1,4}" % NAMES_WITH_DIGITS.encode())
 
 
 class Redis(Protocol):
-    """Reads commands, each an array of strings."""
+    """Reads commands, each an array of strings, and the one reply that each of them gets."""
 
     name = "Redis"
 
     def __init__(self) -> None:
-        self._unread = b""
+        self._commands, self._replies = RespReader(), RespReader()
+        self._unanswered: deque[tuple[str, list[bytes]]] = deque()
+        self._has_subscribed = self._is_stream = False
+        self._queued_a_write = False
 
     @staticmethod
     def recognises(start: bytes) -> bool:
         return re.match(rb"\*\d+\r", start) is not None
 
+    @property
+    def unfinished_bytes(self) -> int:
+        return self._commands.unfinished_bytes
+
     def requests(self, data: bytes) -> list[Request]:
-        self._unread += data
-        requests = []
-        while (words := self._take_command()) is not None:
-            if not words or not _COMMAND.fullmatch(words[0]):
-                raise UnreadableError("malformed Redis")
-            command = words[0].decode().upper()
-            if command not in HANDSHAKE:
-                requests.append(_request(command, words[1:]))
-        if len(self._unread) > MAX_REQUEST_BYTES:
-            raise UnreadableError("Redis with a very large command")
-        return requests
+        if self._is_stream:
+            return []
+        return [self._take(value) for value in self._commands.read(data)]
 
-    def _take_command(self) -> list[bytes] | None:
-        """Remove the first command from the unread bytes, if it is whole."""
-        array = self._length_at(0, b"*")
-        if array is None:
-            return None
-        words, position = [], array.end()
-        for _ in range(int(array[2])):
-            string = self._length_at(position, b"$")
-            if string is None:
-                return None
-            end = string.end() + int(string[2])
-            words.append(self._unread[string.end() : end])
-            position = end + len(b"\r\n")
-        if position > len(self._unread):
-            return None
-        self._unread = self._unread[position:]
-        return words
+    def _take(self, value: Value) -> Request:
+        if value.kind != ARRAY or not value.strings or not _COMMAND.fullmatch(value.strings[0]):
+            raise UnreadableError(MALFORMED)
+        command, arguments = value.strings[0].decode().upper(), value.strings[1:]
+        if command == "CLIENT" and arguments[:1] and arguments[0].upper() == b"REPLY":
+            raise UnreadableError("Redis without replies")
+        self._unanswered.append((command, arguments))
+        self._has_subscribed |= command.endswith("SUBSCRIBE")
+        self._is_stream |= command in STREAMS
+        if command in HANDSHAKE or command in STREAMS:
+            return SET_UP
+        may_write = self._queued_a_write if command == "EXEC" else not READS.fullmatch(command)
+        self._queued_a_write = command != "MULTI" and (self._queued_a_write or may_write)
+        return _request(command, arguments)._replace(may_write=may_write, values=b" ".join(arguments))
 
-    def _length_at(self, position: int, marker: bytes) -> re.Match[bytes] | None:
-        length = _LENGTH.match(self._unread, position)
-        if length is not None and length[1] == marker:
-            return length
-        if _UNFINISHED_LENGTH.fullmatch(self._unread, position):
-            return None
-        raise UnreadableError("malformed Redis")
+    def replies(self, data: bytes) -> list[Reply]:
+        if self._is_stream:
+            self.pushed += 1
+            return []
+        replies = []
+        for value in self._replies.read(data):
+            if self._is_pushed(value):
+                self.pushed += 1
+            else:
+                replies.append(_reply(*self._unanswered.popleft(), value))
+        return replies
 
-    def reply(self, data: bytes) -> Reply:
-        if _STRING.search(data):
-            return Reply("data", has_data=True)
-        if status := _STATUS.match(data):
-            return Reply((status[1] or status[2]).decode())
-        if data.startswith((b"$-1", b"*-1", b"*0", b"_")):
-            return Reply("nil")
-        return Reply("")
+    def _is_pushed(self, value: Value) -> bool:
+        if not self._unanswered:
+            return True
+        first = b"".join(value.strings[:1])
+        if self._has_subscribed and value.kind in (ARRAY, PUSH):
+            if first.endswith(b"subscribe"):  # each channel is confirmed, and the first of these is the reply
+                return first.upper() != self._unanswered[0][0].encode()
+            if first in PUBLISHED:
+                return True
+        return value.kind == PUSH
+
+
+def _reply(command: str, arguments: list[bytes], value: Value) -> Reply:
+    if value.kind == ERROR:
+        code = _ERROR_CODE.match(value.line)
+        # A script may fail halfway, unless it was not found.
+        had_begun = command.startswith(SCRIPTS) and not value.line.startswith(b"NOSCRIPT")
+        return Reply(code[0].decode() if code else "error", changed_nothing=not had_begun)
+    values = b" ".join([*value.strings, *value.numbers])
+    if any(value.strings):
+        return Reply("data", has_data=True, values=values)
+    if value.is_nil:
+        is_refused = command == "SET" and b"GET" not in map(bytes.upper, arguments[2:])
+        return Reply("nil", changed_nothing=is_refused or bool(NO_EFFECT_IF_EMPTY.fullmatch(command)))
+    is_zero = value.kind == INTEGER and value.line == b"0"
+    return Reply(
+        "OK" if value.line == b"OK" else "",
+        changed_nothing=is_zero and bool(NO_EFFECT_IF_EMPTY.fullmatch(command)),
+        values=values,
+    )
 
 
 def _request(command: str, arguments: list[bytes]) -> Request:

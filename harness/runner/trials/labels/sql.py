@@ -1,43 +1,134 @@
-"""Takes the values out of an SQL statement, and finds its tables."""
+"""Takes the values out of an SQL statement, finds its tables, and tells whether it may write.
+
+The tokens are those of PostgreSQL's manual, "Lexical Structure". A quote or a comment that is never closed
+takes the rest of the statement with it, so that no value can slip through.
+"""
 
 from __future__ import annotations
 
 import re
+from itertools import takewhile
+from typing import TYPE_CHECKING, NamedTuple
 
-from .base import ANYTHING
+from .base import ANYTHING, NAMES_WITH_DIGITS
 
-# A quote that is never closed takes the rest of the statement with it, so that no value can slip through.
-_COMMENT_OR_VALUE = re.compile(
-    r"""
-      (?P<comment> --[^\n]* | /\*.*?(?:\*/|\Z) )
-    | [eE]'(?:[^'\\]|\\.?|'')*+(?:'|\Z)
-    | '(?:[^']|'')*+(?:'|\Z)
-    | \$(?P<tag>[^\W\d]\w*|)\$.*?(?:\$(?P=tag)\$|\Z)
-    | (?P<name> "[^"]*" | [^\W\d][\w$]* )
-    | (?:(?<=[\s(,=])-)? \$? \d[\w.]*
-    """,
-    re.VERBOSE | re.DOTALL,
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+_GRAMMAR = r"""
+      (?P<comment> --[^\n\r]* | /\* )
+    | (?P<value>
+          [eE]{escaped} | (?:[bBxXnN]|[uU]&)?{string}
+        | \$(?P<tag>[^\W\d]\w*|)\$.*?\$(?P=tag)\$
+        | (?:(?<=[\s(,=])-)? \$? \.? \d(?:[eE][-+]\d|[\w.])*+ )
+    | (?P<name> (?:[uU]&)?"(?:[^"]|"")*+" | [^\W\d][\w$]*+ )
+    | (?P<unclosed> (?:['"]|\$(?:[^\W\d]\w*)?\$).* )
+    | .
+"""
+# A string goes on after a line break, and keeps its kind: E'a'<newline>'b\'c' is one string.
+_ESCAPED = r"'(?:[^'\\]|\\.|''|'[^\S\n]*\n\s*')*+'"
+_STANDARD = r"'(?:[^']|''|'[^\S\n]*\n\s*')*+'"
+_STANDARD_TOKEN = re.compile(_GRAMMAR.format(escaped=_ESCAPED, string=_STANDARD), re.VERBOSE | re.DOTALL)
+_OLD_TOKEN = re.compile(_GRAMMAR.format(escaped=_ESCAPED, string=_ESCAPED), re.VERBOSE | re.DOTALL)
+"""With `standard_conforming_strings = off`, a backslash escapes in every string."""
+_COMMENT_EDGE = re.compile(r"/\*|\*/")
+
+_PLAIN_NAME = re.compile(r'[\w$]+|"[\w$]+"')
+"""A quoted name with other characters, such as an e-mail address, is taken for a value."""
+_WORD_WITH_DIGITS = re.compile(r"(?<![^\W_])[^\W\d_]*+\d[^\W_]*")
+_KEPT_WORD = re.compile(rf"{NAMES_WITH_DIGITS}|[^\W\d_]+\d[^\W\d_]*", re.IGNORECASE)
+_GENERATED_NAME = re.compile(
+    r"""((?:^|;\ ) (?: (?:RELEASE|ROLLBACK(?:\ WORK|\ TRANSACTION)?\ TO) (?:\ SAVEPOINT)? | SAVEPOINT
+        | DECLARE | CLOSE | DEALLOCATE(?:\ PREPARE)? | PREPARE(?!\ TRANSACTION) | EXECUTE
+        | (?:FETCH|MOVE)\ [^;]*?\b(?:FROM|IN) )\ ) (?!ALL\b) (?:"[^"]*"|[\w$?]+)""",
+    re.IGNORECASE | re.VERBOSE,
 )
+"""Drivers number their savepoints, cursors and prepared statements, some in hexadecimal."""
+_SETTING = re.compile(
+    r"((?:^|; )SET (?:LOCAL |SESSION )?(?:ROLE |(?:SESSION )?AUTHORIZATION |[\w.\"?]+(?: TO | ?= ?)))[^;]*",
+    re.IGNORECASE,
+)
+"""The value of a setting needs no quotes."""
 _LIST_OF_VALUES = re.compile(r"\?(?: ?, ?\?)+")
+
 _TABLE = re.compile(
-    r'\b(?:FROM|INTO|(?<!FOR )(?<!DO )UPDATE|JOIN|TABLE|USING) (?:ONLY )?([\w".?]+)', re.IGNORECASE
+    r'\b(?:FROM(?! STDIN\b)|INTO|(?<!FOR )(?<!DO )UPDATE|JOIN|TABLE|USING|COPY) (?:ONLY )?([\w".?]+)',
+    re.IGNORECASE,
 )
 _MORE_THAN_A_TABLE = re.compile(r'\bFROM [\w".?]+(?:\(|(?: AS)?(?: [\w"]+)? ?,)', re.IGNORECASE)
-_CONTROL = re.compile(r"(BEGIN|START|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|SET)\b[^;]*", re.IGNORECASE)
+_CONTROL = re.compile(
+    r"(BEGIN|START|COMMIT(?! PREPARED)|END|ROLLBACK|ABORT|SAVEPOINT|RELEASE|SET|RESET|SHOW|DISCARD|DEALLOCATE"
+    r"|CLOSE|LISTEN|UNLISTEN)\b[^;]*",
+    re.IGNORECASE,
+)
+_QUERY = re.compile(r"\(?(SELECT|WITH|VALUES|TABLE|FETCH|DECLARE)\b", re.IGNORECASE)
+_WRITING_WORD = re.compile(r"\b(INSERT|DELETE|MERGE|INTO|(?<!FOR )(?<!KEY )UPDATE)\b", re.IGNORECASE)
+_BEFORE_PARENTHESIS = re.compile(r'([\w?]+)"? ?\(')
+_HARMLESS_BEFORE_PARENTHESIS = re.compile(
+    r"select|from|join|on|using|where|having|and|or|not|in|any|all|exists|as|by|values|when|then|else|distinct"
+    r"|union|lateral|over|filter|array|row|cast|coalesce|nullif|greatest|least|count|sum|avg|min|max|now|extract"
+    r"|lower|upper|length|version|current_schema|current_setting|row_number|unnest|(array|string|jsonb?)_agg",
+    re.IGNORECASE,
+)
+"""Keywords, and functions that only compute. Any other function may write."""
+
+
+class _Token(NamedTuple):
+    kind: str | None
+    text: str
 
 
 def label_of(statement: str) -> str:
     """Return a statement on one line, without comments, and with `?` for each value or list of values."""
+    label = " ".join("".join(map(_masked, _tokens(statement))).split()).strip("; ")
+    for pattern in (_GENERATED_NAME, _SETTING):
+        label = pattern.sub(r"\1?", label)
+    return _LIST_OF_VALUES.sub("?", label)
 
-    def masked(token: re.Match[str]) -> str:
-        if token["comment"]:
-            return " "
-        if token["name"]:
-            return re.sub(r"\d+", "?", token["name"])  # drivers number their savepoints and cursors
+
+def _tokens(statement: str) -> list[_Token]:
+    """Split a statement. Whether a backslash escapes a quote is a setting, so both readings are tried."""
+    standard = list(_scan(statement, _STANDARD_TOKEN))
+    if "\\'" not in statement:
+        return standard
+    old = list(_scan(statement, _OLD_TOKEN))
+    closed = [tokens for tokens in (standard, old) if tokens[-1].kind != "unclosed"]
+    if len(closed) == 1 or standard == old:
+        return (closed or [standard])[0]
+    agreed = takewhile(lambda pair: pair[0] == pair[1], zip(standard, old, strict=False))
+    return [*(token for token, _ in agreed), _Token("unclosed", "")]
+
+
+def _scan(statement: str, pattern: re.Pattern[str]) -> Iterator[_Token]:
+    position = 0
+    while token := pattern.match(statement, position):
+        yield _Token(token.lastgroup, token[0])
+        position = _end_of_comment(statement, position) if token[0] == "/*" else token.end()
+
+
+def _end_of_comment(statement: str, start: int) -> int:
+    depth = 0
+    for edge in _COMMENT_EDGE.finditer(statement, start):
+        depth += 1 if edge[0] == "/*" else -1
+        if not depth:
+            return edge.end()
+    return len(statement)
+
+
+def _masked(token: _Token) -> str:
+    if token.kind is None:
+        return token.text
+    if token.kind == "comment":
+        return " "
+    if token.kind != "name" or not _PLAIN_NAME.fullmatch(token.text):
         return "?"
+    # `address2` is a name, but `events_2024` and `tmp_9f3a` were made from values.
+    return _WORD_WITH_DIGITS.sub(lambda word: word[0] if _KEPT_WORD.fullmatch(word[0]) else "?", token.text)
 
-    one_line = " ".join(_COMMENT_OR_VALUE.sub(masked, statement).split())
-    return _LIST_OF_VALUES.sub("?", one_line).strip("; ")
+
+def first_table(label: str) -> re.Match[str] | None:
+    """Return where a statement first names a table, with the keyword before it."""
+    return _TABLE.search(label)
 
 
 def tables_of(label: str) -> frozenset[str]:
@@ -48,3 +139,14 @@ def tables_of(label: str) -> frozenset[str]:
     if not tables or _MORE_THAN_A_TABLE.search(label):
         tables.add(ANYTHING)
     return frozenset(tables)
+
+
+def may_write(label: str) -> bool:
+    """Return False only if each statement is plainly a query, or controls the session or the transaction."""
+    return not all(_CONTROL.fullmatch(statement) or _only_reads(statement) for statement in label.split("; "))
+
+
+def _only_reads(statement: str) -> bool:
+    if not _QUERY.match(statement) or _WRITING_WORD.search(statement):
+        return False
+    return all(map(_HARMLESS_BEFORE_PARENTHESIS.fullmatch, _BEFORE_PARENTHESIS.findall(statement)))
