@@ -5,7 +5,7 @@
        "rival": {"f": "restock", "key": "k1"},
        "faults": [{"fault": "hold-request", "at": {"asker": "app", "asked": "db", "label": "COMMIT"}}]}]}
 
-A *message point* names a step by roles, a label (`splitbrain.labels`) and an occurrence. So it is the same
+A *message point* names a step by roles, a label (`runner/trials/labels`) and an occurrence. So it is the same
 step in every run, whichever node and pooled connection carry it. `runner/trials` carries trials out, and
 `explore --sweep` makes one for each fault at each step.
 """
@@ -39,11 +39,23 @@ MAX_STALL_SECONDS = 86_400
 RIVAL_SECONDS = 5.0
 """A rival that says nothing may be slow, or wait for a lock within a process. It gets this long."""
 
-Mark: TypeAlias = Literal["request-names-key", "reply-names-key", "reply-has-data"]
-"""What tells a message of an operation from a poll with the same label."""
+Mark: TypeAlias = Literal[
+    "request-names-key",
+    "reply-names-key",
+    "reply-has-data",
+    "names-other-key",
+    "request-names-id",
+    "request-is-new",
+    "follows-operation",
+]
+"""What tells a message of an operation from a poll with the same label (`runner/trials/marks.py`)."""
 REQUEST_NAMES_KEY: Final = "request-names-key"
 REPLY_NAMES_KEY: Final = "reply-names-key"
 REPLY_HAS_DATA: Final = "reply-has-data"
+NAMES_OTHER_KEY: Final = "names-other-key"
+REQUEST_NAMES_ID: Final = "request-names-id"
+REQUEST_IS_NEW: Final = "request-is-new"
+FOLLOWS_OPERATION: Final = "follows-operation"
 
 
 class MessagePoint(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -63,6 +75,11 @@ class MessagePoint(Struct, frozen=True, forbid_unknown_fields=True, omit_default
     def is_known_by_reply(self) -> bool:
         """Whether it is a poll that found work. Its request has passed by the time that is known."""
         return self.only in (REPLY_NAMES_KEY, REPLY_HAS_DATA)
+
+    @property
+    def kind(self) -> MessagePoint:
+        """Its roles and its label."""
+        return MessagePoint(self.asker, self.asked, self.label)
 
     def __str__(self) -> str:
         text = f"{self.asker} > {self.asked}: {self.label}"

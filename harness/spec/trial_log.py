@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from msgspec import Struct
 
-from ..faults.trials import REPLY_NAMES_KEY, REQUEST_NAMES_KEY, FaultName, Mark, MessagePoint
+from ..faults.trials import NAMES_OTHER_KEY, REPLY_NAMES_KEY, REQUEST_NAMES_KEY, FaultName, Mark, MessagePoint
 from ..support.typed_json import from_json, to_json
 
 if TYPE_CHECKING:
@@ -34,6 +34,8 @@ class Message(Struct, kw_only=True, omit_defaults=True):
     marks: list[Mark] = []
     touches: list[str] = []
     lease: float = 0.0
+    may_write: bool = False
+    """False if it only reads, or its reply shows that it changed nothing."""
     side: Side = "operation"
     faults_before: int = 0
     fault: FaultName | None = None
@@ -43,6 +45,13 @@ class Message(Struct, kw_only=True, omit_defaults=True):
     @property
     def names_key(self) -> bool:
         return REQUEST_NAMES_KEY in self.marks or REPLY_NAMES_KEY in self.marks
+
+    @property
+    def selectors(self) -> list[Mark | None]:
+        """Each `only` of a point that counts it. A point without one counts no message of another trial."""
+        if NAMES_OTHER_KEY in self.marks:
+            return list(self.marks)
+        return [None, *self.marks]
 
     @property
     def kind(self) -> MessagePoint:
@@ -58,10 +67,28 @@ class UnreadLink(Struct, frozen=True):
     protocol: str
 
 
+class Link(Struct, kw_only=True, omit_defaults=True):
+    """All that one role said to another in a run, counted before anything is told apart."""
+
+    asker: str
+    asked: str
+    requests: int = 0
+    set_ups: int = 0
+    """How many of the requests only set a connection up. They are not recorded."""
+    unrecorded: int = 0
+    """How many were left out, because the same had come hundreds of times just before."""
+    pushed: int = 0
+    """Messages of the server that answer no request."""
+    unread: dict[str, int] = {}
+    """The bytes that no reader took, by what they seem to be."""
+
+
 class TrialRecord(Struct, kw_only=True, omit_defaults=True):
     """One trial, from the start of its operation."""
 
     began: int
+    completed: int = 0
+    """When its operation ended."""
     ended: int = 0
     outcome: str = ""
     """How its operation ended: "ok", "fail" or "info"."""
@@ -70,6 +97,8 @@ class TrialRecord(Struct, kw_only=True, omit_defaults=True):
     struck: int = 0
     """How many of its faults were reached."""
     messages: list[Message] = []
+    others: list[Message] = []
+    """The messages of that time that name the key of another trial."""
     unread: list[UnreadLink] = []
     unjudged: str = ""
     """Why it proves nothing, although its faults struck."""
@@ -87,6 +116,9 @@ class TrialLog(Struct, kw_only=True):
     version: Literal[1] = 1
     trials: list[TrialRecord] = []
     idle: list[Message] = []
+    between: list[Message] = []
+    """The messages outside of trials: at the start, at rest, of the calls `before`, and at the end."""
+    links: list[Link] = []
     rehearsed: bool = False
     """Whether the workload's final operations also ran between trials. Those are not in the history."""
 

@@ -1,8 +1,11 @@
-"""Tells which trial a message belongs to, by the keys and ids in it.
+"""Tells which trial a message belongs to, by the keys and IDs in it.
 
-A queue gives a job an id of its own, and its workers speak only of that. So an id that is first seen beside
+A queue gives a job an ID of its own, and its workers speak only of that. So an ID that is first seen beside
 a trial's key belongs to that trial too. Without this, the late recovery of an old job would be taken for a
-step of the present one.
+step of the present one. An ID that turns up beside a second trial's key is shared, as that of a shop is by
+its orders, and belongs to no trial from then on.
+
+The owner is a guess, so no message is dropped for it: see `names-other-key` in `marks.py`.
 """
 
 from __future__ import annotations
@@ -14,27 +17,40 @@ NOBODY = -1
 MIN_KEY_DIGITS = 6
 """A key is followed by its number, if that is long enough not to turn up by chance. A sweep's keys are."""
 
-_ID = re.compile(rb"(?<![0-9a-f])[0-9a-f]{8}-?(?:[0-9a-f]{4}-?){3}[0-9a-f]{12}(?![0-9a-f])|\d{13}-\d+")
-"""A UUID, or the id of an entry in a Redis stream."""
+_ID = re.compile(rb"(?<![0-9a-f])[0-9a-f]{8}-?(?:[0-9a-f]{4}-?){3}[0-9a-f]{12}(?![0-9a-f])|(?<!\d)\d{13}-\d+")
+"""A UUID, or the ID of an entry in a Redis stream."""
 _NUMBER = re.compile(rb"\d{%d,}" % MIN_KEY_DIGITS)
 
 
 class Owners:
-    """The trial, by its number, of each key and id. They stay in memory."""
+    """The trial, by its number, of each key and ID. They stay in memory."""
 
     def __init__(self) -> None:
-        self._owners: dict[bytes, int | None] = {}
+        self._of_key: dict[bytes, int] = {}
+        self._of_id: dict[bytes, int | None] = {}
 
     def give(self, key: Any, trial: int) -> None:
-        """Let a key belong to a trial, or to `NOBODY`."""
+        """Let a key belong to a trial, or to `NOBODY`. If an earlier trial had it, its IDs go with it."""
         for number in _NUMBER.findall(str(key).encode(errors="replace")):
-            self._owners[number] = trial
+            earlier = self._of_key.get(number, trial)
+            self._of_key[number] = trial
+            if earlier != trial:
+                self._of_id |= {name: trial for name, owner in self._of_id.items() if owner == earlier}
 
-    def owner_of(self, data: bytes, otherwise: int | None = None) -> int | None:
-        """Return the latest trial that the data names, or else `otherwise`. That gets its new ids."""
-        ids = _ID.findall(data)
-        named = (self._owners.get(name) for name in (*ids, *_NUMBER.findall(data)))
-        owner = max((trial for trial in named if trial is not None), default=otherwise)
+    def owner_of(self, values: bytes, beside: int | None = None) -> int | None:
+        """Return the latest trial that the values name, or else `beside`. That gets their new IDs.
+
+        `beside` is the owner of what they came with: their request, or their transaction.
+        """
+        ids = [name.replace(b"-", b"") for name in _ID.findall(values)]
+        numbers = _NUMBER.findall(_ID.sub(b" ", values))  # the digits in an ID are no key
+        keyed = {self._of_key[number] for number in numbers if number in self._of_key}
+        present = keyed if beside is None else {*keyed, beside}
         for name in ids:
-            self._owners.setdefault(name, owner)
+            if present and name in self._of_id and self._of_id[name] not in present:
+                self._of_id[name] = None
+        by_id = {owner for name in ids if (owner := self._of_id.get(name)) is not None}
+        owner = max(keyed | by_id, default=beside)
+        for name in ids:
+            self._of_id.setdefault(name, owner)
         return owner

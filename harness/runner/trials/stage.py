@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from .script import Ordered, Script
     from .traffic import Stopped, Traffic
 
+OPERATION, RIVAL = 0, 1
+"""The threads of the two sides. They prefer different nodes, so that no lock in one process hides a race."""
 TURN_NS = SECOND // 100
 """Tapped messages don't end a poll, so this is how late a fault may strike."""
 DOWN_SECONDS = 0.05
@@ -46,6 +48,15 @@ class Stage:
         """The nodes that have not been seen back, and when each was killed."""
         phases.longest_sleep = TURN_NS
 
+    @property
+    def is_cut_short(self) -> bool:
+        return bool(self._phases.cut_short)
+
+    @property
+    def operation_seconds(self) -> float:
+        """How long an operation can take, with a margin. By then the interpreter has given it up."""
+        return 2 * self._phases.interpreter.timeout / SECOND
+
     def begin(self, call: Call, thread: int) -> Ordered:
         """Begin an operation."""
         self._phases.interpreter.go_on(self._script)
@@ -53,7 +64,7 @@ class Stage:
 
     def finish(self, ordered: Ordered) -> str:
         """Wait for an operation, and return its outcome."""
-        self.wait(lambda: ordered.done is not None, 2 * self._phases.interpreter.timeout / SECOND)
+        self.wait(lambda: ordered.done is not None, self.operation_seconds)
         return ordered.outcome
 
     def call(self, call: Call, thread: int) -> str:
@@ -86,9 +97,7 @@ class Stage:
 
     def release(self, held: Stopped) -> None:
         """Let a held message go on."""
-        held.message.released = self.now()
-        self._traffic.stopped = None
-        held.decide(passes=True)
+        self._traffic.release(held)
         self._record(held)
 
     def await_workers(self) -> None:
@@ -98,14 +107,14 @@ class Stage:
             for node, launch in self._cluster.launches.items()
             if not launch.get("port") and "container" not in launch
         ]
-        self.wait(lambda: self._traffic.last_spoke.keys() >= set(workers), FIRST_WORD_SECONDS)
+        self.wait(lambda: all(map(self._traffic.has_spoken, workers)), FIRST_WORD_SECONDS)
 
     def await_restarts(self, pollers: set[str]) -> bool:
         """Wait until all nodes are back, and return whether they are. No operation may be open.
 
         The roles in `pollers` ask by themselves, so their nodes are back only when they do so again.
         """
-        phases, launches, spoke = self._phases, self._cluster.launches, self._traffic.last_spoke
+        phases, launches = self._phases, self._cluster.launches
         restarting = [node for node, launch in launches.items() if launch.get("restart") == "always"]
         if not self.wait(
             lambda: all(self._cluster.listening[node] for node in restarting), FIRST_WORD_SECONDS
@@ -115,8 +124,8 @@ class Stage:
             return True
 
         def all_poll_again() -> bool:
-            killed = self._killed.items()
-            return all(spoke[node] > time for node, time in killed if launches[node]["role"] in pollers)
+            killed = [node for node in self._killed if launches[node]["role"] in pollers]
+            return all(self._traffic.has_spoken(node, since=self._killed[node]) for node in killed)
 
         def are_all_up() -> bool:
             self._idle.during_fault()
@@ -144,8 +153,7 @@ class Stage:
             self._kill(stopped.message.node)
         else:
             self._record(stopped)
-        self._traffic.stopped = None
-        stopped.decide(passes=False)
+        self._traffic.drop(stopped)
 
     def _kill(self, node: str) -> None:
         """Kill a node, and wait until it is dead. The nemesis starts it again."""

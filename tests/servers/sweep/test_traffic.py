@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.faults.trials import MessageFault, MessagePoint
+from splitbrain.faults.trials import Call, MessageFault, MessagePoint, Trial
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.runner.trials.idle import Polling
 from splitbrain.runner.trials.traffic import Traffic
-from splitbrain.search.sweep.scenarios import read_declared
-from splitbrain.spec.trial_log import TrialRecord
+from splitbrain.search.sweep.declared import read_declared
+from splitbrain.spec.trial_log import TrialLog, TrialRecord
 
 TOY = f"{Path(__file__).parents[1]}/toy.py:Toy"
 NIL = b"*-1\r\n"
@@ -27,15 +27,17 @@ def resp(*words):
 class Wire:
     def __init__(self):
         self.answers = 0
-        self.traffic = Traffic({"w1": "worker", "redis": "redis"}, count(1).__next__, self._answer)
+        self.traffic = Traffic(
+            TrialLog(), {"w1": "worker", "redis": "redis"}, count(1).__next__, self._answer
+        )
 
     def _answer(self, *_connection, is_reply, passes):
         self.answers += 1
 
     def trial(self, number, *faults):
         record = TrialRecord(began=0)
-        self.traffic.owners.give(f"job-70000{number}", number)
-        self.traffic.follow(number, record, faults)
+        self.traffic.prepare(number, Trial(operation=Call("submit", value=f"job-70000{number}")))
+        self.traffic.begin(record, faults)
         return record
 
     def passes(self, data, *, is_reply=False):
@@ -74,6 +76,21 @@ def test_a_poll_is_a_step_only_when_it_fetches_the_job_of_this_trial_by_whatever
     assert wire.exchange(pop, resp(old))
     assert not wire.exchange(pop, resp(new))
     assert [point for point, _ in polling.steps(second.messages)] == [at("SET ?"), fetch]
+
+
+def test_a_blocking_pop_belongs_to_the_time_at_which_it_is_answered():
+    wire = Wire()
+    first = wire.trial(1)
+    wire.passes(resp("BRPOP", "jobs", "0"))
+    wire.traffic.end()
+    wire.passes(resp("jobs", "last"), is_reply=True)
+    assert first.messages == []
+
+
+def test_a_point_of_an_older_plan_matches_although_its_label_has_no_digits():
+    wire = Wire()
+    wire.trial(1, MessageFault("lose-request", at("GET oauth?_state")))
+    assert not wire.passes(resp("GET", "oauth2_state"))
 
 
 @pytest.mark.parametrize(
