@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..faults import trials
 from ..faults.trials import MESSAGE_FAULTS, Call, MessageFault, Trial
 from ..runner.trials.idle import unasked_roles
+from ..runner.trials.labels.sql import first_table
 from ..spec.trial_log import Message, TrialRecord
 from ..support.typed_json import from_json
 from .text import GAP, as_json, shorten, wrap
@@ -40,6 +41,7 @@ class Race:
     """A trial to draw. `titles` has the heading of each column: one if no rival ran meanwhile."""
 
     trial: Trial
+    record: TrialRecord
     titles: list[str]
     lines: list[Line]
     sentence: str
@@ -59,18 +61,31 @@ def race_of(context: Mapping[str, Any] | None) -> Race | None:
     if trial.rival is not None and struck[0].fault in trials.HOLDS:
         titles.append(f"its rival, {call_in_words(trial.rival)}")
     faults = "; then ".join(f"{fault}: {MESSAGE_FAULTS[fault.fault]}" for fault in struck)
-    return Race(trial, titles, lines[start : start + MAX_LINES], f"The trial had {faults}.")
+    return Race(trial, record, titles, lines[start : start + MAX_LINES], f"The trial had {faults}.")
 
 
 def call_in_words(call: Call) -> str:
     return " ".join([call.f, *(as_json(part) for part in (call.key, call.value) if part is not None)])
 
 
+def shorten_step(step: str, longest: int) -> str:
+    """Shorten a step or a label. An ORM lists every column first, so those go rather than the table."""
+    table = first_table(step)
+    if len(step) <= longest or table is None or step[: table.end()] in shorten(step, longest):
+        return shorten(step, longest)
+    rest = f"… {step[table.start() :]}"
+    head = min(table.start(), max(longest // 3, longest - len(rest)))
+    if head == table.start():
+        return step[: longest - 1] + "…"
+    kept = step[:head] + rest
+    return kept if len(kept) <= longest else kept[: longest - 1] + "…"
+
+
 def _worth_showing(record: TrialRecord) -> Iterator[Message]:
     """Leave out polls, and what was run afterwards to look at the result."""
     follows_a_key = any(message.names_key for message in record.messages)
     workers = unasked_roles(record.messages)
-    for message in record.messages:
+    for message in (*record.messages, *(other for other in record.others if other.fault)):
         if message.fault:
             yield message
         elif follows_a_key and message.asker in workers:
@@ -82,7 +97,7 @@ def _worth_showing(record: TrialRecord) -> Iterator[Message]:
 
 def _lines(message: Message, record: TrialRecord, first_fault: MessageFault) -> Iterator[Line]:
     is_rival = message.side == "rival"
-    asked = f"{message.node} > {message.asked}: {shorten(message.label, MAX_LABEL_CHARACTERS)}"
+    asked = f"{message.node} > {message.asked}: {shorten_step(message.label, MAX_LABEL_CHARACTERS)}"
     if message.side == "either":
         asked = f"(either of the two) {asked}"
     answered = asked

@@ -8,14 +8,16 @@ from typing import TYPE_CHECKING, Any
 
 from ..store.directory import RunDirectory, is_run
 from .pages import render
-from .race import Race, race_of, render_race
-from .text import GAP, plural, printable, shorten, terminal_width, wrap
+from .race import Race, race_of, render_race, shorten_step
+from .text import GAP, plural, printable, terminal_width, wrap
 from .verdict import WORDS, command_line, headline, indented, joined
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
 MIN_STEP_WIDTH = 30
+MAX_ENTRIES = 5
+"""Of one reason, in the terminal. The page and the JSON have all."""
 SHORT_RESULTS = {"not reached": "missed", "not judged": "unjudged", "not tried": "."}
 LEGEND = {
     "not reached": "missed: the step did not come",
@@ -34,8 +36,9 @@ def render_sweep(verdict: Mapping[str, Any]) -> str:
         [
             [*headline(verdict, width), *remarks],
             _grid(verdict, width),
+            _books(verdict["books"], width),
             *findings,
-            [effort, f"page:   {verdict['page']}"],
+            [effort, *(f"steps:  {run}" for run in verdict["learned_from"]), f"page:   {verdict['page']}"],
         ]
     )
 
@@ -59,6 +62,8 @@ def render_sweep_page(verdict: Mapping[str, Any]) -> str:
         groups=_groups(verdict),
         findings=findings,
         numbers=numbers,
+        accounts=_accounts(verdict["books"]),
+        totals=_totals(verdict["books"]),
     )
 
 
@@ -96,7 +101,7 @@ def _grid(verdict: Mapping[str, Any], width: int) -> list[str]:
 
     def line(step: str, cells: Any) -> str:
         padded = (cell.ljust(own) for cell, own in zip(cells, widths, strict=True))
-        return GAP.join(["", shorten(printable(step), step_width).ljust(step_width), *padded]).rstrip()
+        return GAP.join(["", shorten_step(printable(step), step_width).ljust(step_width), *padded]).rstrip()
 
     lines = list(filter(None, [line("", tops), line("", bottoms)]))
     for heading, rows in _groups(verdict):
@@ -106,6 +111,49 @@ def _grid(verdict: Mapping[str, Any], width: int) -> list[str]:
         ]
     if legend := [meaning for result, meaning in LEGEND.items() if verdict["trials"][result]]:
         lines += wrap(f"({'; '.join(legend)})", width)
+    return lines
+
+
+def _count_of(account: Mapping[str, Any]) -> int:
+    return sum(entry["count"] for entry in account["entries"])
+
+
+def _totals(books: Mapping[str, Any] | None) -> str:
+    if books is None:
+        return ""
+    seen = sum(link["messages"] for link in books["links"])
+    steps = sum(_count_of(account) for account in books["accounts"] if account["reason"] == "step")
+    links = plural(len(books["links"]), "link")
+    return f"Without faults, {plural(seen, 'message')} came on {links}, {steps:,} of them as steps."
+
+
+def _accounts(books: Mapping[str, Any] | None) -> list[dict[str, Any]]:
+    """Return what was not swept: for each reason a heading, and the name and count of each entry."""
+    return [
+        {
+            "heading": f"{account['meaning']} ({plural(_count_of(account), account['unit'][:-1])})",
+            "is_doubt": account["is_doubt"],
+            "entries": [
+                (f"{entry['asker']} > {entry['asked']}: {entry['label']}".removesuffix(": "), entry["count"])
+                for entry in account["entries"]
+            ],
+        }
+        for account in (books["accounts"] if books else ())
+        if account["reason"] != "step"
+    ]
+
+
+def _books(books: Mapping[str, Any] | None, width: int) -> list[str]:
+    accounts = _accounts(books)
+    lines = wrap(_totals(books) + (" Not swept:" if accounts else ""), width) if books else []
+    for account in accounts:
+        lines += wrap(account["heading"], width, GAP)
+        shown = account["entries"] if account["is_doubt"] else account["entries"][:MAX_ENTRIES]
+        for name, count in shown:
+            start = f"{count:>8,}{GAP}"
+            lines.append(start + shorten_step(printable(name), width - len(start)))
+        if more := len(account["entries"]) - len(shown):
+            lines.append(f"{'':8}{GAP}and {more:,} more on the page")
     return lines
 
 

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections import defaultdict
 from itertools import count, cycle
 from random import Random
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from msgspec.structs import replace
 
 from ...errors import UsageError
 from ...faults.trials import Call, Trial
@@ -24,8 +26,17 @@ if TYPE_CHECKING:
 SAMPLED = 5_000
 """Operations of the dry run. Each value is used once in a run, so a rare operation needs a few hundred."""
 SAMPLED_FINALS = 200
+SEQUENCE_LENGTH, SEQUENCE_CALLS = 12, 96
+"""How many of the workload's calls are replayed on one key, and in all."""
 FIRST_KEY = 700_001
 """Fresh keys have numbers that no run reaches, and by which messages can be followed (`trials/owners.py`)."""
+
+
+class Sampled(NamedTuple):
+    """The call of the dry run that has this `number` among those of its name."""
+
+    name: str
+    number: int
 
 
 class Calls:
@@ -35,10 +46,18 @@ class Calls:
         self._workload = workload = usual.resolved.workload()
         self._options = options = workload.settle(usual.spec.workload_options)
         self._samples: dict[str, list[Call]] = defaultdict(list)
+        self._order: list[Sampled] = []
+        """The sampled calls, as the workload made them."""
         self.setup: list[Call] = []
         """What a cluster needs once, before any other operation."""
         self._sample()
         self._keys = {name: {repr(call.key) for call in calls} for name, calls in self._samples.items()}
+        self._repeats_values = {
+            name
+            for name, calls in self._samples.items()
+            if len({repr(call.value) for call in calls}) < len(calls)
+        }
+        """The operations that may be given a chosen value. Checkers rely on the others' being sent once."""
         self.finals = self._sample_finals()
         self.has_fresh_keys = self._allows_fresh_keys()
         self.names = list(self._samples)
@@ -54,6 +73,8 @@ class Calls:
         for f in self._workload.functions:
             if own := [call for call in calls if call.f == f]:
                 self._samples[f] = own
+        numbers = {name: count() for name in self._samples}
+        self._order = [Sampled(call.f, next(numbers[call.f])) for call in calls if call.f in numbers]
 
     def _sample_finals(self) -> list[Call]:
         """Return the workload's final operations, unless they are a drain, which waits for real workers."""
@@ -80,6 +101,38 @@ class Calls:
         others = (other for other in self.names if self._keys[other] & self._keys[name])
         return list(dict.fromkeys([name, *others]))
 
+    def sequences(self) -> list[list[Sampled]]:
+        """Return sequences of calls that the workload makes on one key. Pairs are left out."""
+        if self._workload.awaited_notes:
+            return []
+        by_key: dict[str, list[Sampled]] = defaultdict(list)
+        for sampled in self._order:
+            by_key[repr(self._samples[sampled.name][sampled.number].key)].append(sampled)
+        # Random calls may never happen to be in the order in which the workload lists its operations.
+        listed = [
+            [Sampled(name, turn % len(self._samples[name])) for turn in (0, 1) for name in names]
+            for names in dict.fromkeys(
+                tuple(name for name in self.names if name in self.on_same_key(first)) for first in self.names
+            )
+            if self._order
+        ]
+        pieces = [
+            calls[start : start + SEQUENCE_LENGTH]
+            for start in range(0, SEQUENCE_CALLS, SEQUENCE_LENGTH)
+            for calls in by_key.values()
+        ]
+        distinct: dict[str, list[Sampled]] = {}
+        for sequence in (*listed, *pieces):
+            if len(sequence) > 2 and sum(map(len, distinct.values())) < SEQUENCE_CALLS:
+                calls = [(name, self._samples[name][number].value) for name, number in sequence]
+                distinct.setdefault(repr(calls), sequence)
+        return list(distinct.values())
+
+    @property
+    def has_results(self) -> bool:
+        """Whether its operations return anything by which a refusal could be told."""
+        return not self._workload.awaited_notes
+
     def may_overlap(self, name: str, rival: str) -> bool:  # noqa: ARG002  for subclasses
         return True
 
@@ -94,40 +147,50 @@ class Calls:
     def trials(self, scripts: Sequence[Script]) -> tuple[Trial, ...]:
         """Return the trials of one run, each on a key of its own. Their values are the workload's."""
         samples = {name: cycle(calls) for name, calls in self._samples.items()}
-        numbered = zip(count(FIRST_KEY), scripts)
-        return tuple(self._trial(script, number, samples) for number, script in numbered)
+        numbers, trials = count(FIRST_KEY), list[Trial]()
+        for script in scripts:
+            if not script.goes_on:
+                number = next(numbers)
+                key = self._key_for(script, number)
+            trial = self._trial(script, key, number, samples)
+            trials.append(trial if trials else replace(trial, before=(*self.setup, *trial.before)))
+        return tuple(trials)
 
-    def _trial(self, script: Script, number: int, samples: Mapping[str, Iterator[Call]]) -> Trial:
+    def _key_for(self, script: Script, number: int) -> Any:
         keys = list({repr(call.key): call.key for call in self._samples[script.operation]}.values())
         key = keys[(number - FIRST_KEY) % len(keys)]
-        if self.has_fresh_keys and not script.on_own_key:
-            key = _fresh(key, number)
+        return _fresh(key, number) if self.has_fresh_keys and not script.on_own_key else key
+
+    def _trial(self, script: Script, key: Any, number: int, samples: Mapping[str, Iterator[Call]]) -> Trial:
         written: list[Any] = []
 
-        def call(name: str) -> Call:
+        def call(name: str, sample: int | None = None) -> Call:
             if name not in samples:  # one of the `other_functions`, which `sweeps` may name
                 return Call(name, key)
-            made = self._with_key(next(samples[name]), key, number)
+            if sample is not None and name in self._repeats_values:
+                made = self._with_key(self._samples[name][sample], key, number)
+            else:
+                made = self._with_key(next(samples[name]), key, number)
             if made.f == "write":
                 written.append(made.value)
             elif made.f == "cas" and written:  # the value that it expected was that of another key
                 return Call(made.f, key, [written[0], made.value[1]])
             return made
 
-        before = tuple(map(call, script.before))
-        if number == FIRST_KEY:
-            before = (*self.setup, *before)
-        operation, rival = call(script.operation), None
+        names = (*script.before, script.operation)
+        *before, operation = map(call, names, (*[None] * (len(names) - len(script.samples)), *script.samples))
+        rival = None
         if script.rival is not None:
             rival = call(script.rival)
         return Trial(
-            before=before,
+            before=tuple(before),
             operation=operation,
             rival=rival,
             faults=script.faults,
             reads=tuple(map(call, script.reads)),
             then=tuple(map(call, script.then)),
             listens=script.listens,
+            rest=script.rest,
         )
 
     def _with_key(self, sample: Call, key: Any, number: int) -> Call:
@@ -155,6 +218,10 @@ class CommandCalls(Calls):
     def missing(self) -> list[str]:
         """A singleton driver may run only once on a cluster."""
         return [command for _, command in self._options["commands"] if kind_of(command) == "singleton_driver"]
+
+    @property
+    def has_results(self) -> bool:
+        return False
 
     def on_same_key(self, name: str) -> list[str]:
         return list(dict.fromkeys([name, *self.names]))

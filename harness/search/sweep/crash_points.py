@@ -83,6 +83,7 @@ class DiskSteps(Steps):
     def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
         task, outcome = self._lessons.pop(0), read_record(run).outcome
         assert outcome is not None
+        self.learned_from.append(str(run.path))
         if verdict["valid"] == "unknown":
             self.doubts.append(
                 f"Points may be missing, since a run that learned them was undecided: {verdict['reason']}"

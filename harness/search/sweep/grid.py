@@ -38,6 +38,13 @@ class Script(Struct, frozen=True, tag="messages"):
     listens: bool = False
     on_own_key: bool = False
     """Whether it gets one of the workload's keys, also where others get fresh ones."""
+    goes_on: bool = False
+    """Whether it keeps the key of the trial before it."""
+    samples: tuple[int, ...] = ()
+    """Which of the workload's calls of each name give their values to the operation and those just before."""
+    is_first: bool = False
+    """Whether it has to be the first operation on its cluster."""
+    rest: float = 0.0
 
 
 class Crash(Struct, frozen=True, tag="disk"):

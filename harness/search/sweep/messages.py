@@ -11,20 +11,20 @@ from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
 
 from ...backends.base import CLIENTS
-from ...errors import UsageError, meant
 from ...faults import trials
 from ...faults.plan import Plan
-from ...faults.trials import HOLDS, MESSAGE_FAULTS, FaultName, MessageFault, MessagePoint
+from ...faults.trials import MESSAGE_FAULTS, Mark, MessagePoint
 from ...judging.trials import TRIALS_RAN
-from ...runner.trials.idle import Polling, unasked_roles
-from ...runner.trials.labels.connection import PROTOCOLS
-from ...servers.adapter import Servers
-from ...servers.roles import roles_of
+from ...runner.trials.idle import Polling
 from ...spec.trial_log import TrialLog, TrialRecord, read_trials
 from ...verdict import Cause
+from .accounts import books_as_json, doubts_of, sentence_on_unread
+from .books import Books, Entry, Reason, books_of
 from .calls import calls_of
-from .grid import Experiment, Script
-from .scenarios import Lessons, Scenario, lesson_scripts, read_declared
+from .declared import read_declared
+from .lessons import Exercise, exercises
+from .message_faults import MessageFaults, script_of
+from .scenarios import Lessons, Scenario
 from .steps import Observed, Steps
 
 if TYPE_CHECKING:
@@ -32,11 +32,8 @@ if TYPE_CHECKING:
 
     from ...runner.prepare import Prepared
     from ...store.directory import RunDirectory
+    from .grid import Experiment, Script
 
-USUAL_LEASE_SECONDS = 1.0
-LONGEST_LEARNED_LEASE_SECONDS = 10.0
-"""A stall is spent at every step, so the user has to ask for a longer one."""
-STALL_MARGIN_SECONDS = 0.1
 LOAD_SECONDS = 3.0
 
 
@@ -61,20 +58,10 @@ class MessageSteps(Steps):
     own_gate = TRIALS_RAN
 
     def __init__(self, usual: Prepared, faults: Sequence[str] | None, lease: float | None) -> None:
-        for name in set(faults or ()).difference(MESSAGE_FAULTS):
-            raise UsageError(
-                f"A sweep of messages has no fault {name!r}{meant(name, MESSAGE_FAULTS)}; it has "
-                f"{', '.join(MESSAGE_FAULTS)}."
-            )
-        self._chosen = [name for name in MESSAGE_FAULTS if faults is None or name in faults]
-        super().__init__({name: MESSAGE_FAULTS[name] for name in self._chosen})
+        self._faults = MessageFaults(usual, faults, lease)
+        super().__init__({name: MESSAGE_FAULTS[name] for name in self._faults.names})
         system, workload = usual.resolved.system, usual.resolved.workload
-        assert issubclass(system, Servers)
-        self._lease = lease
-        skippable = min(usual.spec.skip_idle / SECOND, trials.MAX_STALL_SECONDS - STALL_MARGIN_SECONDS)
-        self._longest_learned_lease = max(LONGEST_LEARNED_LEASE_SECONDS, skippable)
         self._has_jobs = bool(workload.awaited_notes)
-        self._mortal = {name for name, role in roles_of(system).items() if "kill" in (role.tolerates or ())}
         self._calls = calls_of(usual)
         self._recovery = 0.0
         if self._calls.finals:  # they may expect that the system has caught up
@@ -88,15 +75,29 @@ class MessageSteps(Steps):
         """The steps for whose sake fresh keys were given up."""
         self._polling = Polling(())
         self._usual: set[MessagePoint] = set()
+        self._usual_marks: dict[tuple[str, MessagePoint], set[Mark]] = {}
+        self._recovery_kinds: set[MessagePoint] = set()
+        """The requests that get a second fault."""
+        self._doubts_on_steps: list[str] = []
+        """They count once the controls have passed. Otherwise the steps are learned anew."""
+        self._is_thorough = False
+        self._books, self._log = Books(), TrialLog()
         if missing := self._calls.missing:
             self.doubts.append(f"{listed(missing)} can't run alone again and again, and was not swept.")
 
     # Learning
 
+    @property
+    def teaches_steps(self) -> bool:
+        return self._lesson is Lesson.STEPS
+
+    def _exercises(self) -> list[Exercise]:
+        return exercises(self._calls, self._declared, is_thorough=self._is_thorough)
+
     def next_lesson(self) -> Plan | None:
         match self._lesson:
             case Lesson.STEPS:
-                return self._plan(lesson_scripts(self._calls, self._declared))
+                return self._plan([script for _, script in self._exercises()])
             case Lesson.CONTROLS:
                 return self._plan(self._controls())
             case Lesson.LOAD:
@@ -118,15 +119,18 @@ class MessageSteps(Steps):
             self._step_back(problem, was_invalid=bool(verdict["violations"]))
             return []
         if lesson is Lesson.STEPS:
-            self._learned = self._experiments_from(log)
+            if not self._learn_steps(log, run):
+                self._is_thorough, self._lesson = True, Lesson.STEPS
+                return []
             if self._controls():
                 self._lesson = Lesson.CONTROLS
                 return []
+        self.doubts += self._doubts_on_steps
         return self._learned
 
     def _controls(self) -> list[Script]:
         """Return the trials without their faults. An operation that nothing follows has been run already."""
-        scripts = (replace(_script_of(experiment), faults=()) for experiment in self._learned)
+        scripts = (replace(script_of(experiment), faults=()) for experiment in self._learned)
         return list(
             dict.fromkeys(script for script in scripts if script.rival or script.reads or script.then)
         )
@@ -134,6 +138,8 @@ class MessageSteps(Steps):
     def _step_back(self, problem: str, *, was_invalid: bool) -> None:
         """Begin again on the workload's own keys, since a system need not know others; or else give up."""
         self.remarks.clear()
+        self._faults.remarks.clear()
+        self._books, self._log = Books(), TrialLog()
         if self._calls.has_fresh_keys and not self._has_jobs:
             self._calls.has_fresh_keys, self._lesson = False, Lesson.STEPS
             self.remarks.append(f"The trials use the workload's own keys. With fresh ones, {problem}")
@@ -142,48 +148,54 @@ class MessageSteps(Steps):
         if was_invalid:
             self._lesson = Lesson.LOAD
 
-    def _experiments_from(self, log: TrialLog) -> list[Experiment]:
-        lessons = Lessons(self._calls, self._declared, log)
-        self._polling = lessons.polling
-        for record in log.trials[len(self._calls.names) :]:
-            self._usual.update(point for point, _ in self._polling.steps(record.messages))
-        self._note_unread(log)
-        experiments: list[Experiment] = []
-        has_inner_steps = False
-        for name in self._calls.names:
-            scenarios = list(lessons.scenarios(name))
-            if not any(scenario.steps for scenario in scenarios):
-                self.doubts.append(f"No message of {name} was seen.")
-            if gone := self._owed.get(name, set()).difference(*(scenario.steps for scenario in scenarios)):
-                self.doubts.append(
-                    f"{name} used up the workload's keys, so `{min(gone, key=str)}` was not swept. Add an "
-                    "operation that sets a fresh key up."
-                )
-            if left_out := lessons.left_out(name, scenarios):
-                self.remarks.append(
-                    f"Not swept in {name}: {len(left_out)} of its messages, which came seldom or late in a "
-                    f"loop, such as `{min(left_out, key=str)}`."
-                )
-            for scenario in scenarios:
-                has_inner_steps |= len(scenario.steps) > 1 or any(
-                    step.asker != CLIENTS for step in scenario.steps
-                )
-                experiments += self._experiments(scenario)
+    def _learn_steps(self, log: TrialLog, run: RunDirectory) -> bool:
+        """Make the experiments and the books. Return False if a thorough look may explain more."""
+        lessons = Lessons(self._calls, self._declared, self._exercises(), log)
+        scenarios = {name: list(lessons.scenarios(name)) for name in self._calls.names}
+        every = [scenario for own in scenarios.values() for scenario in own]
+        self._learned = [experiment for scenario in every for experiment in self._faults.at_steps(scenario)]
+        tried = {script_of(experiment).faults[0].at for experiment in self._learned}
+        books = books_of(log, lessons, every, tried)
+        is_unexplained = any(entry.reason in (Reason.UNSWEPT, Reason.UNRELATED) for entry in books)
+        if is_unexplained and not self._is_thorough:
+            return False
+        self._books, self._log, self._polling = books, log, lessons.polling
+        self._usual, self._usual_marks = lessons.usual_points(), lessons.usual_marks()
+        self.learned_from = [str(run.path)]
+        self.remarks += self._faults.remarks
+        self._doubts_on_steps = [*doubts_of(books), *self._doubts_on(lessons, scenarios)]
         if shared := [name for name in self._calls.names if not self._calls.starts_afresh(name)]:
             self.remarks.append(
                 f"{listed(shared)} got no fresh keys, so trials may meet the data of earlier ones."
             )
-        if not has_inner_steps and not self.doubts:
-            self.doubts.append("Each operation was a single request, so there was no step inside it to try.")
-        return experiments
+        return True
+
+    def _doubts_on(self, lessons: Lessons, scenarios: Mapping[str, Sequence[Scenario]]) -> Iterator[str]:
+        """Yield a sentence for each operation that was not seen to do its work."""
+        steps = {name: {step for one in own for step in one.steps} for name, own in scenarios.items()}
+        for name, own in steps.items():
+            if not own:
+                yield f"No message of {name} was seen."
+            elif gone := self._owed.get(name, set()) - own:
+                yield (
+                    f"{name} used up the workload's keys, so `{min(gone, key=str)}` was not swept. Add an "
+                    "operation that sets a fresh key up."
+                )
+            elif refusal := lessons.refusal_of(name):
+                yield (
+                    f"{name} {refusal}, so perhaps only its refusal was swept. In the adapter's `sweeps`, "
+                    "name the operations that have to run before it."
+                )
+        if all(len(own) == 1 and next(iter(own)).asker == CLIENTS for own in steps.values()):
+            yield "Each operation was a single request, so there was no step inside it to try."
 
     def _problem_in(self, log: TrialLog, verdict: Mapping[str, Any]) -> str:
         """Say why nothing can be learned from a run without faults, or return ""."""
-        if len(log.trials) < len(lesson_scripts(self._calls, self._declared)):
+        if len(log.trials) < len(self._exercises()):
             if log.trials and log.trials[-1].unjudged:
                 return f"{log.trials[-1].unjudged}."
             return f"the run ended early: {verdict['reason']}"
-        lessons = Lessons(self._calls, self._declared, log)
+        lessons = Lessons(self._calls, self._declared, self._exercises(), log)
         for name, steps in lessons.need_own_keys().items():
             self._owed[name] = steps
             return f"{name} never sent `{min(steps, key=str)}`."
@@ -191,130 +203,78 @@ class MessageSteps(Steps):
             return f"{name} never succeeded: {error}."
         return ""
 
-    def _note_unread(self, log: TrialLog) -> None:
-        readable = listed([protocol.name for protocol in PROTOCOLS])
-        for link in dict.fromkeys(link for record in log.trials for link in record.unread):
-            sentence = f"What {link.asker} asks of {link.asked} was not swept: it is {link.protocol}."
-            if link.protocol == "TLS":
-                sentence += " Switch TLS off for the test."
-            else:
-                sentence += f" There are labels for {readable}."
-            # Our own request to a service only begins the operation, whose steps are that service's.
-            if link.asker == CLIENTS and any(point.asker == link.asked for point in self._usual):
-                self.remarks.append(sentence)
-            else:
-                self.doubts.append(sentence)
-
-    def _experiments(self, scenario: Scenario) -> Iterator[Experiment]:
-        stall = round(self._lease_of(scenario) + STALL_MARGIN_SECONDS, 3)
-        # With several requests, our client is a library under test. A single one is all of the operation.
-        is_library = sum(point.asker == CLIENTS for point in scenario.steps) > 1
-        for point in scenario.steps:
-            for name in self._faults_at(point):
-                if point.asker == CLIENTS and not is_library and name != trials.LOSE_REPLY:
-                    continue
-                seconds = 0.0
-                if name == trials.STALL:
-                    seconds = stall
-                fault = MessageFault(name, point, seconds)
-                for rival in _rivals_for(name, scenario):
-                    script = replace(scenario.script, rival=rival, faults=(fault,))
-                    yield Experiment(
-                        group=scenario.title, step=str(point), fault=name, rival=rival, how=script
-                    )
-
-    def _faults_at(self, point: MessagePoint) -> list[FaultName]:
-        impossible: list[FaultName] = []
-        if point.is_known_by_reply:
-            impossible += [trials.HOLD_REQUEST, trials.LOSE_REQUEST]
-        if point.asker not in self._mortal:
-            impossible.append(trials.KILL)
-        return [name for name in self._chosen if name not in impossible]
-
-    def _lease_of(self, scenario: Scenario) -> float:
-        if self._lease is not None:
-            return self._lease
-        if scenario.lease <= self._longest_learned_lease:
-            return scenario.lease or USUAL_LEASE_SECONDS
-        if trials.STALL in self._chosen:
-            self.remarks.append(
-                f"{scenario.title} takes a lease of {scenario.lease:g} s, which no stall outlasted. "
-                f"Add --skip-idle {scenario.lease:g}s, or --lease {scenario.lease:g} to wait in true time."
-            )
-        return USUAL_LEASE_SECONDS
-
     # Trying
 
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
         """Begin with the first trial without its fault, so that connections and scripts are set up."""
-        scripts = [_script_of(experiment) for experiment in experiments]
+        scripts = [script_of(experiment) for experiment in experiments]
+        if scripts[0].is_first:
+            return self._plan(scripts)
         return self._plan([replace(scripts[0], faults=()), *scripts])
 
     def _plan(self, scripts: Sequence[Script]) -> Plan:
         return Plan(seed=0, duration=0.0, recovery=self._recovery, trials=self._calls.trials(scripts))
 
     def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
+        if script_of(one).is_first:
+            return one is other
         if one.group != other.group or not self._has_jobs:
             return one.group == other.group
         # A job's recovery takes longer than a cluster's start, and a loss in company needs a second drain.
-        if len(_script_of(one).faults) > 1:
+        if len(script_of(one).faults) > 1:
             return one is other
         # A restart would revive a worker that another fault has stranded, before the drain sees that.
         return (one.fault == trials.KILL) == (other.fault == trials.KILL)
 
     def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
         log = read_trials(run)
-        return [
+        records = log.trials if script_of(experiments[0]).is_first else log.trials[1:]
+        observed = [
             Observed(
-                is_reached=record.struck == len(_script_of(experiment).faults),
+                is_reached=self._is_reached(script_of(experiment), record),
                 began=record.began / SECOND,
-                unjudged=record.unjudged,
+                unjudged=record.unjudged or self._newly_unread(record),
                 passed=record.passed,
                 broken=frozenset(record.broken),
                 is_suspect=bool(record.broken or record.unjudged or record.is_unfinished),
                 is_certain=not log.rehearsed,
-                follow_ups=list(self._second_faults(experiment, record)),
+                follow_ups=list(self._faults.in_recovery(experiment, record, self._polling, self._usual)),
             )
-            for experiment, record in zip(experiments, log.trials[1:], strict=False)
+            for experiment, record in zip(experiments, records, strict=False)
         ]
+        for seen, record in zip(observed, records, strict=False):
+            self._book_news(record, seen.follow_ups)
+        return observed
 
-    def _second_faults(self, first: Experiment, record: TrialRecord) -> Iterator[Experiment]:
-        """Yield faults at the steps that only a recovery has."""
-        script = _script_of(first)
-        if len(script.faults) > 1 or first.fault in HOLDS:
-            return
-        group = f"{first.group}, recovering from {script.faults[0]}"
-        for point in self._recovery_steps(record):
-            for name in self._faults_at(point):
-                if name not in HOLDS:
-                    how = replace(script, faults=(*script.faults, MessageFault(name, point)))
-                    yield Experiment(group=group, step=str(point), fault=name, how=how)
+    def _is_reached(self, script: Script, record: TrialRecord) -> bool:
+        """Return whether each fault struck, and the first did not meet a timer's message of that label."""
+        if record.struck < len(script.faults):
+            return False
+        first = script.faults[0]
+        usual = self._usual_marks.get((script.operation, first.at), set())
+        struck = [
+            one for one in (*record.messages, *record.others) if one.fault and one.kind == first.at.kind
+        ]
+        return not struck or any(usual.issubset(message.marks) for message in struck)
 
-    def _recovery_steps(self, record: TrialRecord) -> list[MessagePoint]:
-        """Return the new messages after a fault that name the key, and the others of a worker that helps.
+    def _newly_unread(self, record: TrialRecord) -> str:
+        """Name a link that can't be read and that only a fault has brought into use, or return ""."""
+        for link in record.unread:
+            entry = Entry(Reason.UNREAD, link.asker, link.asked, link.protocol)
+            if entry not in self._books:
+                return sentence_on_unread(entry)
+        return ""
 
-        The role that was struck also sends whatever a restart or a new connection takes.
-        """
-        workers = unasked_roles(record.messages)
-        later = (message for message in record.messages if message.faults_before)
-        new = {
-            point: message
-            for point, message in self._polling.steps(later)
-            if point.occurrence == 1 and point not in self._usual
-            if message.side == "operation" or message.asker in workers
-        }
-        struck = {message.asker for message in record.messages if message.fault}
-        helpers = {message.asker for message in new.values() if message.names_key} & (workers - struck)
-        return [point for point, message in new.items() if message.names_key or message.asker in helpers]
+    def _book_news(self, record: TrialRecord, second_faults: Sequence[Experiment]) -> None:
+        """List the messages that the lesson did not have, unless they get a second fault."""
+        known = {entry[1:] for entry in self._books if entry.reason is not Reason.AFTER_A_FAULT}
+        self._recovery_kinds.update(script_of(second).faults[-1].at.kind for second in second_faults)
+        for message in (*record.messages, *record.others):
+            entry = Entry(Reason.AFTER_A_FAULT, message.asker, message.asked, message.label)
+            if message.kind in self._recovery_kinds:
+                del self._books[entry]
+            elif entry[1:] not in known and message.sent <= record.ended:  # later ones are the drain's
+                self._books[entry] += 1
 
-
-def _rivals_for(fault: FaultName, scenario: Scenario) -> Sequence[str | None]:
-    """A stall needs no rival: another worker may take the job over meanwhile."""
-    if fault not in HOLDS or (fault == trials.STALL and not scenario.rivals):
-        return [None]
-    return scenario.rivals
-
-
-def _script_of(experiment: Experiment) -> Script:
-    assert isinstance(experiment.how, Script)
-    return experiment.how
+    def books(self) -> dict[str, Any] | None:
+        return books_as_json(self._books, self._log.links) if self._books else None

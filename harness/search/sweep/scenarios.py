@@ -1,40 +1,41 @@
-"""Learns from trials without faults what each operation does: its steps, its rivals, and how to see harm.
+"""Learns from the lesson what each operation does: its steps, its rivals, and how to see harm.
 
-Each operation runs a few times on a fresh key, and once after each other operation on the same key. The
-first shows its steps. The second shows steps that need earlier data, as a withdrawal needs a deposit, and
-which operations only read: their result depends on others, and not on themselves.
+A *scenario* is an operation with the calls that run before it, and the steps that it has then. Each operation
+has one on a fresh key. It gets another wherever it sends a new message, or one that had changed nothing so
+far does: after other operations, as a withdrawal needs a deposit, or as the first on its cluster.
+
+Nothing here decides that a message may be left out. Whatever is no step is up to `books.py`.
 """
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING
 
-from ...errors import UsageError, meant
-from ...runner.trials.idle import Polling, unasked_roles
+from msgspec.structs import replace
+
+from ...faults.trials import FOLLOWS_OPERATION, NAMES_OTHER_KEY, REQUEST_NAMES_KEY, Mark
+from ...runner.trials.idle import Polling
 from ...runner.trials.labels.base import ANYTHING
 from .grid import Script
+from .lessons import REPEATS, Purpose
+from .operation_runs import OperationRun, Steps, guessed_steps
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ...faults.trials import MessagePoint
-    from ...spec.trial_log import Message, TrialLog, TrialRecord
+    from ...spec.trial_log import Message, TrialLog
     from .calls import Calls
+    from .declared import Declared
+    from .lessons import Exercise
 
-REPEATS = 3
-"""A message is a step if most of this many trials have it. A slow timer's message is in one at most."""
-MAX_OCCURRENCES = 3
-"""Later rounds of a loop are much like its first ones."""
-
-
-class Declared(NamedTuple):
-    """An entry of an adapter's `sweeps`: the operations that race with one, follow it and precede it."""
-
-    rivals: tuple[str, ...] = ()
-    then: tuple[str, ...] = ()
-    before: tuple[str, ...] = ()
+READ_ROUNDS, WRITE_ROUNDS = 3, 20
+"""How many rounds of a loop are steps."""
+SIGNS: tuple[Mark, ...] = (REQUEST_NAMES_KEY, FOLLOWS_OPERATION)
+NEARLY_ALWAYS = 0.9
 
 
 @dataclass(frozen=True)
@@ -42,126 +43,186 @@ class Scenario:
     """An operation to sweep. `lease` is the longest that it was seen to take, in seconds."""
 
     script: Script
-    steps: list[MessagePoint]
+    steps: Steps
     rivals: tuple[str, ...]
     lease: float
 
     @property
     def title(self) -> str:
+        title = self.script.operation
         if self.script.before:
-            return f"{self.script.operation} after {', '.join(self.script.before)}"
-        return self.script.operation
-
-
-def read_declared(system: type, operations: Collection[str], others: Collection[str]) -> dict[str, Declared]:
-    """Return an adapter's `sweeps`. `others` are operations that can't be swept, but may be named beside one.
-
-    Raises:
-        UsageError: it is malformed.
-    """
-    where, sweeps = f"`sweeps` of {system.__name__}", getattr(system, "sweeps", {})
-    form = f'{where} must look like {{"order": (["cancel"], ["status"])}}: rivals, then what runs afterwards.'
-
-    def names(given: Any, known: Collection[str]) -> tuple[str, ...]:
-        if isinstance(given, str):
-            given = [given]
-        if not isinstance(given, list | tuple) or not all(isinstance(name, str) for name in given):
-            raise UsageError(form)
-        for name in sorted(set(given).difference(known)):
-            raise UsageError(
-                f"{where}: there is no operation {name!r}{meant(name, known)}; there are {', '.join(known)}."
-            )
-        return tuple(given)
-
-    if not isinstance(sweeps, dict):
-        raise UsageError(form)
-    declared = {}
-    for operation in names(list(sweeps), operations):
-        entry = sweeps[operation]
-        if not isinstance(entry, tuple | list) or not 2 <= len(entry) <= len(Declared._fields):
-            raise UsageError(form)
-        declared[operation] = Declared(*(names(part or (), (*operations, *others)) for part in entry))
-    return declared
-
-
-def lesson_scripts(calls: Calls, declared: Mapping[str, Declared]) -> list[Script]:
-    """Return the trials to learn from. The first of each operation only warms the cluster up."""
-    before = {name: declared.get(name, Declared()).before for name in calls.names}
-    scripts = [Script(name, before[name], then=tuple(calls.on_same_key(name)[:1])) for name in calls.names]
-    for name in calls.names:
-        scripts += [Script(name, before[name], listens=True)] * REPEATS
-        if calls.has_fresh_keys and calls.on_same_key(name):
-            scripts.append(Script(name, before[name], listens=True, on_own_key=True))
-    for name in calls.names:
-        scripts += [Script(name, (*before[name], earlier)) for earlier in calls.on_same_key(name)]
-    return scripts
+            title += f" after {', '.join(self.script.before)}"
+        return f"{title}, on a new cluster" if self.script.is_first else title
 
 
 class Lessons:
-    """What the run of `lesson_scripts` showed."""
+    """What the run of the `exercises` showed. It has a record for each of them."""
 
-    def __init__(self, calls: Calls, declared: Mapping[str, Declared], log: TrialLog) -> None:
+    def __init__(
+        self, calls: Calls, declared: Mapping[str, Declared], exercises: Sequence[Exercise], log: TrialLog
+    ) -> None:
         self.polling = Polling(log.idle)
+        self.runs = [
+            OperationRun(purpose, script, record, self.polling)
+            for (purpose, script), record in zip(exercises, log.trials, strict=True)
+        ]
         self._calls, self._declared = calls, declared
-        self._alone: dict[str, list[TrialRecord]] = defaultdict(list)
-        self._after: dict[str, dict[str, TrialRecord]] = defaultdict(dict)
-        self._on_own_key: dict[str, TrialRecord] = {}
-        trials = list(zip(lesson_scripts(calls, declared), log.trials, strict=True))
-        for script, record in trials[len(calls.names) :]:
-            if script.on_own_key:
-                self._on_own_key[script.operation] = record
-            elif script.listens:
-                self._alone[script.operation].append(record)
-            else:
-                self._after[script.operation][script.before[-1]] = record
+        self._is_thorough = any(script.rest for _, script in exercises)
+        self._by_purpose: dict[tuple[str, Purpose], list[OperationRun]] = defaultdict(list)
+        for run in self.runs:
+            self._by_purpose[run.script.operation, run.purpose].append(run)
+        self._usual_kinds = {
+            point.kind
+            for run in self.runs
+            if run.purpose is Purpose.ALONE
+            for point, _ in run.points
+            if point.only != NAMES_OTHER_KEY
+        }
+        """What any operation causes on a fresh key. Workers may send it late, during the next trial."""
 
-    def _records(self, name: str) -> list[TrialRecord]:
-        return [*self._alone[name], *self._after[name].values()]
+    def _runs(self, name: str, *purposes: Purpose) -> list[OperationRun]:
+        """Return the runs of an operation with these purposes, or else all on fresh keys but the first."""
+        purposes = purposes or (Purpose.ALONE, Purpose.AFTER, Purpose.REPLAY)
+        return [run for purpose in purposes for run in self._by_purpose[name, purpose]]
+
+    # Whether the operations did their work
 
     def never_succeeded(self) -> dict[str, str]:
         """Return the error of each operation that was never ok."""
         return {
-            name: self._alone[name][0].result
+            name: self._runs(name)[0].record.result
             for name in self._calls.names
-            if all(record.outcome != "ok" for record in self._records(name))
+            if all(run.record.outcome != "ok" for run in self._runs(name))
         }
 
     def need_own_keys(self) -> dict[str, set[MessagePoint]]:
         """Return the steps that operations have only on the workload's own keys, as where data is seeded."""
         missing = {}
-        for name, record in self._on_own_key.items():
-            own = {point for point, _ in self._own_steps(record)}
-            fresh = [{point for point, _ in self._own_steps(other)} for other in self._records(name)]
-            if len(own) > max(map(len, fresh)) and (only_there := own.difference(*fresh)):
-                missing[name] = only_there
+        for name in self._calls.names:
+            fresh = [self._steps_of(run) for run in self._runs(name)]
+            for run in self._runs(name, Purpose.OWN_KEY):
+                own = self._steps_of(run)
+                only_there = {point for point, _ in set(own.items()).difference(*map(dict.items, fresh))}
+                writes_more = any(own[point] for point in only_there) and self._has_new_result(run)
+                if only_there and (len(own) > max(map(len, fresh)) or writes_more):
+                    missing[name] = only_there
         return missing
 
+    def refusal_of(self, name: str) -> str:
+        """Say why an operation seems to have been refused every time, or return ""."""
+        runs = self._runs(name)
+        results = {run.record.result for run in runs}
+        if not self._calls.has_results or name in self._calls.known_reads:
+            return ""
+        if all(re.fullmatch(r"4\d\d", run.status) for run in runs):
+            return f"always got the status {runs[0].status}"
+        if results == {"false"}:
+            return "always returned false"
+        # A check that the user has vouched for, or that says true, has a right to change nothing.
+        is_check = name in self._declared or results == {"true"}
+        if len(results) == 1 and not is_check and not any(run.has_written for run in runs):
+            return "always had the same result, and never wrote"
+        return ""
+
+    # Steps
+
+    def usual_points(self) -> set[MessagePoint]:
+        """Return the messages that need no fault to come, other than those of a new cluster."""
+        return {point for run in self.runs if run.purpose is not Purpose.FIRST for point, _ in run.points}
+
+    def usual_marks(self) -> dict[tuple[str, MessagePoint], set[Mark]]:
+        """Return, by operation and step, the signs of the operation that its message nearly always bore."""
+        messages = defaultdict(list)
+        for name in self._calls.names:
+            for run in self._runs(name):
+                for point, message in run.points:
+                    messages[name, point].append(message)
+        return {
+            step: {
+                mark for mark in SIGNS if sum(mark in one.marks for one in own) >= NEARLY_ALWAYS * len(own)
+            }
+            for step, own in messages.items()
+        }
+
     def scenarios(self, name: str) -> Iterator[Scenario]:
-        """Yield an operation on a fresh key, and after each other one that gives it new steps."""
-        counts = Counter(
-            point for record in self._alone[name] for point, _ in self.polling.steps(record.messages)
+        """Yield an operation on a fresh key, and in each other state that gives it new steps."""
+        alone = self._runs(name, Purpose.ALONE)
+        known = self._usual_steps(alone)
+        yield self._scenario(alone[0].script, dict(known))
+        for run in self._runs(name, Purpose.AFTER, Purpose.REPLAY):
+            steps = self._steps_of(run)
+            if self._is_evidence(run, _news(steps, known)):
+                known |= {point: writes or known.get(point, False) for point, writes in steps.items()}
+                yield self._scenario(self._way_to(run), steps)
+        for run in self._runs(name, Purpose.FIRST):
+            steps = self._steps_of(run)
+            news = [point for point in _news(steps, known) if steps[point]]
+            if self._is_evidence(run, news):
+                yield self._scenario(replace(run.script, is_first=True), dict.fromkeys(news, True))
+
+    def _usual_steps(self, runs: Sequence[OperationRun]) -> Steps:
+        """Return what most runs on a fresh key have, and the writes that any has for that key."""
+        counts = Counter(point for run in runs for point, _ in run.points)
+        writes = {point: message for run in runs for point, message in run.points if message.may_write}
+        steps = {
+            point: point in writes
+            for point, count in counts.items()
+            if 2 * count > REPEATS and not self._is_late_work(point, runs[0])
+        }
+        steps = _with_guesses(steps, runs)
+        kinds = {point.kind for point in steps}
+        rare = [point for point, message in writes.items() if message.names_key and point.kind not in kinds]
+        steps |= dict.fromkeys(rare, True)
+        return _in_order(_first_rounds(steps), runs[0])
+
+    def _is_late_work(self, point: MessagePoint, run: OperationRun) -> bool:
+        is_of_a_worker = point.asker in run.workers
+        return is_of_a_worker and point.only == NAMES_OTHER_KEY and point.kind in self._usual_kinds
+
+    def _steps_of(self, run: OperationRun) -> Steps:
+        """Return the steps of a single run. With no others to compare it with, timers can't be told apart."""
+
+        def is_own(message: Message) -> bool:
+            if message.asker in run.workers:
+                return run.script.listens and message.kind not in self._usual_kinds and run.is_caused(message)
+            return message.sent <= run.record.completed or (run.script.listens and run.is_caused(message))
+
+        steps = {point: message.may_write for point, message in run.points if is_own(message)}
+        kinds = {message.kind for message in run.messages if is_own(message)}
+        steps = _with_guesses(steps, [run])
+        steps = {point: writes for point, writes in steps.items() if point.kind in kinds}
+        return _in_order(_first_rounds(steps), run)
+
+    def _is_evidence(self, run: OperationRun, news: Sequence[MessagePoint]) -> bool:
+        """Return whether new steps are the operation's. Until the look is thorough, they may be a timer's."""
+        if not news:
+            return False
+        if self._is_thorough or any(message.names_key for point, message in run.points if point in news):
+            return True
+        return run.purpose is not Purpose.FIRST and self._has_new_result(run)
+
+    def _has_new_result(self, run: OperationRun) -> bool:
+        alone = self._runs(run.script.operation, Purpose.ALONE)
+        return all(run.record.result != other.record.result for other in alone)
+
+    def _way_to(self, run: OperationRun) -> Script:
+        """Return a script that leads a fresh key to the state in which a run began."""
+        if run.purpose is not Purpose.REPLAY:
+            return run.script
+        first = last = self.runs.index(run)
+        while self.runs[first].script.goes_on:
+            first -= 1
+        needed = [earlier.script for earlier in self.runs[first:last] if earlier.has_written]
+        return Script(
+            run.script.operation,
+            (*self.runs[first].script.before, *(script.operation for script in needed)),
+            samples=tuple(sample for script in (*needed, run.script) for sample in script.samples),
         )
-        steps = [point for point, seen in counts.items() if 2 * seen > REPEATS]
-        before = self._declared.get(name, Declared()).before
-        yield self._scenario(name, before, steps)
-        known = set(counts)
-        for earlier, record in self._after[name].items():
-            steps = [point for point, _ in self._own_steps(record)]
-            if any(point not in known and point.occurrence <= MAX_OCCURRENCES for point in steps):
-                known.update(steps)
-                yield self._scenario(name, (*before, earlier), steps)
 
-    def left_out(self, name: str, scenarios: Sequence[Scenario]) -> set[MessagePoint]:
-        """Return the messages of an operation that are no steps: rare ones, and late rounds of a loop."""
-        seen = {point for record in self._alone[name] for point, _ in self.polling.steps(record.messages)}
-        return seen.difference(*(scenario.steps for scenario in scenarios))
+    # Rivals, and what runs afterwards
 
-    def _own_steps(self, record: TrialRecord) -> Iterator[tuple[MessagePoint, Message]]:
-        """Leave out what workers do, which may still be for the previous operation."""
-        pollers = unasked_roles(record.messages) & self.polling.roles
-        return self.polling.steps(message for message in record.messages if message.asker not in pollers)
-
-    def _scenario(self, name: str, before: tuple[str, ...], steps: list[MessagePoint]) -> Scenario:
+    def _scenario(self, way: Script, steps: Steps) -> Scenario:
+        name = way.operation
         related = [other for other in self._calls.on_same_key(name) if self._are_related(name, other)]
         rivals = tuple(other for other in related if self._calls.may_overlap(name, other))
         reads = tuple(other for other in related if self._only_reads(other))
@@ -173,20 +234,17 @@ class Lessons:
             finals = {call.f for call in self._calls.finals}.difference(self._calls.names)
             rivals, reads = self._declared[name].rivals, ()
             then = tuple(other for other in self._declared[name].then if other not in finals)
-        leases = [message.lease for message in self._messages(name)]
-        return Scenario(
-            Script(name, before, reads=reads, then=then),
-            [point for point in steps if point.occurrence <= MAX_OCCURRENCES],
-            rivals,
-            max(leases, default=0.0),
-        )
+        script = Script(name, way.before, reads=reads, then=then, samples=way.samples, is_first=way.is_first)
+        return Scenario(script, steps, rivals, max((m.lease for m in self._messages(name)), default=0.0))
 
     def _messages(self, name: str) -> list[Message]:
-        alone = (
-            message for record in self._alone[name] for _, message in self.polling.steps(record.messages)
-        )
-        after = (message for record in self._after[name].values() for _, message in self._own_steps(record))
-        return [*alone, *after]
+        return [
+            message
+            for run in self._runs(name)
+            for point, message in run.points
+            if run.purpose is Purpose.ALONE or message.asker not in run.workers
+            if not self._is_late_work(point, run)
+        ]
 
     def _touches(self, name: str) -> set[tuple[str, str]]:
         """Return the data that an operation uses, by role. A service that asks others counts for none."""
@@ -210,13 +268,54 @@ class Lessons:
 
     def _changes(self, earlier: str, name: str) -> bool:
         """Return whether an operation has another result after an earlier one than on a fresh key."""
-        return self._after[name][earlier].result != self._alone[name][0].result
+        (after,) = (run for run in self._runs(name, Purpose.AFTER) if run.script.before[-1] == earlier)
+        return after.record.result != self._runs(name)[0].record.result
 
     def _only_reads(self, name: str) -> bool:
+        """Return whether an operation's result depends on others, and theirs not on it."""
         if name in self._calls.known_reads:
             return True
-        if self._calls.takes_value(name) or any(record.outcome != "ok" for record in self._records(name)):
+        if self._calls.takes_value(name) or any(run.record.outcome != "ok" for run in self._runs(name)):
             return False
-        others = self._after[name]
+        others = self._calls.on_same_key(name)
         is_seen = any(self._changes(name, other) for other in others if not self._calls.takes_value(other))
         return not is_seen and any(self._changes(earlier, name) for earlier in others)
+
+
+def _with_guesses(steps: Steps, runs: Sequence[OperationRun]) -> Steps:
+    """Add the writes that also come at rest. The weakest guess is needless where a sure step has its kind."""
+    sure = {point.kind for point in steps}
+    return steps | {
+        point: True
+        for kind, points in guessed_steps(runs).items()
+        for point in points
+        if point.only != FOLLOWS_OPERATION or kind not in sure
+    }
+
+
+def _first_rounds(steps: Steps) -> Steps:
+    return {
+        point: writes
+        for point, writes in steps.items()
+        if point.occurrence <= (WRITE_ROUNDS if writes else READ_ROUNDS)
+    }
+
+
+def _in_order(steps: Steps, run: OperationRun) -> Steps:
+    """Sort steps as their messages came in a run. Those that it lacks go last."""
+    places = {point: place for place, points in enumerate(run.selecting) for point in points}
+    return dict(sorted(steps.items(), key=lambda step: places.get(step[0], len(run.messages))))
+
+
+def _news(steps: Steps, known: Steps) -> list[MessagePoint]:
+    """Return the steps that are not known, or only as changing nothing. Late rounds of a loop are no news."""
+    # The mark by which a message is picked out may differ between runs. The weakest may be a timer's.
+    sure = {point: writes for point, writes in known.items() if point.only != FOLLOWS_OPERATION}
+    sent = {(point.kind, point.occurrence) for point in sure}
+    written = {(point.kind, point.occurrence) for point, writes in sure.items() if writes}
+    return [
+        point
+        for point, writes in steps.items()
+        if point.only != FOLLOWS_OPERATION and point.occurrence <= READ_ROUNDS
+        if (point.kind, point.occurrence) not in (written if writes else sent)
+    ]

@@ -48,6 +48,13 @@ class Steps(ABC):
         self.doubts: list[str] = []
         """Sentences on what could not be swept. With any, the sweep does not pass."""
         self.remarks: list[str] = []
+        self.learned_from: list[str] = []
+        """The stored runs from which the steps were learned."""
+
+    @property
+    def teaches_steps(self) -> bool:
+        """Whether the present lesson is one from which steps are learned, and no mere control."""
+        return True
 
     @abstractmethod
     def next_lesson(self) -> Plan | None:
@@ -67,6 +74,10 @@ class Steps(ABC):
 
     def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
         return one.group == other.group
+
+    def books(self) -> dict[str, Any] | None:
+        """Return what was seen and what became of it, as the verdict has it, if there are such books."""
+        return None
 
     def caveats(self, experiments: Sequence[Experiment]) -> list[str]:  # noqa: ARG002  for subclasses
         """Return sentences on how to read these results."""

@@ -133,9 +133,11 @@ class Sweep:
     # Reading their verdicts
 
     def keeps(self, trial: Trial) -> bool:
-        """Keep each run that is the evidence for a cell of the grid."""
-        is_alone = len(self._running[trial.case.seed]) <= 1
-        return trial.result.verdict == "invalid" or (is_alone and trial.result.verdict != "valid")
+        """Keep each run that is the evidence for the steps, or for a cell of the grid."""
+        experiments, verdict = self._running[trial.case.seed], trial.result.verdict
+        if not experiments and self.steps.teaches_steps:
+            return True
+        return verdict == "invalid" or (len(experiments) <= 1 and verdict != "valid")
 
     def learn(self, trial: Trial, verdict: Mapping[str, Any], run: Path | None) -> None:
         """Take the verdict of a case. `run` is its directory, if it got as far as having one."""
@@ -153,7 +155,7 @@ class Sweep:
         self.grid.save(self._file)
 
     def _note_lesson(self, trial: Trial) -> None:
-        if trial.run is not None:
+        if trial.run is not None and trial.result.verdict != "valid":
             self.failed_lesson = str(trial.run)
         # Trials call operations in an order that the workload may never produce. So only a violation under
         # the workload's own load counts here.

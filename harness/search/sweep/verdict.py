@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from .balance import imbalances
 from .grid import Experiment, Found, Grid, Result
 
 if TYPE_CHECKING:
@@ -23,6 +24,12 @@ def verdict_of_sweep(space: Space, sweep: Sweep, progress: Progress) -> dict[str
     violations, rows = _violations(sweep.grid), _rows(experiments)
     counts = Counter(experiment.result for experiment in experiments)
     doubts = [*sweep.steps.doubts, *_doubts(sweep, counts, {violation["kind"] for violation in violations})]
+    books = sweep.steps.books()
+    if books is not None and not sweep.is_learning:
+        doubts += (
+            f"The books don't balance: {imbalance}. That is a bug in splitbrain; please report it."
+            for imbalance in imbalances(books, rows)
+        )
     trials = f"{len(experiments):,} trials at {len(rows):,} steps of {space.system.name}"
     valid: bool | str
     if counts[Result.BROKEN]:
@@ -48,6 +55,8 @@ def verdict_of_sweep(space: Space, sweep: Sweep, progress: Progress) -> dict[str
         "trials": {result.value: counts[result] for result in Result},
         "faults": {name: meaning for name, meaning in sweep.steps.faults.items() if name in used},
         "grid": rows,
+        "books": books,
+        "learned_from": sweep.steps.learned_from,
         "remarks": list(dict.fromkeys([*sweep.steps.caveats(experiments), *doubts, *sweep.steps.remarks])),
         "interrupted": progress.interrupted,
     }

@@ -1,0 +1,173 @@
+"""The books of a sweep: every message of the lesson is a step, or is set aside for a reason.
+
+The default is doubt. A message that may write is `UNSWEPT`, and withholds the pass, unless one of the rules
+in `_Sorter.reason_for` applies. `balance.py` checks the sums.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from enum import StrEnum
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...faults.trials import NAMES_OTHER_KEY
+from ...spec.trial_log import UnreadLink
+from .lessons import Purpose
+from .scenarios import WRITE_ROUNDS
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from ...faults.trials import MessagePoint
+    from ...spec.trial_log import Link, Message, TrialLog
+    from .operation_runs import OperationRun
+    from .scenarios import Lessons, Scenario
+
+
+class Reason(StrEnum):
+    """Why messages were swept or not. Those that withhold the pass come first."""
+
+    UNSWEPT = "unswept"
+    LONG_LOOP = "long-loop"
+    UNREAD = "unread"
+    STEP = "step"
+    NO_FAULT = "no-fault"
+    REPEAT = "repeat"
+    READ = "read"
+    POLL = "poll"
+    PERIODIC = "periodic"
+    UNRELATED = "unrelated"
+    OUTSIDE = "outside"
+    UNREAD_OUTSIDE = "unread-outside"
+    SET_UP = "set-up"
+    PUSHED = "pushed"
+    UNRECORDED = "unrecorded"
+    AFTER_A_FAULT = "after-a-fault"
+
+
+MEANINGS = {
+    Reason.UNSWEPT: "Possible writes that could not be made steps",
+    Reason.LONG_LOOP: f"Possible writes in a loop of more than {WRITE_ROUNDS} rounds",
+    Reason.UNREAD: "Unreadable traffic during an operation",
+    Reason.STEP: "Steps",
+    Reason.NO_FAULT: "Steps at which none of the chosen faults can strike",
+    Reason.REPEAT: "Repetitions of a step, in a later round or outside its operation",
+    Reason.READ: "Rare requests that changed nothing",
+    Reason.POLL: "Polls, which also come at rest and changed nothing",
+    Reason.PERIODIC: "Possible writes that also come at rest, with no sign of an operation",
+    Reason.UNRELATED: "Rare possible writes with no sign of an operation",
+    Reason.OUTSIDE: "Requests at the start, in a set-up or at the end",
+    Reason.UNREAD_OUTSIDE: "Unreadable traffic between operations",
+    Reason.SET_UP: "Logins, pings and other upkeep of connections",
+    Reason.PUSHED: "Messages that a server pushed",
+    Reason.UNRECORDED: "Requests that came after hundreds of the same",
+    Reason.AFTER_A_FAULT: "Requests that came only in trials with a fault, and got no second fault",
+}
+IN_BYTES = (Reason.UNREAD, Reason.UNREAD_OUTSIDE)
+DOUBTS = (Reason.UNSWEPT, Reason.LONG_LOOP, Reason.UNREAD)
+
+
+class Entry(NamedTuple):
+    """Messages with one label and one reason. The label of unread bytes is what they seem to be."""
+
+    reason: Reason
+    asker: str
+    asked: str
+    label: str = ""
+
+
+Books = Counter[Entry]
+"""How many messages each entry has, or how many bytes."""
+
+
+def books_of(
+    log: TrialLog, lessons: Lessons, scenarios: Sequence[Scenario], tried: Collection[MessagePoint]
+) -> Books:
+    """Sort all that the lesson's run saw. `tried` are the steps that have an experiment."""
+    books, sorter = Books(), _Sorter(log, lessons, scenarios, tried)
+    for run in lessons.runs:
+        for points, message in zip(run.selecting, run.messages, strict=True):
+            books[_entry(sorter.reason_for(message, points, run), message)] += 1
+    books.update(_entry(sorter.reason_between(message), message) for message in log.between)
+    for link in log.links:
+        books.update(dict(_entries_of_link(link, log)))
+    return +books
+
+
+def _entry(reason: Reason, message: Message) -> Entry:
+    return Entry(reason, message.asker, message.asked, message.label)
+
+
+def _entries_of_link(link: Link, log: TrialLog) -> Iterator[tuple[Entry, int]]:
+    ends = link.asker, link.asked
+    yield Entry(Reason.SET_UP, *ends), link.set_ups
+    yield Entry(Reason.PUSHED, *ends), link.pushed
+    yield Entry(Reason.UNRECORDED, *ends), link.unrecorded
+    during = {unread for record in log.trials for unread in record.unread}
+    for protocol, size in link.unread.items():
+        reason = Reason.UNREAD if UnreadLink(*ends, protocol) in during else Reason.UNREAD_OUTSIDE
+        yield Entry(reason, *ends, protocol), size
+
+
+class _Sorter:
+    def __init__(
+        self, log: TrialLog, lessons: Lessons, scenarios: Sequence[Scenario], tried: Collection[MessagePoint]
+    ) -> None:
+        self._polling, self._tried = lessons.polling, tried
+        # The start of the cluster lasts until it has been heard at rest.
+        self._began = next(run.record.began for run in lessons.runs if run.purpose is not Purpose.FIRST)
+        self._ended = log.trials[-1].ended
+        self._steps: dict[str, dict[MessagePoint, bool]] = defaultdict(dict)
+        """The steps of each operation, each with whether it was swept while it may write."""
+        for scenario in scenarios:
+            own = self._steps[scenario.script.operation]
+            own |= {point: writes or own.get(point, False) for point, writes in scenario.steps.items()}
+        self._kinds = {point.kind for scenario in scenarios for point in scenario.steps}
+
+    def reason_for(self, message: Message, points: Collection[MessagePoint], run: OperationRun) -> Reason:
+        """Sort a message of a trial. `points` are all that mean it."""
+        steps = _that_cover(self._steps[run.script.operation], message)
+        if own := steps.intersection(points):
+            return Reason.NO_FAULT if own.isdisjoint(self._tried) else Reason.STEP
+        if not message.may_write:
+            return self._reason_for_read(message)
+        if any(step.kind == message.kind for step in steps):
+            is_long = run.purpose is Purpose.ALONE and any(
+                step.kind == message.kind and step.occurrence == WRITE_ROUNDS for step in steps
+            )
+            return Reason.LONG_LOOP if is_long else Reason.REPEAT
+        return self._reason_for_other_write(message, run)
+
+    def _reason_for_other_write(self, message: Message, run: OperationRun) -> Reason:
+        """Sort a possible write of a kind that is no step of its operation."""
+        # Only what a service sends while it serves this operation is surely not left over from another.
+        may_be_left_over = message.asker in run.workers or message.sent > run.record.completed
+        if message.kind in self._kinds and may_be_left_over:
+            return Reason.REPEAT
+        if self._polling.has(message.kind) and not message.names_key:
+            return Reason.PERIODIC
+        if NAMES_OTHER_KEY in message.marks or run.is_caused(message):
+            return Reason.UNSWEPT
+        return Reason.OUTSIDE if run.purpose is Purpose.FIRST else Reason.UNRELATED
+
+    def reason_between(self, message: Message) -> Reason:
+        """Sort a message that came while no operation was followed."""
+        if not message.may_write and self._polling.has(message.kind):
+            return Reason.POLL
+        if message.kind in self._kinds:
+            return Reason.REPEAT
+        if not self._began <= message.sent <= self._ended or message.names_key or not message.may_write:
+            return Reason.OUTSIDE
+        if self._polling.has(message.kind):
+            return Reason.PERIODIC
+        return Reason.UNSWEPT if NAMES_OTHER_KEY in message.marks else Reason.UNRELATED
+
+    def _reason_for_read(self, message: Message) -> Reason:
+        if self._polling.has(message.kind):
+            return Reason.POLL
+        return Reason.REPEAT if message.kind in self._kinds else Reason.READ
+
+
+def _that_cover(steps: Mapping[MessagePoint, bool], message: Message) -> set[MessagePoint]:
+    """A step at which nothing was written says nothing about a message that writes."""
+    return {point for point, writes in steps.items() if writes or not message.may_write}

@@ -1,0 +1,117 @@
+"""One run of an operation in the lesson, and which of its messages could be steps."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from ...backends.base import CLIENTS
+from ...faults.trials import FOLLOWS_OPERATION, REQUEST_IS_NEW, REQUEST_NAMES_ID, Mark, MessagePoint
+from ...runner.trials.idle import numbered, unasked_roles
+from .lessons import Purpose
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ...runner.trials.idle import Polling
+    from ...spec.trial_log import Message, TrialRecord
+    from .grid import Script
+
+GUESSES: tuple[Mark, ...] = (REQUEST_NAMES_ID, REQUEST_IS_NEW, FOLLOWS_OPERATION)
+"""The marks by which a write that also comes at rest is tried, the best first."""
+
+Steps = dict[MessagePoint, bool]
+"""Points in the order of their messages, each with whether that may write."""
+
+
+@dataclass(eq=False)
+class OperationRun:
+    """A trial without faults, as planned and as recorded."""
+
+    purpose: Purpose
+    script: Script
+    record: TrialRecord
+    polling: Polling
+
+    @cached_property
+    def messages(self) -> list[Message]:
+        """All that was sent during the trial, whomever it seems to belong to."""
+        return sorted([*self.record.messages, *self.record.others], key=self._time_of)
+
+    @cached_property
+    def workers(self) -> set[str]:
+        """The roles that fetch their work. What they send may still be for an earlier operation."""
+        return unasked_roles(self.messages) & self.polling.roles
+
+    @cached_property
+    def end(self) -> int:
+        """When the operation had ended, and so had the last message that names its key."""
+        keyed = (message for message in self.record.messages if message.names_key and message.side != "later")
+        return max([self.record.completed, *(message.answered or message.sent for message in keyed)])
+
+    @cached_property
+    def points(self) -> list[tuple[MessagePoint, Message]]:
+        """The messages that are surely no polls, each with its point."""
+        return list(self.polling.steps(message for message in self.messages if message.side != "later"))
+
+    @cached_property
+    def selecting(self) -> list[list[MessagePoint]]:
+        """For each of the `messages`, all points that mean it."""
+        return [list(points.values()) for points, _ in numbered(self.messages)]
+
+    @property
+    def has_written(self) -> bool:
+        """Whether data may have changed. A request to a service that asks others changes none by itself."""
+        services = {message.asker for message in self.messages}
+        return any(
+            message.may_write and message.asked not in services and self.is_caused(message)
+            for message in self.messages
+        )
+
+    @property
+    def status(self) -> str:
+        """The reply to our client's last request, such as an HTTP status."""
+        own = [message for message in self.messages if message.asker == CLIENTS and message.side != "later"]
+        return own[-1].reply if own else ""
+
+    def is_caused(self, message: Message) -> bool:
+        """Return whether a message names the operation's key or ID, or came while its node worked on it."""
+        if message.names_key or REQUEST_NAMES_ID in message.marks:
+            return True
+        if self.purpose is Purpose.FIRST and message.asker in self.workers:  # they may still be starting
+            return False
+        return message.sent <= self.end and FOLLOWS_OPERATION in message.marks
+
+    def _time_of(self, message: Message) -> int:
+        """A blocking pop was sent before the trial, and counts from its reply."""
+        return message.sent if message.sent >= self.record.began else message.answered or message.sent
+
+
+def guessed_steps(runs: Sequence[OperationRun]) -> dict[MessagePoint, list[MessagePoint]]:
+    """Return, by kind, the points for writes that also come at rest, and that most of these runs may cause.
+
+    Each kind is picked out by the best mark that it has. By the weakest only its first message is, since a
+    periodic task goes on sending more.
+    """
+    seen: dict[tuple[MessagePoint, Mark], Counter[MessagePoint]] = defaultdict(Counter)
+    for run in runs:
+        points = set()
+        sent_in_it = (message for message in run.messages if message.sent >= run.record.began)
+        for by_mark, message in numbered(sent_in_it):
+            if message.may_write and not message.names_key and run.polling.has(message.kind):
+                for mark in GUESSES:
+                    if mark in by_mark and run.polling.tells_apart(message.kind, mark):
+                        point = by_mark[mark]
+                        points.add(replace(point, occurrence=1) if mark == FOLLOWS_OPERATION else point)
+        for point in sorted(points, key=str):
+            assert point.only is not None
+            seen[point.kind, point.only][point] += 1
+    steps: dict[MessagePoint, list[MessagePoint]] = {}
+    for (kind, _), counts in sorted(seen.items(), key=lambda item: GUESSES.index(item[0][1])):
+        if usual := [point for point, count in counts.items() if 2 * count > len(runs)]:
+            steps.setdefault(kind, usual)
+    return steps

@@ -1,0 +1,34 @@
+"""The roles and workloads of `test_books.py`. Nothing of it is ever started."""
+
+from splitbrain import generators as gen
+from splitbrain.servers import ServerRole, Servers
+from splitbrain.systems import Promise
+from splitbrain.workloads import Workload
+
+
+class Orders(Workload):
+    name, summary, functions = "orders", "one operation", ("order",)
+
+    def generator(self, options, random):
+        return gen.cycle([{"f": f, "key": f"k{number}"} for number in range(99) for f in self.functions])
+
+
+class Parcels(Orders):
+    name, functions = "parcels", ("create", "pay", "ship")
+
+
+class Anything(Promise):
+    name, summary, method = "anything", "all is allowed", "operations"
+
+    def check(self, run):
+        return ()
+
+
+class Shop(Servers):
+    nodes = {"app": ServerRole(port=80), "worker": ServerRole(), "redis": ServerRole(port=6379)}
+    workloads = (f"{__file__}:Orders", f"{__file__}:Parcels")
+    promises = (f"{__file__}:Anything",)
+    order = create = pay = ship = connect = print
+
+    def start(self, node):
+        return ["true"]

@@ -1,0 +1,233 @@
+"""What a sweep learns from programs that speak Redis on a made-up wire: each write is a step, or a doubt.
+
+All but the cluster is real: the readers, the marks, the lessons and the books. A program is a function of the
+wire, the operation and its key.
+"""
+
+import base64
+import uuid
+from collections import Counter
+from itertools import count
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.runner.trials.traffic import Traffic
+from splitbrain.search.sweep import messages
+from splitbrain.search.sweep.balance import imbalances
+from splitbrain.spec.trial_log import Message, TrialLog, TrialRecord
+
+from .test_traffic import NIL, resp
+
+OK, SHOP = b"+OK\r\n", str(uuid.UUID(int=1 << 100))
+REST_TICKS = 3
+ADAPTER, ROLES = Path(__file__).with_name("made_up_shop.py"), ("app", "worker", "redis")
+
+
+class Wire:
+    """Runs the trials of a lesson as the driver does. `tick` is what the cluster sends at rest."""
+
+    def __init__(self, program, tick):
+        self.program, self.tick, self.log = program, tick, TrialLog()
+        self.now = count(1, 10**8).__next__
+        self.traffic = Traffic(self.log, {role: role for role in ROLES}, self.now, lambda *_, **__: None)
+        self.state, self.calls = {}, Counter()
+
+    def send(self, data, *, peer="app", node="redis", is_reply=False, connection=0):
+        where = {"node": node, "peer": peer, "connection": (peer, connection)}
+        self.traffic.heard({**where, "is_reply": is_reply, "data": base64.b64encode(data)})
+
+    def ask(self, words, reply=OK, peer="app"):
+        self.send(resp(*words.split()), peer=peer)
+        self.send(reply, peer=peer, is_reply=True)
+
+    def call(self, call):
+        self.calls[call.f] += 1
+        self.send(b"POST /%s HTTP/1.1\r\nHost: a\r\n\r\n" % call.f.encode(), peer="clients", node="app")
+        result = self.program(self, call.f, call.key)
+        self.send(b"HTTP/1.1 204 OK\r\n\r\n", peer="clients", node="app", is_reply=True)
+        return str(result).lower()
+
+    def run(self, trials):
+        for number, trial in enumerate(trials):
+            self.traffic.end()
+            if trial.listens and not self.log.idle:
+                before = len(self.log.between)
+                for _ in range(REST_TICKS):
+                    self.tick(self)
+                self.log.idle = self.log.between[before:]
+            self.traffic.prepare(number, trial)
+            for call in trial.before:
+                self.call(call)
+            self.log.trials.append(record := TrialRecord(began=self.now(), outcome="ok"))
+            self.traffic.begin(record, ())
+            record.result, record.completed = self.call(trial.operation), self.now()
+            self.tick(self)
+            record.ended = self.now()
+        self.traffic.end()
+        return self.log
+
+
+@pytest.fixture
+def learn(monkeypatch):
+    """Return a function that gives a program's steps, each with its mark, and the doubts."""
+
+    def learned(program, tick=lambda wire: None, workload="Orders"):
+        usual = prepare(
+            RunOptions(f"{ADAPTER}:Shop", workload=f"{ADAPTER}:{workload}", faults=(), on="local")
+        )
+        steps, lessons = messages.MessageSteps(usual, ["lose-reply"], None), 0
+        while (plan := steps.next_lesson()) is not None:
+            lessons += steps.teaches_steps
+            log = Wire(program, tick).run(plan.trials)
+            monkeypatch.setattr(messages, "read_trials", lambda run, log=log: log)
+            experiments = steps.learn(SimpleNamespace(path="run"), {"violations": []})
+        grid = [{"step": experiment.step} for experiment in experiments]
+        assert list(imbalances(steps.books(), grid)) == []
+        return SimpleNamespace(
+            steps={(each.group, each.step, each.how.faults[0].at.only) for each in experiments},
+            doubts=" ".join(steps.doubts),
+            books=steps.books(),
+            grid=grid,
+            lessons=lessons,
+            sweep=steps,
+            experiments=experiments,
+        )
+
+    return learned
+
+
+def test_an_id_that_recurs_beside_several_keys_is_shared(learn):
+    def program(wire, f, key):
+        wire.ask(f"GET shop:{key}", resp(SHOP))
+        wire.ask(f"SET last:{SHOP} 1")
+
+    learned = learn(program)
+    assert ("order", "app > redis: SET last:?", None) in learned.steps
+    assert (learned.doubts, learned.lessons) == ("", 1)
+
+
+def test_an_id_that_only_the_first_key_was_seen_with_does_not_hide_a_step(learn):
+    def program(wire, f, key):
+        if wire.calls[f] == 1:
+            wire.ask(f"GET shop:{key}", resp(SHOP))
+        wire.ask(f"SET last:{SHOP} 1")
+
+    learned = learn(program)
+    assert ("order", "app > redis: SET last:?", "names-other-key") in learned.steps
+    assert learned.doubts == ""
+
+
+@pytest.mark.parametrize(
+    ("of_the_job", "of_the_timer", "mark"),
+    [
+        ("{id}", "{tick}", "request-names-id"),
+        ("x{id}", "probe", "request-is-new"),
+        ("all", "all", "follows-operation"),
+    ],
+)
+def test_a_write_that_a_timer_also_sends_is_tried_by_the_best_sign(learn, of_the_job, of_the_timer, mark):
+    ticks = count(5000)
+
+    def program(wire, f, key):
+        number = str(100 + wire.calls[f])
+        wire.ask(f"LPUSH jobs {key}")
+        wire.ask("RPOP jobs", resp(number, key), "worker")
+        wire.ask(f"SADD done {of_the_job.format(id=number)}", peer="worker")
+
+    def tick(wire):
+        wire.ask("RPOP jobs", NIL, "worker")
+        wire.ask(f"SADD done {of_the_timer.format(tick=next(ticks))}", peer="worker")
+
+    learned = learn(program, tick)
+    assert {only for _, step, only in learned.steps if step.endswith("SADD done")} == {mark}
+    assert learned.doubts == ""
+
+
+@pytest.mark.parametrize(
+    ("marks", "is_reached"), [(["request-names-key", "follows-operation"], True), ([], False)]
+)
+def test_a_fault_that_met_a_timers_message_with_its_label_did_not_reach_its_step(
+    learn, monkeypatch, marks, is_reached
+):
+    learned = learn(lambda wire, f, key: wire.ask(f"SET {key} 1"))
+    struck = Message(
+        asker="app", asked="redis", label="SET ?", node="app", sent=1, marks=marks, fault="lose-reply"
+    )
+    log = TrialLog(trials=[TrialRecord(began=0), TrialRecord(began=1, struck=1, messages=[struck])])
+    monkeypatch.setattr(messages, "read_trials", lambda run: log)
+    assert learned.sweep.observe(learned.experiments[-1:], None)[0].is_reached == is_reached
+
+
+def test_the_timer_of_a_node_that_takes_no_part_is_listed_and_is_no_doubt(learn):
+    learned = learn(
+        lambda wire, f, key: wire.ask(f"SET {key} 1"), lambda wire: wire.ask("INCR beats", peer="worker")
+    )
+    (periodic,) = (account for account in learned.books["accounts"] if account["reason"] == "periodic")
+    assert ([entry["label"] for entry in periodic["entries"]], learned.doubts) == (["INCR beats"], "")
+
+
+def test_a_write_that_needs_two_earlier_operations_is_swept_after_them(learn):
+    def program(wire, f, key):
+        wire.ask(f"GET state:{key}")
+        if wire.state.get(key) != {"create": None, "pay": "create", "ship": "pay"}[f]:
+            return False
+        wire.state[key] = f
+        wire.ask(f"SET state:{key} {f}")
+        return True
+
+    learned = learn(program, workload="Parcels")
+    assert ("ship after create, pay", "app > redis: SET state:?", None) in learned.steps
+    assert learned.doubts == ""
+
+
+@pytest.mark.parametrize("answer", [False, "sold out"])
+def test_an_operation_that_is_only_ever_refused_is_a_doubt(learn, answer):
+    assert "only its refusal" in learn(lambda wire, f, key: wire.ask(f"GET {key}") or answer).doubts
+
+
+def test_a_write_of_the_first_operation_is_tried_on_a_new_cluster(learn):
+    def program(wire, f, key):
+        if wire.calls[f] == 1:
+            wire.ask("INCR shops")
+        wire.ask(f"SET {key} 1")
+
+    learned = learn(program)
+    assert ("order, on a new cluster", "app > redis: INCR shops", None) in learned.steps
+    assert (learned.doubts, learned.lessons) == ("", 2)
+
+
+def test_a_write_that_comes_only_now_and_then_is_a_doubt(learn):
+    def program(wire, f, key):
+        if wire.calls[f] == 3:
+            wire.ask("DEL old")
+        wire.ask(f"SET {key} 1")
+
+    assert "`app > redis: DEL old` may write, and was not swept" in learn(program).doubts
+
+
+@pytest.mark.parametrize(("rounds", "is_doubt"), [(20, False), (21, True)])
+def test_each_round_of_a_loop_that_writes_is_a_step_or_a_doubt(learn, rounds, is_doubt):
+    learned = learn(lambda wire, f, key: [wire.ask(f"INCR {key}") for _ in range(rounds)])
+    assert ("order", "app > redis: INCR ? #20", None) in learned.steps
+    assert ("first 20 rounds" in learned.doubts) == is_doubt
+
+
+@pytest.mark.parametrize(
+    ("data", "named"), [(b"AMQP\0\0\x09\x01", "an unknown protocol"), (b"GET key", "never ended")]
+)
+def test_bytes_that_no_reader_takes_are_a_doubt(learn, data, named):
+    def program(wire, f, key):
+        wire.send(data, connection=wire.calls[f])
+        wire.ask(f"SET {key} 1")
+
+    assert named in learn(program).doubts
+
+
+def test_a_message_that_is_in_no_list_or_a_step_without_a_row_unbalances_the_books(learn):
+    learned = learn(lambda wire, f, key: wire.ask(f"SET {key} 1"))
+    assert "has no row" in next(imbalances(learned.books, learned.grid[1:]))
+    learned.books["accounts"][0]["entries"][0]["count"] -= 1
+    assert "1 are in no list" in next(imbalances(learned.books, learned.grid))
