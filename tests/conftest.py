@@ -29,6 +29,7 @@ DEBIAN_PACKAGES = {
     "musl-gcc": "musl-tools",
     "nft": "nftables",
     "ps": "procps",
+    "psql": "postgresql",
     "qemu-system-x86_64": "qemu-system-x86",
     "ssh": "openssh-client",
     "sshd": "openssh-server",

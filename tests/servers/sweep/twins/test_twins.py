@@ -1,0 +1,98 @@
+"""A disguise may turn the verdict of a sweep into UNKNOWN, never into its opposite. See README.md."""
+
+import json
+from itertools import cycle
+from pathlib import Path
+from random import Random
+from typing import NamedTuple
+
+import pytest
+import twin_adapters
+from disguises import GROUPS, kit_with
+
+from ...test_runs import splitbrain
+
+PROGRAMS = (
+    twin_adapters.Invoices,
+    twin_adapters.Payments,
+    twin_adapters.Parcels,
+    twin_adapters.Jobs,
+    twin_adapters.Tickets,
+)
+TWINS, MOST_UNKNOWN = 60, 6
+SEED, SHARE_DISGUISED = 1, 0.5
+"""A twin has a disguise of each group with this probability."""
+
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.timeout(900),
+    pytest.mark.needs("psql", "redis-server"),
+    pytest.mark.usefixtures("namespaces"),
+]
+
+
+class Twin(NamedTuple):
+    program: type
+    has_bug: bool
+    disguises: tuple
+
+    def __str__(self):
+        return "-".join([self.program.__name__, "broken" if self.has_bug else "correct", *self.disguises])
+
+
+def drawn():
+    """Return pairs of a correct and a broken twin. Each disguise is given to a pair in turn."""
+    random, twins = Random(SEED), []
+    every = [(group, kind) for group, kinds in GROUPS.items() for kind in kinds]
+    for program, (own_group, own) in zip(cycle(PROGRAMS), cycle(every), strict=False):
+        if len(twins) >= max(TWINS, 2 * len(every)):
+            break
+        worn = {
+            group: random.choice(kinds)
+            for group, kinds in GROUPS.items()
+            if random.random() < SHARE_DISGUISED
+        }
+        names = tuple(kind.__name__ for kind in (worn | {own_group: own}).values())
+        twins += [Twin(program, has_bug, names) for has_bug in (False, True)]
+    return twins
+
+
+def sweep(twin, folder):
+    kit, system = kit_with(twin.disguises), f"{Path(twin_adapters.__file__)}:{twin.program.__name__}"
+    role = "worker" if "worker" in twin.program.nodes else "app"
+    done = splitbrain(
+        *("explore", system, "--sweep", "--json", "--faults", twin.program.shown_by, *kit.flags),
+        *("--nodes", f"{role}={kit.nodes}", "--setting", f"bug={json.dumps(twin.has_bug)}"),
+        *("--setting", f"disguises={'+'.join(twin.disguises)}"),
+        folder=folder,
+    )
+    (folder / "verdict.json").write_text(done.stdout)
+    verdict = json.loads(done.stdout)
+    assert verdict.get("grid"), verdict
+    assert "don't balance" not in done.stdout
+    return verdict
+
+
+@pytest.fixture(scope="module")
+def unknown():
+    """The twins whose verdict was UNKNOWN, with the reason."""
+    return {}
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("twin", drawn(), ids=str)
+def test_no_disguise_turns_a_verdict_into_its_opposite(twin, tmp_path, unknown):
+    verdict = sweep(twin, tmp_path)
+    if verdict["valid"] == "unknown":
+        unknown[str(twin)] = verdict["reason"]
+        assert len(unknown) <= MOST_UNKNOWN, unknown
+    else:
+        assert verdict["valid"] is not twin.has_bug, verdict["reason"]
+
+
+@pytest.mark.parametrize("has_bug", [False, True])
+def test_a_sample_of_the_twins_gets_the_right_verdict(has_bug, tmp_path):
+    quick = [twin for twin in drawn() if twin.has_bug == has_bug and twin.program is not twin_adapters.Jobs]
+    twin = Random(SEED + has_bug).choice(quick)
+    assert sweep(twin, tmp_path)["valid"] is (not has_bug), twin

@@ -1,0 +1,145 @@
+"""How each twin is started, called and judged. `shown_by` are the faults that show its bug."""
+
+import json
+import sys
+from http.client import HTTPConnection
+from pathlib import Path
+
+from splitbrain import generators as gen
+from splitbrain.servers import ServerRole, Servers
+from splitbrain.systems import Broken, Promise
+from splitbrain.workloads import Workload
+
+APP, POSTGRESQL = ServerRole(2, port=8000, after="store"), ServerRole(port=5432, user="postgres")
+
+
+def posting(operation):
+    def post(self, db, key):
+        db.request("POST", f"/{operation}/{key}")
+        return json.load(db.getresponse())  # the body of an error is no JSON
+
+    return post
+
+
+class Twin(Servers):
+    nodes = {"app": APP, "store": POSTGRESQL}
+    path, settings = ("$PATH", "/usr/lib/postgresql/*/bin"), {"bug": False, "disguises": "none"}
+    defaults = {"operation_timeout": 20}
+    bill, create, draw, pay, ship, submit = map(posting, ("bill", "create", "draw", "pay", "ship", "submit"))
+
+    def prepare(self, node):
+        script = "initdb --no-sync -E UTF8 -U app . && echo host all all all trust > pg_hba.conf"
+        return [["sh", "-c", script]] if node.port == POSTGRESQL.port else []
+
+    def start(self, node):
+        if node.role != "store":
+            return [sys.executable, Path(__file__).with_name("node.py"), type(self).__name__, node.role]
+        if node.port == POSTGRESQL.port:
+            return ["postgres", "-D", ".", "-h", node.address, "-k", "", "-F"]
+        return ["redis-server", "--protected-mode", "no", "--save", "", "--bind", node.address]
+
+    def environment(self, node):
+        return {
+            "ADDRESS": node.address,
+            "STORE": next(other.address for other in node.cluster if other.role == "store"),
+            "BUG": int(self.settings["bug"]),
+            "DISGUISES": self.settings["disguises"].replace("+", " ").replace("none", ""),
+        }
+
+    def connect(self, node, timeout):
+        return HTTPConnection(node.address, node.port, timeout=timeout)
+
+
+class Invoices(Twin):
+    workloads, promises, shown_by = (
+        ("./twin_adapters.py:Billing",),
+        ("./twin_adapters.py:Numbered",),
+        "hold-request",
+    )
+
+
+class Payments(Twin):
+    workloads, promises, shown_by = (
+        ("./twin_adapters.py:Paying",),
+        ("./twin_adapters.py:PaidOnce",),
+        "lose-reply",
+    )
+
+
+class Parcels(Twin):
+    workloads, promises, shown_by = (
+        ("./twin_adapters.py:Shipping",),
+        ("./twin_adapters.py:ShippedOnce",),
+        "hold-request",
+    )
+
+
+class Tickets(Twin):
+    nodes = {"app": APP, "store": ServerRole(port=6379)}
+    workloads, promises, shown_by = (
+        ("./twin_adapters.py:Drawing",),
+        ("./twin_adapters.py:Numbered",),
+        "hold-request",
+    )
+
+
+class Jobs(Twin):
+    nodes = {
+        "app": ServerRole(port=8000, after="store", tolerates=()),
+        "worker": ServerRole(2, after="store"),
+        "store": POSTGRESQL,
+    }
+    workloads, shown_by = ("background-jobs",), "kill"
+    defaults = {**Twin.defaults, "workload_options": {"patience": 8}}
+
+
+class InTurn(Workload):
+    def generator(self, options, random):
+        return gen.cycle([{"f": f, "key": f"order-{n}"} for n in range(500) for f in self.functions])
+
+
+class Billing(InTurn):
+    name, summary, functions = "billing", "bill orders", ("bill",)
+
+
+class Paying(InTurn):
+    name, summary, functions = "paying", "pay orders", ("pay",)
+
+
+class Shipping(InTurn):
+    name, summary, functions = "shipping", "create, pay and ship orders", ("create", "pay", "ship")
+
+
+class Drawing(InTurn):
+    name, summary, functions = "drawing", "draw numbers", ("draw",)
+
+
+class Numbered(Promise):
+    name, summary, method = "numbered", "no number is given twice", "operations"
+
+    def check(self, run):
+        first = {}
+        for op in run.operations:
+            if op.status == "ok" and first.setdefault(op.result, op) is not op:
+                yield Broken(
+                    "TWICE", "A number was given twice.", ((first[op.result], "gets it"), (op, "too"))
+                )
+
+
+class PaidOnce(Promise):
+    name, summary, method = "paid-once", "one request makes at most one payment", "operations"
+
+    def check(self, run):
+        for op in run.operations:
+            if op.status == "ok" and op.result > 1:
+                yield Broken("TWICE", f"One request paid {op.key} twice.", ((op, "pays"),))
+
+
+class ShippedOnce(Promise):
+    name, summary, method = "shipped-once", "no order is shipped twice", "operations"
+
+    def check(self, run):
+        first = {}
+        for op in run.operations:
+            if op.status == "ok" and op.f == "ship" and op.result and first.setdefault(op.key, op) is not op:
+                yield Broken("TWICE", f"{op.key} was shipped twice.", ((first[op.key], "ships"), (op, "too")))
