@@ -5,7 +5,6 @@ from __future__ import annotations
 import inspect
 import json
 import re
-import sys
 from contextlib import suppress
 from dataclasses import fields
 from importlib import metadata
@@ -18,7 +17,7 @@ from ..faults.lookup import hits_disks
 from ..faults.targets import split_aim
 from ..plugins import registry
 from ..plugins.allowed_code import code_files
-from ..plugins.siblings import imports_of
+from ..plugins.libraries import imported_distributions
 from ..plugins.source_files import FILE_MODULE_PREFIX, roots_of
 from ..runner.prepare import RunOptions, named_plan, prepare
 from ..servers.builds import IMAGE, PROGRAM, asked_builds
@@ -178,26 +177,22 @@ def _package_for(program: str) -> str | None:
 
 def _libraries(classes: list[type]) -> tuple[str, ...]:
     """Return the packages from an index that these classes' files import, in the versions installed here."""
-    modules = {module for each in classes for base in each.__mro__ for module in _imports(base)}
-    modules -= {"splitbrain", *sys.stdlib_module_names}
-    if not modules:
-        return ()  # the next step looks at every installed file
-    providers = metadata.packages_distributions()
-    names = {name for module in modules for name in providers.get(module, ())}
-    found = [metadata.distribution(name) for name in sorted(names)]
+    found = imported_distributions(
+        {file for each in classes for base in each.__mro__ for file in _files(base)}
+    )
     # One that came from a folder or a URL may not be on PyPI, and another package may have its name there.
     return tuple(f"{each.name}=={each.version}" for each in found if not each.read_text("direct_url.json"))
 
 
-def _imports(value: type) -> Iterator[str]:
-    """Yield the top-level modules that the file of a class imports, with its package and siblings."""
+def _files(value: type) -> Iterator[Path]:
+    """Yield the file of a class, with its package and siblings."""
     try:
         file = Path(inspect.getfile(value))
     except (OSError, TypeError):  # built in, or made at run time
         return
     roots = roots_of(file) if value.__module__.startswith(FILE_MODULE_PREFIX) else [file]
-    for each in (each for root in roots for each in code_files(root)):
-        yield from (name.partition(".")[0] for name in imports_of(each))
+    for root in roots:
+        yield from code_files(root)
 
 
 def installed_from() -> str:

@@ -7,6 +7,7 @@ import shutil
 import signal
 from copy import deepcopy
 from functools import cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -17,6 +18,7 @@ from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError
 from ..judging.judge import judge_and_keep
 from ..judging.live_check import LiveCheckProcess
 from ..judging.remarks.disk_faults import with_hits
+from ..plugins.libraries import library_versions
 from ..plugins.revisions import revision_of
 from ..spec.record import Outcome, RunRecord, finish, write_record
 from ..spec.run_code import copy_code
@@ -32,7 +34,6 @@ from .trials.driver import TrialDriver
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
     from datetime import datetime
-    from pathlib import Path
 
     from ..backends.events import NodeExited
     from ..verdict import Verdict
@@ -92,14 +93,17 @@ def begin_record(prepared: Prepared, store: Path, started: datetime) -> tuple[Ru
     """
     system = prepared.resolved.system
     directory = create_run(store, system.name, prepared.spec.seed, started)
+    code = copy_code(prepared.resolved, directory.path, prepared.programs)
     record = RunRecord(
         started=started.isoformat(timespec="seconds"),
         spec=prepared.spec,
         model=prepared.model,
         initial=prepared.resolved.workload.initial,
         require=prepared.require,
-        code=copy_code(prepared.resolved, directory.path, prepared.programs),
+        code=code,
         revision=revision_of(system),
+        libraries=library_versions([Path(file.original) for file in code]),
+        summaries={promise.name: promise.summary for promise in prepared.resolved.promises},
     )
     write_record(directory, record)
     return directory, record

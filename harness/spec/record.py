@@ -127,6 +127,10 @@ class RunRecord(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The user's source files (`run_code`)."""
     revision: str = ""
     """The commit of the system's source, if it is under version control."""
+    libraries: tuple[str, ...] = ()
+    """The name and version of each library that the user's files import, as installed at the time."""
+    summaries: Mapping[str, str] = {}
+    """What each checked property says, by its name. A report needs that without running the user's code."""
     outcome: Outcome | None = None
     digest: str = ""
     """The digest of all other fields, computed on writing."""

@@ -29,11 +29,13 @@ from ...spec.run_code import CODE
 from ...store.directory import RunDirectory, is_run
 from ...store.index import Index
 from ...support.log_lines import telling_lines
+from ..race import race_of
 from ..real_search import on_ext4
 from ..run_page import kept_verdict
 from ..text import plural
 from ..witness.view import witness_of
 from .markdown import Material, render_issue
+from .trial_logs import lines_of_trial
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -185,7 +187,7 @@ def _functions(run: RunDirectory) -> list[str]:
 def _logs(
     run: RunDirectory, record: RunRecord, violation: Mapping[str, Any], verdict: Mapping[str, Any]
 ) -> dict[str, list[str]]:
-    """Return what each node logged from the last crash on, or else around the violation."""
+    """Return what each node logged during the trial, from the last crash on, or around the violation."""
     context = verdict.get("context") or {}
     witness = witness_of(violation, context)
     struck = [
@@ -194,7 +196,12 @@ def _logs(
     since = min([*struck, (witness.moment or 0.0) - LOG_LEAD_SECONDS])
     began = (record.outcome and record.outcome.wall_clock) or 0.0
     logs = sorted(run.nodes.glob("*/node.log"))
-    return {log.parent.name: telling_lines(log, began, since, LOG_LINES) for log in logs}
+    race, trials = race_of(context), record.spec.plan.trials or ()
+    lines = {}
+    for log in logs:
+        of_trial = lines_of_trial(log, began, race.trial, race.record, trials) if race else []
+        lines[log.parent.name] = of_trial or telling_lines(log, began, since, LOG_LINES)
+    return lines
 
 
 def _recurrence(directory: RunDirectory, kind: str) -> Iterator[str]:

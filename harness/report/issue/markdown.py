@@ -147,6 +147,10 @@ def _configuration(material: Material) -> Iterator[str]:
     where = "each on a host of its own" if spec.hosts else "on one machine"
     facts = [
         *dict.fromkeys(versions),
+        *(
+            [f"Libraries, as installed for the test: {', '.join(map(code, record.libraries))}"]
+            * bool(record.libraries)
+        ),
         (
             f"{plural(len(spec.members), 'node')} ({text(', '.join(spec.names))}), {where}; "
             f"{text(record.platform)}"
@@ -165,9 +169,20 @@ def _configuration(material: Material) -> Iterator[str]:
 def _expected(material: Material) -> Iterator[str]:
     kind = material.violation["kind"]
     failed = [check["checker"] for check in material.verdict["checks"] if check["valid"] is False]
-    yield EXPECTED.get(kind) or text(
-        f"The system keeps the property {listed(failed)}. This run shows: {KINDS.get(kind, kind)}."
-    )
+    summaries = material.record.summaries
+    stated = [
+        f"{summaries[name].removesuffix('.')} (the property `{name}`)"
+        for name in failed
+        if summaries.get(name)
+    ]
+    if kind in EXPECTED:
+        yield EXPECTED[kind]
+    elif stated:
+        yield from (text(f"{sentence[0].upper()}{sentence[1:]}.") for sentence in stated)
+    else:
+        yield text(
+            f"The system keeps the property {listed(failed)}. This run shows: {KINDS.get(kind, kind)}."
+        )
     if beyond := re.search(r"its `tolerates` doesn't list (.*)\.$", material.verdict["reason"]):
         yield text(f"The test's description of the system does not claim that under {beyond[1]}.")
 

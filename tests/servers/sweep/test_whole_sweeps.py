@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from importlib import metadata
 from pathlib import Path
 
 import pytest
@@ -62,6 +63,7 @@ def test_a_race_is_found_at_its_statement_and_is_an_ordinary_run(postgresql, tmp
     assert not_ok(verdict) == {(UPDATE, "hold-request"): ["TWICE"]}
     (found,) = verdict["violations"]
     assert found["cause"]["was_alone"]
+    assert (tmp_path / verdict["learned_from"][0] / "trials.json").exists()
     assert found["finding"] in splitbrain("findings", folder=tmp_path).stdout
 
     again = splitbrain("replay", found["run"], folder=tmp_path)
@@ -72,7 +74,12 @@ def test_a_race_is_found_at_its_statement_and_is_an_ordinary_run(postgresql, tmp
     splitbrain("report", found["run"], folder=tmp_path)
     assert "The messages of the trial" in (tmp_path / found["run"] / "report.html").read_text()
     splitbrain("report", found["run"], "--issue", "issue", folder=tmp_path)
-    assert f"At `{UPDATE}`, see to it that the request waits" in (tmp_path / "issue/issue.md").read_text()
+    issue = (tmp_path / "issue/issue.md").read_text()
+    assert f"At `{UPDATE}`, see to it that the request waits" in issue
+    assert f"`psycopg {metadata.version('psycopg')}`" in issue
+    assert "No coupon is redeemed twice" in issue
+    logs = issue.partition("## Logs")[2]
+    assert ("coupon-700002" in logs, "coupon-700001" in logs) == (True, False)
 
     fixed = splitbrain("run", COUPONS, "--setting", "fixed=true", "--plan", found["run"], folder=tmp_path)
     assert fixed.returncode == 0, fixed.stdout
