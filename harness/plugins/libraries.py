@@ -36,7 +36,7 @@ def imported_distributions(files: Collection[Path]) -> list[metadata.Distributio
 
 
 def library_versions(files: Collection[Path]) -> tuple[str, ...]:
-    """Return the name and version of each library that the files import, and of what those require.
+    """Return the name and version of each library that the files import, and of what those always require.
 
     A bug that shows through Celery may be one of kombu.
     """
@@ -45,7 +45,7 @@ def library_versions(files: Collection[Path]) -> tuple[str, ...]:
         _installed(name[0])
         for each in imported
         for requirement in each.requires or ()
-        if "extra" not in requirement.partition(";")[2] and (name := _REQUIRED_NAME.match(requirement))
+        if ";" not in requirement and (name := _REQUIRED_NAME.match(requirement))
     ]
     versions = [f"{each.name} {each.version}" for each in (*imported, *required) if each is not None]
     of_node = (version for file in files if file.suffix in NODE_SUFFIXES for version in _node_versions(file))

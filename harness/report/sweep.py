@@ -132,6 +132,7 @@ def _accounts(books: Mapping[str, Any] | None) -> list[dict[str, Any]]:
     return [
         {
             "heading": f"{account['meaning']} ({plural(_count_of(account), account['unit'][:-1])})",
+            "reason": account["reason"],
             "is_doubt": account["is_doubt"],
             "entries": [
                 (f"{entry['asker']} > {entry['asked']}: {entry['label']}".removesuffix(": "), entry["count"])
@@ -148,6 +149,8 @@ def _books(books: Mapping[str, Any] | None, width: int) -> list[str]:
     lines = wrap(_totals(books) + (" Not swept:" if accounts else ""), width) if books else []
     for account in accounts:
         lines += wrap(account["heading"], width, GAP)
+        if account["reason"] == "repeat":  # the grid has their labels
+            continue
         shown = account["entries"] if account["is_doubt"] else account["entries"][:MAX_ENTRIES]
         for name, count in shown:
             start = f"{count:>8,}{GAP}"

@@ -14,6 +14,8 @@ from datetime import UTC, datetime
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import SECOND
+
 from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
 from ...findings.catalog import findings, runs_of
@@ -197,6 +199,8 @@ def _logs(
     began = (record.outcome and record.outcome.wall_clock) or 0.0
     logs = sorted(run.nodes.glob("*/node.log"))
     race, trials = race_of(context), record.spec.plan.trials or ()
+    if race:
+        since = race.record.began / SECOND
     lines = {}
     for log in logs:
         of_trial = lines_of_trial(log, began, race.trial, race.record, trials) if race else []
