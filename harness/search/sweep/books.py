@@ -81,9 +81,12 @@ Books = Counter[Entry]
 
 
 def books_of(
-    log: TrialLog, lessons: Lessons, scenarios: Sequence[Scenario], tried: Collection[MessagePoint]
+    log: TrialLog,
+    lessons: Lessons,
+    scenarios: Sequence[Scenario],
+    tried: Collection[tuple[str, MessagePoint]],
 ) -> Books:
-    """Sort all that the lesson's run saw. `tried` are the steps that have an experiment."""
+    """Sort all that the lesson's run saw. `tried` are the operations and steps that have an experiment."""
     books, sorter = Books(), _Sorter(log, lessons, scenarios, tried)
     for run in lessons.runs:
         for points, message in zip(run.selecting, run.messages, strict=True):
@@ -111,7 +114,11 @@ def _entries_of_link(link: Link, log: TrialLog) -> Iterator[tuple[Entry, int]]:
 
 class _Sorter:
     def __init__(
-        self, log: TrialLog, lessons: Lessons, scenarios: Sequence[Scenario], tried: Collection[MessagePoint]
+        self,
+        log: TrialLog,
+        lessons: Lessons,
+        scenarios: Sequence[Scenario],
+        tried: Collection[tuple[str, MessagePoint]],
     ) -> None:
         self._polling, self._tried = lessons.polling, tried
         # The start of the cluster lasts until it has been heard at rest.
@@ -128,7 +135,8 @@ class _Sorter:
         """Sort a message of a trial. `points` are all that mean it."""
         steps = _that_cover(self._steps[run.script.operation], message)
         if own := steps.intersection(points):
-            return Reason.NO_FAULT if own.isdisjoint(self._tried) else Reason.STEP
+            is_tried = any((run.script.operation, step) in self._tried for step in own)
+            return Reason.STEP if is_tried else Reason.NO_FAULT
         if not message.may_write:
             return self._reason_for_read(message)
         if any(step.kind == message.kind for step in steps):

@@ -154,7 +154,7 @@ class MessageSteps(Steps):
         scenarios = {name: list(lessons.scenarios(name)) for name in self._calls.names}
         every = [scenario for own in scenarios.values() for scenario in own]
         self._learned = [experiment for scenario in every for experiment in self._faults.at_steps(scenario)]
-        tried = {script_of(experiment).faults[0].at for experiment in self._learned}
+        tried = {(script.operation, script.faults[0].at) for script in map(script_of, self._learned)}
         books = books_of(log, lessons, every, tried)
         is_unexplained = any(entry.reason in (Reason.UNSWEPT, Reason.UNRELATED) for entry in books)
         if is_unexplained and not self._is_thorough:
