@@ -80,10 +80,10 @@ class OperationRun:
 
     def is_caused(self, message: Message) -> bool:
         """Return whether a message names the operation's key or ID, or came while its node worked on it."""
+        if self.purpose is Purpose.FIRST and message.asker in self.workers:  # they may still be starting
+            return message.names_key
         if message.names_key or REQUEST_NAMES_ID in message.marks:
             return True
-        if self.purpose is Purpose.FIRST and message.asker in self.workers:  # they may still be starting
-            return False
         return message.sent <= self.end and FOLLOWS_OPERATION in message.marks
 
     def _time_of(self, message: Message) -> int:
