@@ -5,7 +5,6 @@ from __future__ import annotations
 import inspect
 import json
 import re
-import sys
 from contextlib import suppress
 from dataclasses import fields
 from importlib import metadata
@@ -18,9 +17,9 @@ from ..faults.lookup import hits_disks
 from ..faults.targets import split_aim
 from ..plugins import registry
 from ..plugins.allowed_code import code_files
-from ..plugins.siblings import imports_of
+from ..plugins.libraries import imported_distributions
 from ..plugins.source_files import FILE_MODULE_PREFIX, roots_of
-from ..runner.prepare import RunOptions, prepare
+from ..runner.prepare import RunOptions, named_plan, prepare
 from ..servers.builds import IMAGE, PROGRAM, asked_builds
 from ..servers.compose.project import TOOLS as PROJECT_TOOLS
 from ..servers.images import TOOLS, Image
@@ -29,6 +28,8 @@ from ..simulation.programs import are_in_python, programs_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.systems.system import System
 
     from ..plugins.registry import Plugin
 
@@ -53,17 +54,22 @@ class Needs(NamedTuple):
 
 
 def needs_of(
-    found: Plugin, on: str | None, settings: Sequence[str] = (), faults: Sequence[str] | None = ()
+    found: Plugin,
+    on: str | None,
+    settings: Sequence[str] = (),
+    faults: Sequence[str] | None = (),
+    plan: str | None = None,
 ) -> Needs:
     """Return what a job needs to run a system on a backend; None is the system's own choice.
 
-    `settings` are as `--setting` takes them.
+    `settings`, `faults` and `plan` are as the flags of `run` take them.
     """
     system = found.value
     nodes = [role.node for role in system.roles.values()]
     programs = [node.command for node in programs_of(nodes)]
     is_server = not can(system, STEPS)
-    privileged = is_server or _needs_a_disk(faults) or has(on or system.defaults.get("on", ""), NAMESPACES)
+    needs_a_disk = _needs_a_disk(faults) or _plan_needs_a_disk(system, plan)
+    privileged = is_server or needs_a_disk or has(on or system.defaults.get("on", ""), NAMESPACES)
     wanted = [*getattr(system, "packages", {}).values()]
     wanted += filter(None, (_package_for(command[0]) for command in programs if command))
     if can(system, BUILDS):
@@ -117,6 +123,18 @@ def _needs_a_disk(faults: Sequence[str] | None) -> bool:
     return any(hits_disks(registry.find("faults", name).value) for name in named)
 
 
+def _plan_needs_a_disk(system: type[System], name: str | None) -> bool:
+    """Return whether a plan has such a fault, or waits for a call on the disk."""
+    if name is None:
+        return False
+    try:
+        faults = named_plan(system, name).faults
+    except UsageError:  # `refusal` tells the user
+        return False
+    has_trigger = any(fault.when is not None and fault.when.on_disk for fault in faults)
+    return has_trigger or _needs_a_disk([fault.fault for fault in faults])
+
+
 def needs_of_all(several: Sequence[Needs]) -> Needs:
     """Return what a job needs that tests all of several systems."""
     return Needs(
@@ -159,26 +177,22 @@ def _package_for(program: str) -> str | None:
 
 def _libraries(classes: list[type]) -> tuple[str, ...]:
     """Return the packages from an index that these classes' files import, in the versions installed here."""
-    modules = {module for each in classes for base in each.__mro__ for module in _imports(base)}
-    modules -= {"splitbrain", *sys.stdlib_module_names}
-    if not modules:
-        return ()  # the next step looks at every installed file
-    providers = metadata.packages_distributions()
-    names = {name for module in modules for name in providers.get(module, ())}
-    found = [metadata.distribution(name) for name in sorted(names)]
+    found = imported_distributions(
+        {file for each in classes for base in each.__mro__ for file in _files(base)}
+    )
     # One that came from a folder or a URL may not be on PyPI, and another package may have its name there.
     return tuple(f"{each.name}=={each.version}" for each in found if not each.read_text("direct_url.json"))
 
 
-def _imports(value: type) -> Iterator[str]:
-    """Yield the top-level modules that the file of a class imports, with its package and siblings."""
+def _files(value: type) -> Iterator[Path]:
+    """Yield the file of a class, with its package and siblings."""
     try:
         file = Path(inspect.getfile(value))
     except (OSError, TypeError):  # built in, or made at run time
         return
     roots = roots_of(file) if value.__module__.startswith(FILE_MODULE_PREFIX) else [file]
-    for each in (each for root in roots for each in code_files(root)):
-        yield from (name.partition(".")[0] for name in imports_of(each))
+    for root in roots:
+        yield from code_files(root)
 
 
 def installed_from() -> str:

@@ -5,7 +5,7 @@
        "rival": {"f": "restock", "key": "k1"},
        "faults": [{"fault": "hold-request", "at": {"asker": "app", "asked": "db", "label": "COMMIT"}}]}]}
 
-A *message point* names a step by roles, a label (`splitbrain.labels`) and an occurrence. So it is the same
+A *message point* names a step by roles, a label (`runner/trials/labels`) and an occurrence. So it is the same
 step in every run, whichever node and pooled connection carry it. `runner/trials` carries trials out, and
 `explore --sweep` makes one for each fault at each step.
 """
@@ -39,11 +39,23 @@ MAX_STALL_SECONDS = 86_400
 RIVAL_SECONDS = 5.0
 """A rival that says nothing may be slow, or wait for a lock within a process. It gets this long."""
 
-Mark: TypeAlias = Literal["request-names-key", "reply-names-key", "reply-has-data"]
-"""What tells a message of an operation from a poll with the same label."""
+Mark: TypeAlias = Literal[
+    "request-names-key",
+    "reply-names-key",
+    "reply-has-data",
+    "names-other-key",
+    "request-names-id",
+    "request-is-new",
+    "follows-operation",
+]
+"""What tells a message of an operation from a poll with the same label (`runner/trials/marks.py`)."""
 REQUEST_NAMES_KEY: Final = "request-names-key"
 REPLY_NAMES_KEY: Final = "reply-names-key"
 REPLY_HAS_DATA: Final = "reply-has-data"
+NAMES_OTHER_KEY: Final = "names-other-key"
+REQUEST_NAMES_ID: Final = "request-names-id"
+REQUEST_IS_NEW: Final = "request-is-new"
+FOLLOWS_OPERATION: Final = "follows-operation"
 
 
 class MessagePoint(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -63,6 +75,11 @@ class MessagePoint(Struct, frozen=True, forbid_unknown_fields=True, omit_default
     def is_known_by_reply(self) -> bool:
         """Whether it is a poll that found work. Its request has passed by the time that is known."""
         return self.only in (REPLY_NAMES_KEY, REPLY_HAS_DATA)
+
+    @property
+    def kind(self) -> MessagePoint:
+        """Its roles and its label."""
+        return MessagePoint(self.asker, self.asked, self.label)
 
     def __str__(self) -> str:
         text = f"{self.asker} > {self.asked}: {self.label}"
@@ -107,6 +124,7 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
 
     The `rival` runs while a message is held, or else after the operation. `reads` have to succeed for the
     trial to count. A trial that `listens` waits until the work that it caused in the background has ended.
+    Before the first of those, the cluster is listened to at rest: for `rest` seconds, if that is given.
     """
 
     before: tuple[Call, ...] = ()
@@ -116,6 +134,7 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     reads: tuple[Call, ...] = ()
     then: tuple[Call, ...] = ()
     listens: bool = False
+    rest: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
 
     def __post_init__(self) -> None:
         if any(fault.fault in HOLDS for fault in self.faults[1:]):
@@ -124,7 +143,7 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     @property
     def patience(self) -> float:
         """Seconds that clients must wait. One that gave up on a held operation would hide what it did."""
-        return sum(fault.seconds for fault in self.faults) + 2 * RIVAL_SECONDS
+        return sum(fault.seconds for fault in self.faults) + self.rest + 2 * RIVAL_SECONDS
 
     @property
     def calls(self) -> list[Call]:
