@@ -57,7 +57,7 @@ class ProcessEvents:
         """Yield the events since the last call."""
         while True:
             try:
-                kind, first, second, third, fourth = EVENT.unpack_from(self._socket.recv(256))
+                kind, _, second, third, fourth = EVENT.unpack_from(self._socket.recv(256))
             except BlockingIOError:
                 return
             except OSError as error:

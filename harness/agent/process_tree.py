@@ -63,7 +63,7 @@ def parent_of(pid: int) -> int | None:
 
 
 def has_had_children(pid: int) -> bool:
-    """Return whether a process has a child, or has reaped one: it is then charged that child's page faults."""
+    """Return whether a process has a child, or has reaped one: it is then charged its page faults."""
     fields = _stat(Path(f"/proc/{pid}"))
     if fields and int(fields[2].split()[REAPED_PAGE_FAULTS]):
         return True

@@ -143,8 +143,8 @@ def _check_roles(system: type[Servers], where: str) -> None:
     for name, role in roles.items():
         if not isinstance(name, str) or re.search(r"[\s/]", name):
             raise UsageError(
-                f"{where}: the role {name!r} gives its nodes their names, so it can't have a blank or a slash; "
-                "use a hyphen."
+                f"{where}: the role {name!r} gives its nodes their names, so it can't have a blank or a "
+                "slash; use a hyphen."
             )
         whose = f" for the role {name}" if len(roles) > 1 else ""
         if type(role.count) is not int:

@@ -32,9 +32,8 @@ def serve(address, folder, defect):
     first_keys, clients = {f"k{number}" for number in range(5)}, []
 
     def answer(f, key, *values):
-        if defect in ("refuses", f"refuses-{f}", f"refuses-{f}-{key}"):
-            return {"error": "500 internal error"}
-        if defect == "refuses-some" and random.random() < 0.3:
+        is_unlucky = defect == "refuses-some" and random.random() < 0.3
+        if is_unlucky or defect in ("refuses", f"refuses-{f}", f"refuses-{f}-{key}"):
             return {"error": "500 internal error"}
         if defect == "refuses-new-keys" and f == "write" and key not in first_keys:
             return {"error": "507 no room for a key"}

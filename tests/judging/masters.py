@@ -1,4 +1,4 @@
-"""Real programs that have child processes, beside a store. With `crash`, a child segfaults after a restart."""
+"""Real programs with child processes, beside a store. With `crash`, a child segfaults after a restart."""
 
 from splitbrain.servers import ServerRole
 from splitbrain.servers.adapters.postgresql import PostgreSQL

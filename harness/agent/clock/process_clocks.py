@@ -146,7 +146,7 @@ class SkippedClock:
         self._clock[MODE] = BEING_SKIPPED if is_on else SKIPPABLE
 
     def skip_to(self, skipped: int, stamped_from: int) -> None:
-        """Move the clocks. So are the times of files that the kernel stamps with a true wall time from then on."""
+        """Move the clocks, and the times of the files that the kernel stamps from then on."""
         clock, used = self._clock, self._clock[MARKS_USED]
         is_new = not used or clock[MARKS + 2 * (used - 1)] != stamped_from
         last = MARKS + 2 * (used if is_new else used - 1)

@@ -192,7 +192,7 @@ class Iptables(Firewall):
         self._before = before
 
     def _plan_to_delete_new_table(self, family: str) -> None:
-        """Where iptables is a front end of nftables, it creates its table on first use and never deletes it."""
+        """As a front end of nftables, iptables creates its table on first use and never deletes it."""
         with suppress(OSError):  # without `nft`, nobody sees that table
             if f"table {family} {self._table}" not in run(["nft", "list", "tables"]).splitlines():
                 self._journal.add([DELETE_IF_EMPTY, family, self._table])

@@ -117,7 +117,7 @@ class Threads:
         return next((thread.node for thread in self._threads.values() if thread.state in BUSY), None)
 
     def unproved_sleep(self, sleepers_of: Callable[[str], Mapping[int, str]]) -> tuple[Thread, str] | None:
-        """Return a thread whose timeout the library does not know of, and a clause on that, if there is one."""
+        """Return any thread whose timeout the library does not know of, and a clause on that."""
         for thread in self._of_programs:
             if why := thread.why_unproved(sleepers_of(thread.node)):
                 return thread, why

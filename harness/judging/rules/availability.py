@@ -115,7 +115,7 @@ class Availability:
         return unseen(self._functions, counts)
 
     def _given_up(self, stretch: Stretch) -> list[str]:
-        """Return the functions that were served only at first, as they are until a dead leader's lease ends."""
+        """Return the functions that were served only at first, as until a dead leader's lease ends."""
         given_up = []
         for f, track in self._functions.items():
             attempts = track.invoked_during(stretch.start, stretch.end)

@@ -54,8 +54,8 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
         return
     if hidden := [name for name, node in facts.nodes.items() if node.has_hidden_children]:
         yield (
-            f"Not tested: whether a child process of {listed(hidden)} crashed. Linux reports that only to root, "
-            "outside containers."
+            f"Not tested: whether a child process of {listed(hidden)} crashed. Linux reports that only to "
+            "root, outside containers."
         )
     finished = {name for name, node in facts.nodes.items() if node.has_finished}
     members = [member for member in facts.members if member.name not in finished]

@@ -144,7 +144,7 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
 
 
 def _recent(attempts: Sequence[Attempt], span: Span) -> list[Attempt]:
-    """Return those of the later half of a span, and more of a node that has few, back to its first success."""
+    """Return those of a span's later half, and more of a node that has few, back to its first success."""
     by_node = defaultdict(list)
     for attempt in attempts:
         if attempt.served or attempt.node in by_node:
@@ -343,8 +343,8 @@ def _summary(facts: Facts, span: OwedSpan, rise: Rise) -> str:
     usual = f"Before the faults, {before.failed:,} of {before.total:,} did."
     if span.faults:
         return (
-            f"The system did not serve as it claims during {listed(span.faults)}: {counts}, although it had had "
-            f"its {facts.system.recovery:g} s to recover. {usual}"
+            f"The system did not serve as it claims during {listed(span.faults)}: {counts}, although it "
+            f"had had its {facts.system.recovery:g} s to recover. {usual}"
         )
     return f"{rise.node or 'The system'} did not recover fully: {counts} without a fault. {usual}"
 

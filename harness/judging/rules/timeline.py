@@ -70,7 +70,7 @@ def owed_spans(facts: Facts) -> list[OwedSpan]:
 
 
 def _with_full_extent(facts: Facts, fault: FaultRecord) -> FaultRecord:
-    """Let a fault begin with its injection. If its effect is not known, it may silence all that it touches."""
+    """Let a fault begin with its injection. If its effect is unknown, it may silence all that it touches."""
     silent = fault.silent if fault.silent or fault.impaired else fault.nodes
     return replace(fault, began=facts.injection_of(fault), silent=silent)
 

@@ -120,8 +120,10 @@ def sleep_of(start, wait_until, *command):
         ("past_the_library.poll(None, 0, 10**6)", "poll() with a timeout that the clock library did not see"),
         ("past_the_library.sleep(1000)", "nanosleep() with a timeout that the clock library did not see"),
         (
-            "past_the_library.timerfd_settime(libc.timerfd_create(1, 0), 0, struct.pack('4q', 0, 0, 999, 0), None)"
-            "; sys.stdin.read()",
+            (
+                "past_the_library.timerfd_settime(libc.timerfd_create(1, 0), 0, "
+                "struct.pack('4q', 0, 0, 999, 0), None); sys.stdin.read()"
+            ),
             "has set a timerfd past the clock library",
         ),
     ],
