@@ -141,7 +141,7 @@ def _check_form(where: str, name: str, value: Any) -> None:
 def _check_roles(system: type[Servers], where: str) -> None:
     declared, roles = declared_roles(system.nodes), roles_of(system)
     for name, role in roles.items():
-        if not isinstance(name, str) or re.search(r"[\s/]", name):
+        if re.search(r"[\s/]", str(name)):
             raise UsageError(
                 f"{where}: the role {name!r} gives its nodes their names, so it can't have a blank or a "
                 "slash; use a hyphen."

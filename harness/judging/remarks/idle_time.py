@@ -25,8 +25,9 @@ def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[Chec
         yield f"Idle time was skipped: {total:,.0f} s passed for the nodes, in {true:,.0f} s of true time."
     if skipped and any(result.violations for result in results):
         yield (
-            "The violation was found after time had been skipped. To tell whether that caused it, repeat "
-            f"the run with `splitbrain replay --true-time`, which takes about {outcome.ended / SECOND:,.0f} s."
+            "The violation was found after time had been skipped. To tell whether that caused it, "
+            "repeat the run with "
+            f"`splitbrain replay --true-time`, which takes about {outcome.ended / SECOND:,.0f} s."
         )
     if outcome.not_skipped and not outcome.lost:
         yield f"Idle time could not be skipped: {outcome.not_skipped}."

@@ -203,7 +203,7 @@ def _windows(span: OwedSpan) -> Iterator[Span]:
 
 def _counted(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attempt]:
     """Return the attempts through some nodes in a window, without the failures that are set aside."""
-    counted = []
+    counted: list[Attempt] = []
     for kind, tracks in facts.tracks.items():
         if not any(track.last_served(window.end) for track in tracks.values()):
             continue  # an operation that never worked fails a sanity check of its own
@@ -232,7 +232,8 @@ def _back_at(facts: Facts, node: str, window: Span) -> int:
 
 def _baseline(facts: Facts) -> list[Attempt]:
     """Return the attempts before the faults, without the failures of a cluster that was still starting."""
-    span, counted = facts.before_faults, []
+    span = facts.before_faults
+    counted: list[Attempt] = []
     for kind, tracks in facts.tracks.items():
         firsts = {node: first.invoked for node, track in tracks.items() if (first := track.first_served())}
         firsts = {node: time for node, time in firsts.items() if time < span.end}
