@@ -12,7 +12,7 @@ from __future__ import annotations
 import stat
 from dataclasses import replace
 from time import monotonic, sleep
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 import orjson
 
@@ -30,11 +30,14 @@ from ..verdict import Verdict, conclude
 from .deciding import choose_model
 from .loading import with_remembered
 from .options import ANY, CheckOptions, parse_initial
-from .pipeline import check_source
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
+
+    from .loading import HistorySource
+
+Check: TypeAlias = "Callable[[HistorySource, CheckOptions], Verdict]"
 
 
 POLL_SECONDS = 0.2
@@ -48,8 +51,8 @@ CHUNK_BYTES = 1 << 20
 WITHOUT_FOLLOW = "check the file without --follow"
 
 
-def follow(path: Path, options: CheckOptions) -> Verdict:
-    """Check a growing file until a violation, its end or an interrupt.
+def follow(path: Path, options: CheckOptions, check: Check) -> Verdict:
+    """Check a growing file until a violation, its end or an interrupt. `check` gets the first lines.
 
     Raises:
         UsageError: the file can't be read, is not in our own format, or needs another option.
@@ -58,7 +61,7 @@ def follow(path: Path, options: CheckOptions) -> Verdict:
     if options != CheckOptions(model=options.model, initial=options.initial, timeout=options.timeout):
         raise UsageError("--follow supports only the options --model, --initial, --timeout and --json.")
     try:
-        return _Following(path, options).verdict()
+        return _Following(path, options, check).verdict()
     except (OSError, HistoryError, ModelMismatch) as error:
         raise UsageError(str(error) if isinstance(error, HistoryError) else f"{path}: {error}") from error
 
@@ -80,7 +83,8 @@ def _initial(options: CheckOptions) -> Any:
 class _Following:
     """A file that is being read, and the stream that its lines go to."""
 
-    def __init__(self, path: Path, options: CheckOptions) -> None:
+    def __init__(self, path: Path, options: CheckOptions, check: Check) -> None:
+        self._check_head = check
         self._path, self._options, self._initial = path, options, _initial(options)
         self._stream: Stream | None = None
         self._model = ""
@@ -95,7 +99,7 @@ class _Following:
         """Read to the end, and return the verdict on what was there."""
         began = monotonic()
         violation = self._until_violation()
-        head = check_source(self._head, self._options)
+        head = self._check_head(self._head, self._options)
         is_whole = self._count <= HEAD_LINES
         if violation is not None and is_whole and head.valid is True:
             raise UsageError(f"{self._path} can't be read line by line: {WITHOUT_FOLLOW}.")

@@ -97,7 +97,7 @@ def check(
     if follow and path is not None:
         from .following import follow as follow_file  # noqa: PLC0415  only when asked for
 
-        return follow_file(path, asked)
+        return follow_file(path, asked, check_source)
     return check_source(source, asked)
 
 

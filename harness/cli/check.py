@@ -90,10 +90,11 @@ def check(
         return VALID
     if follows:
         from ..analysis.following import follow  # noqa: PLC0415  keeps --help fast
+        from ..analysis.pipeline import check_source  # noqa: PLC0415  as above
 
         if len(files) > 1 or written != Files():
             raise UsageError("--follow takes one file, and can't be combined with options that write files.")
-        verdict = follow(_opened(files[0]), asked)
+        verdict = follow(_opened(files[0]), asked, check_source)
         emit(show(verdict))
         return verdict.exit_code
     from ..analysis.batch import find_histories  # noqa: PLC0415  as above

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import splitbrain
-from splitbrain.analysis import following
+from splitbrain.analysis import following, pipeline
 from splitbrain.analysis.options import CheckOptions
 from splitbrain.main import main
 from splitbrain.testing import Inconclusive, NotConsistent, assert_consistent, assert_linearizable
@@ -113,7 +113,7 @@ def followed(content):
     feeder = threading.Thread(target=feed)
     feeder.start()
     try:
-        return following.follow(Path(f"/dev/fd/{reading}"), CheckOptions())
+        return following.follow(Path(f"/dev/fd/{reading}"), CheckOptions(), pipeline.check_source)
     except splitbrain.UsageError:
         return None
     finally:
