@@ -31,7 +31,7 @@ class WorkloadModel(Model):
     as_written: ClassVar[bool] = False
     """Whether it needs the results that the reader's conventions drop, such as the row that an add made."""
     is_ambiguous: ClassVar[bool] = False
-    """Whether other programs may log the same shapes, so that it is guessed only for Jepsen's own files."""
+    """Whether programs that promise more may log the same shapes, so that it passes only if it is named."""
 
     def starting(self, initial: Any) -> NoReturn:
         """Refuse: only the search for a linearization asks for an initial state."""

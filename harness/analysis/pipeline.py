@@ -194,6 +194,13 @@ def _case_of(history: History, options: CheckOptions, budget: Budget) -> Case:
     return _with_defaults(Case(history_for(model, history), model, options, budget))[0]
 
 
+def _is_too_narrow_to_guess(case: Case) -> bool:
+    """Return whether nobody named the model, and programs that promise more may log the same shapes."""
+    model, tested = case.model, case.history.tested
+    is_named = case.options.states_model or (tested is not None and tested.model == model.name)
+    return isinstance(model, WorkloadModel) and model.is_ambiguous and not is_named
+
+
 def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
     """Decide one case, try the other interpretations of its file, and append any remarks."""
     history, model, options = case.history, case.model, case.options
@@ -202,6 +209,13 @@ def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
     if result.valid is False and is_guessed and not of_run and (misfit := poor_fit(history, model)):
         reason = f"{misfit} To insist on it, use --model {model.name}. Otherwise name another, or your own."
         result = replace(result, valid="unknown", reason=reason, violations=(), certificate=None)
+    if result.valid is True and _is_too_narrow_to_guess(case):
+        reason = (
+            f"The history passes Jepsen's test {model.name}, but that model was guessed and checks little:"
+            f" {result.reason} If that is all that was promised, use --model {model.name}. Otherwise name"
+            " another, or your own."
+        )
+        result = replace(result, valid="unknown", reason=reason, certificate=None)
     if result.valid is False and not of_run:
         from .interpretations.second_look import look_again  # noqa: PLC0415  only for invalid histories
 

@@ -24,8 +24,8 @@ def test_old_jobs_make_the_drain_wait_longer_but_not_one_job_for_ever_nor_new_on
     assert second == gives_up_after
 
 
-@pytest.mark.parametrize(("dropped", "last"), [(None, "drain-1"), ("drain-1", "very-last")])
-def test_the_drain_waits_for_its_own_jobs(dropped, last):
+def drained(ends):
+    """Return the drain's last answer and its jobs. `ends` says whether a job ends."""
     workload, context, submitted = BackgroundJobs(), Context.start(1), []
     workload.take_note("worker1", "job-end", {"job": "job-1"})
     drain = workload.final_generator({"patience": 5}, Random(0))
@@ -34,18 +34,17 @@ def test_the_drain_waits_for_its_own_jobs(dropped, last):
         if isinstance(answer, Invocation):
             submitted.append(answer.value)
             drain = drain.after(Completion(answer, "ok", None, 0))
-            if answer.value != dropped:
+            if ends(answer.value):
                 workload.take_note("worker1", "job-end", {"job": answer.value})
+    return answer, submitted
+
+
+@pytest.mark.parametrize(("dropped", "last"), [(None, "drain-1"), ("drain-1", "very-last")])
+def test_the_drain_waits_for_its_own_jobs(dropped, last):
+    answer, submitted = drained(lambda job: job != dropped)
     assert (answer, submitted[-1]) == (None, last)
 
 
 def test_a_drain_whose_jobs_never_end_waits_for_them_although_a_worker_is_missing():
-    workload, context, submitted = BackgroundJobs(), Context.start(1), []
-    workload.take_note("worker1", "job-end", {"job": "job-1"})
-    drain = workload.final_generator({"patience": 5}, Random(0))
-    for second in range(1, 20):
-        answer, drain = drain.next(context._replace(time=second * SECOND))
-        if isinstance(answer, Invocation):
-            submitted.append(answer.value)
-            drain = drain.after(Completion(answer, "ok", None, 0))
+    _, submitted = drained(lambda _job: False)
     assert [job for job in submitted if "last" in job] == ["last", "very-last"]

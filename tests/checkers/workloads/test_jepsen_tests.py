@@ -24,6 +24,7 @@ SHAPES = {
     "monotonic-reads": [("inc", "nil", "nil"), ("read", "nil", 1), ("read", "nil", "{0}"), (2, 0)],
 }
 """The function, argument and result (None: it fails) of each call; then a right and a wrong `{0}`."""
+SHARED_SHAPES = ("comments", "dirty-reads", "monotonic-reads")
 
 
 def written(folder, calls, word=""):
@@ -41,12 +42,30 @@ def test_a_shape_is_recognised_and_its_verdict_is_proved(tmp_path, model):
     *calls, words = SHAPES[model]
     for word, valid in zip(words, (True, False), strict=True):
         file = written(tmp_path, calls, word)
-        for verdict in (splitbrain.check(file), splitbrain.check(file, model)):
+        guessed, named = splitbrain.check(file), splitbrain.check(file, model)
+        is_withheld = valid and model in SHARED_SHAPES
+        if is_withheld:
+            assert (guessed.model, guessed.valid) == (model, "unknown")
+            assert f"--model {model}" in guessed.reason
+        for verdict in (named,) if is_withheld else (guessed, named):
             assert (verdict.model, verdict.valid) == (model, valid)
             assert splitbrain.verify(verdict.certificate, file).holds is True
 
 
-def test_a_shape_that_other_programs_share_passes_only_in_jepsens_own_format():
+@pytest.mark.parametrize(
+    "calls",
+    [
+        [("write", 1, 1), ("write", 2, 2), ("read", "nil", "[1 2]"), ("read", "nil", "[1]")],
+        [("write", 1, 1), ("write", 2, 2), ("read", "nil", "[1 1]")],
+        [("inc", "nil", "nil"), ("read", "nil", 1), *[("inc", "nil", "nil")] * 5, ("read", "nil", 2)],
+    ],
+    ids=["an element", "a row", "increments"],
+)
+def test_a_guess_does_not_excuse_a_lost_write(tmp_path, calls):
+    assert splitbrain.check(written(tmp_path, calls)).valid == "unknown"
+
+
+def test_a_shape_that_other_programs_share_passes_only_if_its_model_is_named():
     calls = [("write", 1, 1), ("write", 2, 2), ("read", None, [1])]
     lines = [
         {"process": 0, "type": kind, "f": f, "value": value}
@@ -61,7 +80,7 @@ def test_a_shape_that_other_programs_share_passes_only_in_jepsens_own_format():
 
 def test_a_pass_mentions_rows_that_differ(tmp_path):
     file = written(tmp_path, [("write", 1, 1), ("write", 2, 2), ("read", "nil", "[1 2 2]")])
-    assert "The rows differ in 1 read" in splitbrain.check(file).reason
+    assert "The rows differ in 1 read" in splitbrain.check(file, "dirty-reads").reason
 
 
 def test_writes_that_do_not_say_what_they_write_need_a_model_of_ones_own(tmp_path):
