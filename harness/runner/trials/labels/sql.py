@@ -15,19 +15,20 @@ from .base import ANYTHING, NAMES_WITH_DIGITS
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+# Atomic groups stand in for `(...)*+`, which the Python 3.11.2 of Debian 12 matches wrongly.
 _GRAMMAR = r"""
       (?P<comment> --[^\n\r]* | /\* )
     | (?P<value>
           [eE]{escaped} | (?:[bBxXnN]|[uU]&)?{string}
         | \$(?P<tag>[^\W\d]\w*|)\$.*?\$(?P=tag)\$
-        | (?:(?<=[\s(,=])-)? \$? \.? \d(?:[eE][-+]\d|[\w.])*+ )
-    | (?P<name> (?:[uU]&)?"(?:[^"]|"")*+" | [^\W\d][\w$]*+ )
+        | (?:(?<=[\s(,=])-)? \$? \.? \d(?>(?:[eE][-+]\d|[\w.])*) )
+    | (?P<name> (?:[uU]&)?"(?>(?:[^"]|"")*)" | [^\W\d][\w$]*+ )
     | (?P<unclosed> (?:['"]|\$(?:[^\W\d]\w*)?\$).* )
     | .
 """
 # A string goes on after a line break, and keeps its kind: E'a'<newline>'b\'c' is one string.
-_ESCAPED = r"'(?:[^'\\]|\\.|''|'[^\S\n]*\n\s*')*+'"
-_STANDARD = r"'(?:[^']|''|'[^\S\n]*\n\s*')*+'"
+_ESCAPED = r"'(?>(?:[^'\\]|\\.|''|'[^\S\n]*\n\s*')*)'"
+_STANDARD = r"'(?>(?:[^']|''|'[^\S\n]*\n\s*')*)'"
 _STANDARD_TOKEN = re.compile(_GRAMMAR.format(escaped=_ESCAPED, string=_STANDARD), re.VERBOSE | re.DOTALL)
 _OLD_TOKEN = re.compile(_GRAMMAR.format(escaped=_ESCAPED, string=_ESCAPED), re.VERBOSE | re.DOTALL)
 """With `standard_conforming_strings = off`, a backslash escapes in every string."""
