@@ -176,7 +176,8 @@ class Guess:
         is_null = self.names.null in (word, word.partition(":")[0]) and self.names.null != "null"
         if is_null and vocabulary.kind_of(function) == "read":
             return "absent"
-        return self.reading.meaning(path, word, function) if self.names.reading else None
+        # Not `self.reading`, which also has what was guessed.
+        return self.names.reading.meaning(path, word, function) if self.names.reading else None
 
     def mean(self, path: str, word: str, meaning: str, function: str = ANY) -> None:
         """Enter the meaning of a word, unless the user has stated one."""

@@ -258,7 +258,7 @@ def _read_later(guess: Guess, function: str, calls: Sequence[Call]) -> list[str]
     """Return the field of some writes that has the most values that a field of the reads returns."""
     reads = guess.of_kind("read")
     given = {path: tokens(guess.asked(path, calls)) for path in _may_be_arguments(guess, function)}
-    scores: dict[str, tuple[int, int]] = {}
+    scores: dict[str, tuple[int, int, int]] = {}
     for result in guess.of_answers(guess.free()):
         if guess.has_events and tokens(guess.asked(result, reads)):
             continue  # a read is given its key, and not its result
@@ -272,7 +272,10 @@ def _read_later(guess: Guess, function: str, calls: Sequence[Call]) -> list[str]
                 RESULT.fits(result) or argument == result or not tokens(guess.asked(argument, reads))
             ):
                 # A latency is in reads and writes too, but few of its values are in both.
-                score = (RESULT.fits(result), round(3 * matches / len(returned)) * matches)
+                agreement = round(3 * matches / len(returned)) * matches
+                # The number of a client is in both too, but also in deletes, which have no value.
+                is_in_deletes = bool(tokens(guess.asked(argument, guess.of_kind("delete"))))
+                score = (RESULT.fits(result), not is_in_deletes, agreement)
                 scores[argument] = max(scores.get(argument, score), score)
     return [max(scores, key=scores.__getitem__)] if scores else []
 

@@ -14,6 +14,7 @@ from .guess_frame import guess_frame
 from .guess_outcomes import guess_outcomes
 from .guess_values import guess_values
 from .questions import find_questions
+from .reading import ANY
 from .records import Record, Table
 from .translation import Translation
 
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
     from ..history import History
     from ..keys import Keyed
     from ..readers.names import Names
-    from .reading import Choice
+    from .reading import Choice, Reading
 
 
 class Log:
@@ -51,6 +52,34 @@ class Log:
         self.reading = guess.reading
         self.questions = [each for each in guess.questions if each.alternatives]
         self.functions = list(guess.calls)
+        if names.reading is not None:
+            self._account_for(names.reading)
+
+    def _account_for(self, stated: Reading) -> None:
+        """Name what a stated reading has and the log doesn't. It may be misspelt, or be for other logs.
+
+        Raises:
+            HistoryError: a field has a role for a function that the log lacks, and none for one that it has.
+        """
+        for path in stated.roles:
+            strangers = sorted(self.reading.roles.get(path, {}).keys() - {ANY, *self.functions})
+            having = self.functions_with(path) if strangers else []
+            if without := [each for each in having if self.reading.role(path, each) is None]:
+                raise HistoryError(
+                    self.source,
+                    None,
+                    f"the reading gives {path} a role for {strangers[0]}, which is no function of the log, "
+                    f'and none for {without[0]}; correct the name, or add {without[0]} = "none"',
+                )
+        unused = [
+            path for path in (*stated.roles, *stated.outcomes, *stated.units) if path not in self.table.paths
+        ]
+        words = {word for path in self.reading.fields("function") for word in self.table.words(path)}
+        unused += [word for word in stated.functions if words and word not in words]
+        if unused:
+            self._guess.remarks.append(
+                f"the reading names {', '.join(dict.fromkeys(unused))}, which the log lacks"
+            )
 
     def __repr__(self) -> str:
         return f"Log({self.source!r}, {self.reading!r})"

@@ -56,7 +56,9 @@ MOSTLY = 0.8
 
 def find_questions(guess: Guess) -> None:
     """Ask about the fields without a role, or give them one where the data leave no doubt."""
-    _Weighing(guess).run()
+    earlier = len(guess.questions)
+    while _Weighing(guess).run():  # a field that was taken may settle the questions about others
+        del guess.questions[earlier:]
     for function, calls in guess.calls.items():
         if vocabulary.plain(function) in ("acquire", "lock") and not guess.reading.fields("result", function):
             _ask_for_token(guess, function, calls)
@@ -65,6 +67,7 @@ def find_questions(guess: Guess) -> None:
 class _Weighing:
     def __init__(self, guess: Guess) -> None:
         self._guess = guess
+        self._has_taken = False
 
     @cached_property
     def _successful(self) -> list[Call]:
@@ -94,7 +97,8 @@ class _Weighing:
                 told.add("mismatch")
         return told | ({"info"} if "error" in told else set())
 
-    def run(self) -> None:
+    def run(self) -> bool:
+        """Weigh each field, and return whether one was given a role."""
         guess = self._guess
         for path in guess.free():
             if (BOOKKEEPING.fits(path) and not _is_named(path)) or guess.table.holds_only_objects(path):
@@ -107,6 +111,7 @@ class _Weighing:
             are_addresses = all(vocabulary.ADDRESS.fullmatch(word) for word in words if word)
             if (len(words) > 1 or _is_named(path)) and not are_addresses:
                 self._weigh(path, self._groups(path, is_sparse=is_sparse))
+        return self._has_taken
 
     def _weigh(self, path: str, groups: Groups) -> None:
         """Take the likeliest reading of a field for each kind of call, or ask about the likely ones."""
@@ -203,7 +208,7 @@ class _Weighing:
         yield "info", evidence["info"] + slow + unanswered * log(1 / BROKEN)
 
     def _take(self, path: str, word: str, meaning: str, calls: Sequence[Call]) -> None:
-        guess = self._guess
+        guess, self._has_taken = self._guess, True
         for function in {call.function for call in calls}:
             guess.assign([path], "outcome", function)
             for each in guess.words_of(path, guess.calls[function]):

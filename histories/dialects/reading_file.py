@@ -129,7 +129,13 @@ def _fields(log: Log) -> Iterator[str]:
             for each in question.alternatives
         ]
         comment = f"  # open: perhaps {printable(doubts[0])}" if doubts else ""
-        yield f"{_key(path)} = {_value(roles if roles and ANY in roles else own or {ANY: 'none'})}{comment}"
+        value = _value(roles if roles and ANY in roles else own or {ANY: "none"})
+        yield f"{_mark(log, path)}{_key(path)} = {value}{comment}"
+
+
+def _mark(log: Log, path: str) -> str:
+    """Return what makes the lines of an open field comments, so that only an edit answers its question."""
+    return "# " if any(question.path == path for question in log.questions) else ""
 
 
 def _functions(log: Log) -> Iterator[str]:
@@ -147,7 +153,8 @@ def _outcomes(log: Log) -> Iterator[str]:
     if outcomes:
         yield from _comment(f'Meanings: {", ".join(MEANINGS)}. "" is an empty field, and "*" any other word.')
     for path, words in outcomes.items():
-        yield f"[outcomes.{_key(path)}]"
+        mark = _mark(log, path)
+        yield f"{mark}[outcomes.{_key(path)}]"
         rest = {ANY: "error"}
         shown = (
             {word: each for word, each in words.items() if each != rest} | {ANY: rest}
@@ -159,7 +166,7 @@ def _outcomes(log: Log) -> Iterator[str]:
             own = meanings if ANY in meanings else {each: meanings.get(each, "ok") for each in having}
             is_result = any(log.reading.role(path, each) in ("result", "value") for each in having)
             text = _value(meanings if is_result or not own else own, may_merge=not is_result)
-            yield f"{_key(word)} = {text}"
+            yield f"{mark}{_key(word)} = {text}"
 
 
 def _units(log: Log) -> Iterator[str]:

@@ -124,7 +124,7 @@ def test_an_edited_reading_is_followed_and_travels_with_the_certificate(tmp_path
     assert main(["check", log, "--show-reading"]) == 0
     shown = capsys.readouterr().out
     assert 'is read as: get by process 1, key "k", result 1, outcome ok' in shown
-    (tmp_path / "mine.toml").write_text(re.sub(r'zork = "none"  # open.*', 'zork = "key"', shown))
+    (tmp_path / "mine.toml").write_text(re.sub(r'# zork = "none"  # open.*', 'zork = "key"', shown))
     verdict = splitbrain.check(log, reading=tmp_path / "mine.toml")
     (tmp_path / "mine.toml").unlink()
     assert verdict.valid is True
@@ -139,6 +139,7 @@ def test_an_edited_reading_is_followed_and_travels_with_the_certificate(tmp_path
         ("[feilds]", "no section 'feilds'"),
         ('[fields]\nop = "verb"', "fields.op is 'verb', expected one of client"),
         ('[outcomes.ok]\nfalse = "nope"', "outcomes.ok.false is 'nope'"),
+        ('[fields]\nvalue = { put = "argument", gte = "result" }', "a role for gte"),
         ('[fields]\nkye = "key"', "the reading has kye as the key"),
     ],
 )
@@ -146,6 +147,25 @@ def test_a_mistake_in_a_reading_is_named(text, words, tmp_path, capsys):
     (tmp_path / "mine.toml").write_text(text)
     assert main(["check", saved(tmp_path, rows(*STALE)), "--reading", str(tmp_path / "mine.toml")]) == 64
     assert words in " ".join(capsys.readouterr().err.split())
+
+
+REFUSED_AND_SEEN = rows(("put", 1), ("put", 2, {"err": "quota"}), ("get", 2), err=None)
+
+
+@pytest.mark.parametrize("lines", [REFUSED_AND_SEEN, *(each[0] for each in DOUBTFUL.values())])
+def test_a_reading_that_nobody_edited_answers_no_question(lines, tmp_path, capsys):
+    log = saved(tmp_path, lines)
+    assert main(["check", log, "--show-reading"]) == 0
+    for text in (capsys.readouterr().out, "version = 1"):
+        (tmp_path / "mine.toml").write_text(text)
+        assert splitbrain.check(log, reading=tmp_path / "mine.toml").valid == "unknown"
+
+
+def test_a_misspelt_field_of_outcomes_is_named_and_settles_nothing(tmp_path):
+    (tmp_path / "mine.toml").write_text('[outcomes.eror]\nquota = "fail"')
+    verdict = splitbrain.check(REFUSED_AND_SEEN, reading=tmp_path / "mine.toml")
+    assert verdict.valid == "unknown"
+    assert "the reading names eror, which the log lacks" in verdict.remarks
 
 
 def test_a_path_in_a_reading_needs_no_quotes(tmp_path):

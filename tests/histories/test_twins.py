@@ -1,5 +1,6 @@
 """However one history is written, it gets its verdict or one question, and never the opposite verdict."""
 
+import re
 from collections import Counter
 
 import pytest
@@ -11,7 +12,7 @@ from splitbrain.analysis.shown_reading import shown_reading
 from .twins import advised, judge, write_twin
 
 SEEDS = [
-    range(16),
+    (*range(16), 75, 992),  # with an explained flag, and with clients that look like values
     pytest.param(range(16, 150), marks=pytest.mark.slow),
     pytest.param(range(150, 3000), marks=[pytest.mark.nightly, pytest.mark.timeout(1800)]),
 ]
@@ -37,7 +38,14 @@ def test_the_reading_that_is_shown_gives_the_same_history(seeds, tmp_path):
         twin = write_twin(seed, tmp_path)
         text, error = shown_reading(twin.log, CheckOptions())
         if error is None:
+            guessed = splitbrain.load_history(twin.log)
             twin.reading.write_text(text)
+            unedited = splitbrain.load_history(twin.log, reading=twin.reading)
+            assert list(unedited) == list(guessed), seed
+            if guessed.log.questions:
+                verdict = splitbrain.check(twin.log, reading=twin.reading)
+                assert verdict.valid == splitbrain.check(twin.log).valid, seed
+            twin.reading.write_text(re.sub(r'(?m)^# (?=\[outcomes|(".*"|[\w-]+) = )', "", text))
             stated = splitbrain.load_history(twin.log, reading=twin.reading)
-            assert list(stated) == list(splitbrain.load_history(twin.log)), seed
+            assert list(stated) == list(guessed), seed
             assert stated.log.questions == [], seed
