@@ -159,7 +159,7 @@ def read_record(directory: RunDirectory) -> RunRecord:
         )
     if not path.is_file():
         inside = next(directory.path.glob("latest"), None) or next(directory.path.glob("*/latest"), None)
-        hint = "For a page about a history file, use `splitbrain explain FILE --witness OUT.html`."
+        hint = "For a page about a history file, use `splitbrain report FILE`."
         hint = f"Name a run in it, such as {inside}." if inside else hint
         raise UsageError(f"{directory.path} is not a run directory: it has no {RUN}. {hint}")
     document = load_json(path, "The record")

@@ -200,7 +200,9 @@ class Guest:
         self.kinds = {kind for kind, why in refusals.items() if not why}
         words = {"lock": "FOR UPDATE"}
         self.remarks += [
-            f"No trial uses {words.get(kind, kind)}: {why}." for kind, why in refusals.items() if why
+            f"No trial uses {words.get(kind, kind)}, which the database refuses: {why}."
+            for kind, why in refusals.items()
+            if why
         ]
         if self.engine.limit_waits:
             why = refusal(self.engine.limit_waits.format(milliseconds=1000))
