@@ -90,7 +90,8 @@ def clusters_that_fail_in_part(draw):
 def clusters_that_need_one_node(draw):
     """They claim to serve without any one gateway, and a fault holds the one that they can't do without."""
     cluster = draw(correct_clusters().filter(lambda cluster: cluster.workload != "load"))
-    cluster = replace(cluster, gateways=draw(st.integers(3, 4)), gives_up_on_bad_disk=False, is_starved=False)
+    gateways = max(cluster.gateways, draw(st.integers(3, 4)))  # its faults may aim at any that it had
+    cluster = replace(cluster, gateways=gateways, gives_up_on_bad_disk=False, is_starved=False)
     node = f"api{draw(st.integers(1, 3))}"
     fault = (
         draw(st.sampled_from(["kill", "pause", "partition"])),

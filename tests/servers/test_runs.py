@@ -55,7 +55,9 @@ def test_an_asyncio_client_on_loopback_gets_a_verdict_and_the_report_has_the_log
     kill = plan(tmp_path, {"fault": "kill", "at": 0.5, "for": 0.2}, duration=2.0, recovery=0.5)
     options = ("--on", "local", "--plan", kill, "--rate", 60, "--concurrency", 4, "--json")
     verdict = json.loads(splitbrain("run", f"{TOY}:Async", *options, folder=tmp_path).stdout)
-    assert [each["valid"] for each in verdict["checks"]] == [True, True]
+    # The toy has a child, and only root is told of its crashes. For others a remark replaces the crash check.
+    is_blind = any("whether a child process" in remark for remark in verdict["remarks"])
+    assert [each["valid"] for each in verdict["checks"]] == ([True] if is_blind else [True, True])
     [program] = json.loads((tmp_path / "store/async/latest/run.json").read_text())["outcome"]["programs"]
     assert (program["path"], program["version"][:9]) == ("/usr/bin/python3", "Python 3.")
     assert {"faults-took-effect", "faults-ended", "operations-completed"} <= {
