@@ -51,13 +51,17 @@ def variant(folder, body):
     return f"{folder}/mine.py:Mine"
 
 
+def assert_checks_passed(verdict):
+    # The toy has a child, and only root is told of its crashes. For others a remark replaces the crash check.
+    is_blind = any("whether a child process" in remark for remark in verdict["remarks"])
+    assert [each["valid"] for each in verdict["checks"]] == ([True] if is_blind else [True, True])
+
+
 def test_an_asyncio_client_on_loopback_gets_a_verdict_and_the_report_has_the_log(tmp_path):
     kill = plan(tmp_path, {"fault": "kill", "at": 0.5, "for": 0.2}, duration=2.0, recovery=0.5)
     options = ("--on", "local", "--plan", kill, "--rate", 60, "--concurrency", 4, "--json")
     verdict = json.loads(splitbrain("run", f"{TOY}:Async", *options, folder=tmp_path).stdout)
-    # The toy has a child, and only root is told of its crashes. For others a remark replaces the crash check.
-    is_blind = any("whether a child process" in remark for remark in verdict["remarks"])
-    assert [each["valid"] for each in verdict["checks"]] == ([True] if is_blind else [True, True])
+    assert_checks_passed(verdict)
     [program] = json.loads((tmp_path / "store/async/latest/run.json").read_text())["outcome"]["programs"]
     assert (program["path"], program["version"][:9]) == ("/usr/bin/python3", "Python 3.")
     assert {"faults-took-effect", "faults-ended", "operations-completed"} <= {
@@ -277,4 +281,4 @@ def test_two_runs_of_an_ordinary_user_leave_each_other_alone(namespaces, wait_un
             finally:
                 first.terminate()
             for output in (first.communicate()[0], second):
-                assert [each["valid"] for each in json.loads(output)["checks"]] == [True, True]
+                assert_checks_passed(json.loads(output))
