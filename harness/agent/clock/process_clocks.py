@@ -27,8 +27,17 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 COMPILERS = ("cc", "gcc", "clang")
-FLAGS = ("-O1", "-shared", "-fPIC", "-nostdlib", "-fno-stack-protector", "-U_FORTIFY_SOURCE")
-"""Nothing is linked, so that the library also loads in an image with an older glibc, or with musl."""
+FLAGS = (
+    "-O1",
+    "-foptimize-sibling-calls",
+    "-shared",
+    "-fPIC",
+    "-nostdlib",
+    "-fno-stack-protector",
+    "-U_FORTIFY_SOURCE",
+)
+"""Nothing is linked, so that the library also loads in an image with an older glibc, or with musl.
+`dlopen` in `sleepers.c` needs the sibling calls."""
 SHIM = ("setting.c", "shim.c", "sleepers.c", "files.c", "waits.c", "timers.c")
 LIBRARY = "clocks.so"
 
@@ -80,7 +89,7 @@ OBSTACLES = (
 )
 DOUBTS = (
     "",
-    "waits for a time that it did not read through the C library, as Java 11 does",
+    "waits for a time that it did not read through the C library",
     "keeps waiting, but was never seen to read its clock",
 )
 ABANDONED_AFTER = SECOND // 4

@@ -36,6 +36,18 @@ static __typeof__(&syscall) find_syscall(void) {
 
 static int may_skip(void) { return evidence && clocks && clocks->mode != NEVER_SKIPPED; }
 
+/* Java up to 11, and other programs from when the clocks were in librt, look them up in a handle of that library. Such
+   a lookup would pass this one by, so they get the handle of the whole program instead. The C library searches the paths
+   of the code that called `dlopen`, so the last call here has to be compiled as a jump. */
+void *dlopen(const char *file, int mode) {
+    NEXT(dlopen);
+    const char *slash = file ? strrchr(file, '/') : NULL;
+    int is_librt = file && !strncmp(slash ? slash + 1 : file, "librt.so", strlen("librt.so"));
+    if (is_librt && may_skip() && next(file, mode | RTLD_GLOBAL))
+        file = NULL;
+    return next(file, mode);
+}
+
 static int64_t run_now(void) { return true_now(CLOCK_MONOTONIC) + skipped(); }
 
 static int exchange(int64_t *place, int64_t expected, int64_t value) {

@@ -220,7 +220,7 @@ static struct timespec true_instant(clockid_t clock, const struct timespec *dead
     return timespec_of(true_now(clock) + (left > 0 ? scaled(left, 1 / setting()->rate) : 0));
 }
 
-/* A deadline comes from a reading. If none was made here, as in Java 11, the deadline is by the true clock. */
+/* A deadline comes from a reading. If none was made here, the deadline is by the true clock. */
 static void doubt_deadline(struct wait *wait, clockid_t clock) {
     wait->doubt = (is_wall(clock) ? has_read_wall : has_read_steady) ? 0 : UNREAD_DEADLINE;
 }

@@ -90,6 +90,29 @@ print(round(struct.unpack("4q", left.raw)[2] / 1000))
     assert after_skips(start, program, 1000) == ["2"]
 
 
+def test_a_clock_that_is_looked_up_in_librt_is_shifted_too(start):
+    program = """
+now = ctypes.create_string_buffer(16)
+read_clock = ctypes.CDLL("librt.so.1").clock_gettime  # as Java 11 does
+skip(); read_clock(time.CLOCK_MONOTONIC, now)
+print(round((time.monotonic() - struct.unpack("2q", now.raw)[0]) / 1000))
+"""
+    assert after_skips(start, program, 5000) == ["0"]
+
+
+def test_a_program_still_finds_a_library_on_its_own_search_path(start, tmp_path):
+    def compile_to(name, source, *flags):
+        subprocess.run(["cc", "-w", "-xc", "-", "-o", tmp_path / name, *flags], input=source, check=True)
+
+    (tmp_path / "lib").mkdir()
+    compile_to("lib/libmine.so", b"int mine;", "-shared")
+    source = b"""#include <dlfcn.h>
+#include <stdio.h>
+int main(void) { puts(dlopen("libmine.so", RTLD_LAZY) ? "yes" : "no"); }"""
+    compile_to("program", source, "-ldl", "-Wl,--enable-new-dtags,-rpath,$ORIGIN/lib")
+    assert start(tmp_path / "program")[0].stdout.readline() == "yes\n"
+
+
 def sleep_of(start, wait_until, *command):
     """Return why the sleep of a program, which prints a line before it, is no proof. "" if it is."""
     process, clock = start(*command)

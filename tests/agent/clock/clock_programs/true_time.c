@@ -1,4 +1,4 @@
-/* Waits for 1,000 s. Unless it is honest, it gets the time from a handle of the C library, as Java 11 does. */
+/* Waits for 1,000 s. Unless it is honest, it gets the time from a handle of the C library. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <semaphore.h>
