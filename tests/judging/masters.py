@@ -24,7 +24,7 @@ JAVA = """public class Busy {
         }
     }
 }"""
-SIGNAL_A_CHILD = "(until sleep 2; pkill -SEGV -n -P $$ -x {}; do :; done) &"
+SIGNAL_A_CHILD = "(until sleep 2; pkill -SEGV -n -P $$ {}; do :; done) &"
 
 
 class Masters(PostgreSQL):
@@ -46,7 +46,8 @@ class Masters(PostgreSQL):
         program = self.settings["program"]
         crashes = self.settings["crash"] and not node.first_incarnation
         if node.role == "db":
-            signal = SIGNAL_A_CHILD.format("postgres") * crashes
+            # It starts only after the recovery, during which a child's crash ends the whole server.
+            signal = SIGNAL_A_CHILD.format("-f '[w]alwriter'") * crashes
             return ["sh", "-c", f'{signal} exec "$@"', "sh", *super().start(node)]
         if program == "java":
             return ["sh", "-c", f"while :; do java -Xmx32m {node.home}/Busy.java {'crash' * crashes}; done"]
@@ -55,4 +56,4 @@ class Masters(PostgreSQL):
             "gunicorn": f"gunicorn --bind {node.address}:8080 --workers 2 wsgiref.simple_server:demo_app",
             "postgres": "sleep infinity",
         }[program]
-        return ["sh", "-c", f"{SIGNAL_A_CHILD.format(program) * crashes} exec {command}"]
+        return ["sh", "-c", f"{SIGNAL_A_CHILD.format(f'-x {program}') * crashes} exec {command}"]

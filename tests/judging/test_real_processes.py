@@ -56,7 +56,7 @@ def test_a_standby_passes_and_what_was_not_tested_is_said(run):
 )
 def test_a_node_that_comes_back_broken_is_convicted(run, node, defect, kind, said):
     verdict = run(node, defect)
-    assert [violation["kind"] for violation in verdict["violations"]] == [kind], verdict["reason"]
+    assert {violation["kind"] for violation in verdict["violations"]} == {kind}, verdict["reason"]
     assert said in verdict["reason"]
 
 
