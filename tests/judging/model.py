@@ -316,7 +316,7 @@ class Run:
         self.held, self.held_since = node, self.now
         for _ in range(ticks):
             self.tick()
-        self.held, ended, self.partial_failures = None, self.now, 0
+        self.held, ended = None, self.now
         if kind in RESTARTING and defect is not None and defect.is_cured_by_restart and defect.node == node:
             self.defect_from = None
         if is_trigger:
@@ -326,6 +326,7 @@ class Run:
             self.nodes[node].start(self.now)
             while (life := self.nodes[node].lives[-1]).up is None and life.ended is None:
                 self.tick()
+        self.partial_failures = 0  # until now the fault was on
         evidence = ({**ACTIONS[kind], "node": node},) if kind in ACTIONS else ()
         times = {"began": began, "ended": ended, "cleared": self.now}
         seen = {"took_effect": True, "has_ended": True, "evidence": evidence}

@@ -60,7 +60,11 @@ def test_standbys_do_not_count_against_availability_but_are_named():
     passed = verdict(facts(asked("n1", 0, 30), asked("n2 n3", 0, 30, "fail")))
     assert passed.valid is True
     assert passed.remarks == [
-        "Not tested: n2 and n3 never served a request, as is normal only for a standby."
+        "Not tested: n2 and n3 never served a request, as is normal only for a standby.",
+        (
+            "Some operations failed while service was owed, and were excused: 160 went to a node that was "
+            "taken for a standby, since others served."
+        ),
     ]
 
 

@@ -146,6 +146,30 @@ def test_a_cluster_that_goes_on_failing_in_part_is_never_valid(many):
     settings(max_examples=many)(given(clusters_that_fail_in_part())(check_partial))()
 
 
+@pytest.mark.parametrize(
+    "cluster",
+    [
+        # One kind of operation fails now and then, among many others that work.
+        Cluster(
+            gateways=2, portless=1, faults=(("pause", "api1", 22),), catch_up_time=20, seed=2,
+            defect=Defect("api2", PARTIAL, f="read", share=0.3),
+        ),
+        # A load command runs too seldom to tell within the patience.
+        Cluster(
+            gateways=1, workload="load", faults=(("stop", "api1", 20), ("pause", "db", 9)), start_time=12,
+            seed=569, defect=Defect("api1", PARTIAL, after=1, share=0.3),
+        ),
+        # It fails for too long, and then works twice by luck.
+        Cluster(
+            gateways=1, workload="load", portless=1, faults=(("pause", "worker1", 12),), seed=3,
+            defect=Defect("api1", PARTIAL, share=0.5),
+        ),
+    ],
+)  # fmt: skip
+def test_a_run_waits_until_a_few_failures_are_lived_down_or_clear(cluster):
+    assert Run(cluster).verdict().valid is not True
+
+
 @pytest.mark.parametrize("many", [CLUSTERS // 4, pytest.param(2_500, marks=pytest.mark.nightly)])
 def test_a_cluster_that_does_not_serve_under_a_fault_that_it_tolerates_is_never_valid(many):
     settings(max_examples=many)(given(clusters_that_need_one_node())(check_broken))()

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from splitbrain.judging.rules import waiting
 from splitbrain.judging.rules.judgement import judge_facts
-from splitbrain.judging.rules.rates import judge_rates
+from splitbrain.judging.rules.rates import judge_rates, remarks_on_excused_failures
 from splitbrain.judging.rules.shares import Share, chance_of_rise
 from splitbrain.judging.rules.waiting import Next
 
@@ -142,3 +142,15 @@ def test_a_run_waits_for_a_rise_to_end_or_to_be_proved():
     assert step(*degraded(8)) is Next.WAIT
     assert step(*degraded(8), busy(ALL, 8, 12)) is Next.GO_ON
     assert step(*degraded(41)) is Next.STOP
+
+
+def test_a_pass_says_which_failures_it_excused():
+    late = asked("n2", 6, 12, "fail"), busy("n2", 12, 41), busy("n1 n3", 6, 41)
+    hiccup = asked("n1", 20.05, 20.5, "fail", "read")
+    assert remarks_on_excused_failures(facts(busy(ALL, 0, 5), *late, hiccup)) == [
+        (
+            "Some operations failed while service was owed, and were excused: 8 went to a node that came "
+            "back late, but in time; 1 showed no lasting rise over the time before the faults."
+        )
+    ]
+    assert remarks_on_excused_failures(facts(busy(ALL, 0, 5), busy(ALL, 6, 41))) == []

@@ -14,7 +14,7 @@ from .exits import judge_exits, judge_staying_up, stay_up_time
 from .hits import remarks_on_what_was_not_tested
 from .keys import final_reads_answered, judge_keys
 from .objections import Doubt, Objection, unless
-from .rates import judge_rates
+from .rates import judge_rates, remarks_on_excused_failures
 from .sanity_checks import remarks_on_faults, sanity_checks
 from .service import judge_service
 from .workers import judge_workers
@@ -73,6 +73,8 @@ def judge_facts(
     remarks = [*exits.remarks, *remarks_on_faults(gates)]
     if not any(check.valid is False for check in checks):
         remarks += remarks_on_what_was_not_tested(facts)
+    if all(check.valid is True for check in checks) and all(gate.held for gate in gates):
+        remarks += remarks_on_excused_failures(facts)
     return Judgement(checks, gates, remarks)
 
 

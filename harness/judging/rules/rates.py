@@ -16,7 +16,7 @@ doubt. Otherwise it makes the run unknown.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import dataclass
 from itertools import groupby
 from statistics import median
@@ -33,6 +33,7 @@ from .objections import Doubt, Excuse, Objection, seconds, unless
 from .service import calm_spans, most_at_once, owes_service
 from .shares import Share, chance_of_rise
 from .thresholds import (
+    ATTEMPTS_AFTER_A_LATE_RETURN,
     CLEAR_RISE,
     MIN_REFUSALS,
     MIN_RISE,
@@ -41,6 +42,7 @@ from .thresholds import (
     RECENT_ATTEMPTS,
     SETTLE,
     SUSPECTED_RISE,
+    SUSPICION_FACTOR,
     UNEXPLAINED_SHARE,
     USUAL_REFUSALS,
 )
@@ -122,6 +124,29 @@ def judge_rates(facts: Facts) -> list[Objection]:
     return [objection for objection in found if objection is not None]
 
 
+def remarks_on_excused_failures(facts: Facts) -> list[str]:
+    """Account for the failures in the spans in which service was owed, of a run that passes all the same."""
+    reasons: Counter[str] = Counter()
+    for span in owed_spans(facts) if owes_service(facts) else ():
+        window = Span(span.start, span.end)
+        counted = {id(attempt) for attempt in _counted(facts, window, span.nodes)}
+        for node in span.nodes & facts.attempts.by_node.keys():
+            back = _back_at(facts, node, window)
+            for attempt in facts.attempts.by_node[node].within(span.start, span.end):
+                if attempt.served:
+                    continue
+                if id(attempt) in counted:
+                    reasons["showed no lasting rise over the time before the faults"] += 1
+                elif attempt.invoked < back < FOREVER:
+                    reasons["went to a node that came back late, but in time"] += 1
+                else:
+                    reasons["went to a node that was taken for a standby, since others served"] += 1
+    if not reasons:
+        return []
+    parts = "; ".join(f"{count:,} {reason}" for reason, count in reasons.most_common())
+    return [f"Some operations failed while service was owed, and were excused: {parts}."]
+
+
 def rise_since_last_fault(facts: Facts) -> Objection | None:
     """Return the objection to a rise that is going on, or an open doubt if one may be beginning.
 
@@ -133,28 +158,54 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
         return None
     span = spans[-1]
     since_change = Span(span.changed, span.end)
-    recent = _recent(_counted(facts, since_change, span.nodes), since_change)
+    recent = _recent(_counted(facts, since_change, span.nodes), span)
     rises = _rises(facts, _without_broken_keys(recent), since_change, span.nodes)
-    if not any(rise.is_unheard_of or rise.chance < SUSPECTED_RISE for rise in rises):
+    suspected = [rise for rise in rises if rise.is_unheard_of or rise.chance < SUSPECTED_RISE]
+    if not suspected and not _has_just_come_back(facts, span):
         return None
     objection = _objection_in(facts, span)
-    if objection is None and span.end - span.start < facts.patience:
+    # Seldom operations, such as runs of a load command, need longer to show whether their failures go on.
+    has_recurred = any(rise.share.failed > 1 for rise in suspected)
+    if objection is None and span.end - span.start < facts.patience * (
+        SUSPICION_FACTOR if has_recurred else 1
+    ):
         return Doubt(Cause.DID_NOT_SERVE, "Operations fail more often than before the faults.", is_open=True)
     return objection
 
 
-def _recent(attempts: Sequence[Attempt], span: Span) -> list[Attempt]:
-    """Return those of a span's later half, and more of a node that has few, back to its first success."""
-    by_node = defaultdict(list)
+def _has_just_come_back(facts: Facts, span: OwedSpan) -> bool:
+    """Return whether a node refused for longer than it may, and has been asked too seldom since to tell."""
+    for node in span.nodes & facts.attempts.by_node.keys():
+        track = facts.attempts.by_node[node]
+        first = track.first_served(span.changed)
+        if first is None or first.invoked <= span.start:
+            continue
+        was_late = bool(track.within(span.start, first.invoked))
+        if was_late and len(track.within(first.invoked, span.end)) < ATTEMPTS_AFTER_A_LATE_RETURN:
+            return True
+    return False
+
+
+def _recent(attempts: Sequence[Attempt], span: OwedSpan) -> list[Attempt]:
+    """Return the attempts that tell how it is going now. A node's count from its first success on.
+
+    They are those of the later half of the time since the change, the last ones of each node, and the last
+    ones of each kind of operation through each node since service has been owed.
+    """
+    by_node, owed_by_kind = defaultdict(list), defaultdict(list)
     for attempt in attempts:
         if attempt.served or attempt.node in by_node:
             by_node[attempt.node].append(attempt)
-    middle = (span.start + span.end) // 2
+            if attempt.invoked >= span.start:
+                owed_by_kind[attempt.node, attempt.kind].append(attempt)
+    series = (*by_node.values(), *owed_by_kind.values())
+    last = {id(attempt) for own in series for attempt in own[-RECENT_ATTEMPTS:]}
+    middle = (span.changed + span.end) // 2
     return [
         attempt
         for own in by_node.values()
-        for place, attempt in enumerate(own)
-        if attempt.invoked >= middle or place >= len(own) - RECENT_ATTEMPTS
+        for attempt in own
+        if attempt.invoked >= middle or id(attempt) in last
     ]
 
 
