@@ -189,7 +189,7 @@ def renew_table(page: Path, rows: Sequence[Mapping[str, str]]) -> None:
     """Replace the table between the two marks in a page."""
     before, _, rest = page.read_text(encoding="utf-8").partition(MARK)
     _, _, after = rest.partition(MARK)
-    linked = [{**each, "system": f"[{each['system']}]({each['system']}.md)"} for each in rows]
+    linked = [{**each, "system": f"[{each['system']}](#{each['system']})"} for each in rows]
     lines = [list(rows[0]), ["---"] * len(rows[0]), *(list(each.values()) for each in linked)]
     table = "\n".join(f"| {' | '.join(line)} |" for line in lines)
     page.write_text(f"{before}{MARK}\n{table}\n{MARK}{after}", encoding="utf-8")

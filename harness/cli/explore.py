@@ -121,11 +121,12 @@ MAX_UNDECIDED_KEPT = 3
 @verbose_option
 @json_option
 def explore(store: Path, *, json_output: bool, **options: Any) -> int:
-    """Run SYSTEM (a name, or ./file.py:Class) in simulation with thousands of seeds.
+    """Search for a run that breaks SYSTEM (a name, or ./file.py:Class).
 
-    Each seed generates a cluster, a workload and faults, and repeats exactly. The first run of each
-    finding is kept in the store, with a file for `splitbrain replay` and `splitbrain shrink`. Without a
-    violation, the search is valid only if it reached the system's milestones, such as an election.
+    In simulation, each of thousands of seeds generates a cluster, a workload and faults, and repeats
+    exactly. The first run of each finding is kept in the store, with a file for `splitbrain replay` and
+    `splitbrain shrink`. Without a violation, the search is valid only if it reached the system's milestones,
+    such as an election.
 
     A server or an executable runs for real instead, in short runs that vary its settings, load and faults.
     A finding is then repeated and shrunk to a small fault plan. With --sweep nothing is random: each fault is

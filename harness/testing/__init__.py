@@ -7,7 +7,7 @@
 
 `replay` repeats a file that was kept, `deploy` runs a real cluster, `assert_consistent` checks a history.
 With pytest there are fixtures too: `simulator`, whose seeds are set on the command line, and `deployer`.
-docs/simulation.md is the guide. Each name is imported on first use, since pytest loads this package whenever
+docs/pytest.md is the guide. Each name is imported on first use, since pytest loads this package whenever
 it starts.
 """
 

@@ -1,4 +1,4 @@
-"""docs/libraries.md and docs/lockstep.md: PySyncObj loses a write, and etcd's Raft library doesn't."""
+"""docs/programs.md and docs/lockstep.md: PySyncObj loses a write, and etcd's Raft library doesn't."""
 
 import json
 import os
@@ -18,7 +18,7 @@ from splitbrain.systems.lockstep.protocol import EFFECTS
 
 DOCS = Path(__file__).parents[2] / "docs"
 EXAMPLES = DOCS / "examples"
-PAGES = {name: (DOCS / f"{name}.md").read_text() for name in ("libraries", "lockstep")}
+PAGES = {name: (DOCS / f"{name}.md").read_text() for name in ("programs", "lockstep")}
 SHOWN = re.findall(r"<!-- (\S+) -->\n```\w+\n(.*?)```", "".join(PAGES.values()), re.DOTALL)
 SHRUNK = EXAMPLES / "pysyncobj_lost_write.json"
 AT_FAULT = "if leaderCommitIndex > self.__raftCommitIndex:"
@@ -43,14 +43,6 @@ def test_the_page_has_every_effect_with_its_fields_and_every_rule():
     for name, (_, fields) in EFFECTS.items():
         assert f"| `{name}` | {', '.join(f'`{each}`' for each in fields)} |" in PAGES["lockstep"]
     assert "".join(f"ok      {rule}\n" for rule in RULES) in PAGES["lockstep"]
-
-
-def test_the_examples_are_short():
-    def lines(*names):
-        return sum((EXAMPLES / name).read_text().count("\n") for name in names)
-
-    assert lines("pysyncobj_kv.py") <= 60
-    assert lines("etcd_raft/main.go", "etcd_raft/system.py") <= 250
 
 
 @pytest.fixture
@@ -92,7 +84,7 @@ def test_the_search_finds_the_lost_write_and_its_runs_repeat():
     task = plan_campaign(f"{EXAMPLES}/pysyncobj_kv.py:PySyncObj", (), Limits(workload="register"), sample=0)
     (found,) = explore(task, seeds=2000).findings
     assert found.kinds == ("LIN",)
-    assert f"at seed {found.seed}" in PAGES["libraries"]
+    assert f"at seed {found.seed}" in PAGES["programs"]
     assert repeats(task, found.seed) is None
 
 

@@ -1,4 +1,4 @@
-"""The commands on the pages of the reference systems work. They run in simulation, which is repeatable."""
+"""The commands on the page of the reference systems work. They run in simulation, which is repeatable."""
 
 import re
 import shlex
@@ -10,13 +10,13 @@ from splitbrain.main import main
 from splitbrain.plugins import registry
 
 ROOT = Path(__file__).parents[2]
-PAGES = sorted((ROOT / "docs" / "systems").glob("*.md"))
+PAGE = (ROOT / "docs" / "systems" / "README.md").read_text(encoding="utf-8")
 COMMAND = re.compile(r"^    splitbrain ([^#\n]*)", re.MULTILINE)
-COMMANDS = [each for page in PAGES for each in COMMAND.findall(page.read_text(encoding="utf-8"))]
+COMMANDS = COMMAND.findall(PAGE)
 
 
-def test_each_reference_system_has_a_page():
-    assert {page.stem for page in PAGES} == {"README", *registry.names("systems")}
+def test_each_reference_system_has_a_section():
+    assert set(re.findall(r"^## (.*)$", PAGE, re.MULTILINE)) == set(registry.names("systems"))
 
 
 @pytest.mark.nightly

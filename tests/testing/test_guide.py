@@ -1,4 +1,4 @@
-"""docs/simulation.md: what it shows stands in the examples, and what it names is there."""
+"""The pages on pytest and simulation: what they show stands in the examples, and what they name is there."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from splitbrain.cli import command as cli
 from splitbrain.testing import simulate
 
 REPOSITORY = Path(__file__).parents[2]
-GUIDE = (REPOSITORY / "docs" / "simulation.md").read_text()
+GUIDE = "".join((REPOSITORY / "docs" / name).read_text() for name in ("simulation.md", "pytest.md"))
 SHOWN = re.findall(r"<!-- (\S+) -->\n```python\n(.*?)```", GUIDE, re.DOTALL)
 COMMANDS = re.findall(r"^    (splitbrain [^#\n]*)", GUIDE, re.MULTILINE)
 
