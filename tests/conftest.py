@@ -7,10 +7,12 @@ this repository.
 import gc
 import math
 import os
+import re
 import shutil
 import signal
 import threading
 import time
+from collections import Counter
 from contextlib import contextmanager
 from pathlib import Path
 from random import Random
@@ -22,6 +24,7 @@ CORPUS = "corpus"
 
 DEBIAN_PACKAGES = {
     "busybox": "busybox-static",
+    "dot": "graphviz",
     "etcd": "etcd-server",
     "ip": "iproute2",
     "javac": "default-jdk-headless",
@@ -36,6 +39,8 @@ DEBIAN_PACKAGES = {
     "sshd": "openssh-server",
 }
 """The programs whose package has another name."""
+NAMES_PACKAGES = re.compile(r"(?:install the package|^(?:this )?needs) ([a-z][\w-]*(?:(?:,| and) [\w-]+)*)$")
+"""The reasons for a skip that name programs or their packages, as in "needs nft and iptables"."""
 
 TRIES = 3
 STALL_SECONDS = 0.2
@@ -182,6 +187,32 @@ def pytest_terminal_summary(terminalreporter, config):
     terminalreporter.write_sep("-", f"real runs repeated: {len(retries)}")
     for line in retries:
         terminalreporter.write_line(line)
+    if skipped := terminalreporter.stats.get("skipped"):
+        terminalreporter.write_sep("-", f"skipped: {len(skipped)} (the option -rs lists them)")
+        for line in _remedies(map(_reason_to_skip, skipped)):
+            terminalreporter.write_line(line)
+
+
+def _remedies(reasons):
+    """Return a line for each thing that would let skipped tests run."""
+    packages, counts = set(), Counter()
+    for reason in reasons:
+        if "root" in reason:
+            counts["run as root, on a machine with network namespaces and /dev/fuse"] += 1
+        elif CORPUS in reason:
+            counts["name the public corpus in SPLITBRAIN_CORPUS"] += 1
+        elif named := NAMES_PACKAGES.search(reason):
+            packages.update(DEBIAN_PACKAGES.get(name, name) for name in re.split(r", | and ", named[1]))
+            counts[None] += 1
+        else:
+            counts[reason] += 1
+    install = f"apt install {' '.join(sorted(packages))}"
+    return [f"{count:5}  {remedy or install}" for remedy, count in counts.most_common()]
+
+
+def _reason_to_skip(report):
+    reason = report.longrepr[2] if isinstance(report.longrepr, tuple) else str(report.longrepr)
+    return reason.removeprefix("Skipped: ")
 
 
 def pytest_collection_modifyitems(config, items):
@@ -220,7 +251,7 @@ def pytest_make_collect_report(collector):
 def _required(report):
     if not os.environ.get("SPLITBRAIN_REQUIRE") or not report.skipped or hasattr(report, "wasxfail"):
         return report
-    reason = report.longrepr[2] if isinstance(report.longrepr, tuple) else str(report.longrepr)
+    reason = _reason_to_skip(report)
     if CORPUS not in reason:
         report.outcome = "failed"
         report.longrepr = f"SPLITBRAIN_REQUIRE is set, so this must run: {reason}"

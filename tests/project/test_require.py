@@ -45,3 +45,15 @@ def test_a_missing_component_fails_where_it_is_required_and_skips_elsewhere(outc
 @pytest.mark.slow
 def test_the_public_corpus_may_be_absent_even_then(outcome, where):
     assert outcome("there is no corpus", require=True, where=where) in NOTHING_FAILED
+
+
+@pytest.mark.slow
+def test_skips_are_summed_up_by_what_would_let_them_run(tmp_path):
+    shutil.copy(CONFTEST, tmp_path / "conftest.py")
+    reasons = ["needs nft and iptables", "needs ip: install the package iproute2", "needs root", "needs root"]
+    test = f"@pytest.mark.parametrize('why', {reasons})\ndef test_it(why):\n    pytest.skip(why)\n"
+    (tmp_path / "test_it.py").write_text(f"import pytest\n\n{test}")
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-c", os.devnull, "."]
+    environment = {**os.environ, "SPLITBRAIN_REQUIRE": ""}
+    said = subprocess.check_output(command, cwd=tmp_path, env=environment, text=True)
+    assert "    2  apt install iproute2 iptables nftables\n    2  run as root" in said

@@ -51,7 +51,7 @@ def test_quotes_and_backslashes_are_escaped():
     assert 'write \\"a\\\\\\"b\\\\\\\\c\\\\n' in text
 
 
-@pytest.mark.skipif(shutil.which("dot") is None, reason="Graphviz's dot is not installed")
+@pytest.mark.skipif(shutil.which("dot") is None, reason="needs dot")
 @pytest.mark.parametrize("value", [1, HOSTILE, "é\x1b[2J", ["x", {"y": None}], "\\", '"'])
 def test_graphviz_draws_it(value):
     text = render_dot(_verdict(("write", value), ("write", 2), ("read", value)))
