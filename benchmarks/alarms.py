@@ -2,7 +2,7 @@
 
     python benchmarks/alarms.py [SYSTEM...] [--seeds 10000] [--runs 10] [--results FILE]
 
-A row for each system, all registered ones when none is named: `--seeds` runs of guided search, and `--runs`
+A row for each system, all registered ones when none is named: `--seeds` simulated runs, and `--runs`
 on local processes under the faults that it tolerates. That takes hours, so the systems take turns, what is
 done is kept in --results, and the next call goes on. The goal is no alarm in 10,000 seeds and ten runs each.
 """
@@ -31,12 +31,12 @@ COMMAND = str(Path(sys.executable).with_name("splitbrain"))
 FIRST = 500_000_000
 """The first seed: no other search has run it."""
 BATCH = 500
-"""Runs of a system's turn, which is one guided search."""
+"""Runs of a system's turn, which is one search."""
 
 
 def simulated(system: str, first: int) -> dict[str, Any]:
     """Search a batch of seeds."""
-    found = search(system, (), first, BATCH, guided=True)
+    found = search(system, (), first, BATCH)
     alarms = {each.seed: "; ".join(each.broken.values()) for each in found.findings}
     alarms |= dict.fromkeys(found.unrepeated, "a violation that did not come back")
     return {"runs": found.runs, "alarms": alarms, "undecided": found.undecided}

@@ -31,9 +31,7 @@ def side_by_side(work: Callable[[Piece], Result], pieces: Iterable[Piece], jobs:
         pool.shutdown(cancel_futures=True)
 
 
-def search(
-    system: str, bugs: tuple[str, ...], first: int, seeds: int, *, guided: bool = False
-) -> SearchResult:
+def search(system: str, bugs: tuple[str, ...], first: int, seeds: int) -> SearchResult:
     """Explore so many seeds; with bugs, only until one is convicted.
 
     The result's seconds are those of the processor, so other work on the machine hardly changes them.
@@ -45,7 +43,6 @@ def search(
         task,
         first=first,
         seeds=seeds,
-        guided=guided,
         keep_going=not bugs,
         progress=lambda _tally: gc.collect(0),
     )

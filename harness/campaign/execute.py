@@ -15,13 +15,13 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
+from ..compat.guided import remark_on_guided_campaign
 from ..compat.versions import version_of
 from ..plugins import registry
 from ..plugins.revisions import revision_of
 from ..store.directory import RunDirectory, move_run
 from ..support.typed_json import from_json, load_json, load_text, replace_file, to_json
 from .cluster import RECONNECT_SECONDS, Cluster, ClusterLostError
-from .corpora import Corpora
 from .journal import CAMPAIGNS, Journal, read_runs
 from .plan import Plan, Test, read_plan
 from .runs import Runs
@@ -86,7 +86,7 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     plan, tests = read_plan(path)
     systems = {test.system: registry.find("systems", test.system).value for test in tests}
     revisions = {name: revision_of(system) for name, system in systems.items()}
-    text, remark = load_text(path, "The plan"), ""
+    text, remark = load_text(path, "The campaign file"), ""
     first = int(f"{now:%Y%m%d}") * SEEDS_A_DAY if plan.seed is None else plan.seed
     last = last_campaign(path.stem, store)
     if last is not None:
@@ -96,10 +96,12 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
         if record.ended is None and record.plan == text and record.revisions == revisions:
             return Campaign(last, store, record, plan, tests, goes_on=True)
         if record.ended is None:
-            changed = "its plan" if record.plan != text else "a system under test"
+            changed = "its file" if record.plan != text else "a system under test"
             remark = f"{last.name} was interrupted, but is not resumed because {changed} has changed."
         if plan.seed is None:
             first = max(first, 1 + max((run.seed for run in read_runs(last)), default=0))
+    if plan.guided:
+        remark = f"{remark} {remark_on_guided_campaign(store / CAMPAIGNS)}".lstrip()
     started = now.isoformat(timespec="seconds")
     record = Record(plan=text, source=str(path), first=first, revisions=revisions, started=started)
     folder = store / CAMPAIGNS / f"{now:{STAMP}}-{path.stem}"
@@ -136,8 +138,7 @@ def conduct(
         UndecidedError: the disk is full.
     """
     record, work = campaign.record, campaign.folder / "work"
-    corpora = Corpora(campaign.tests, campaign.store, record.revisions, record.first)
-    runs = Runs(campaign.tests, record.first, record.revisions, work, corpora.guides)
+    runs = Runs(campaign.tests, record.first, record.revisions, work)
     with (
         Journal(campaign.folder) as journal,
         closing(
@@ -162,8 +163,6 @@ def conduct(
                     run = keep(campaign, done, often=often)
                     journal.append(run)
                     schedule.over(run)
-                    if run.observation:
-                        corpora.add(schedule.test_of(run.number), run.observation)
                     progress(schedule, run)
         except KeyboardInterrupt:
             schedule.stopped = True
@@ -172,7 +171,6 @@ def conduct(
         else:
             ended = dt.datetime.now(dt.UTC).isoformat(timespec="seconds")
             keep_record(campaign._replace(record=replace(record, ended=ended)))
-        corpora.save()
     clear(work)
     return schedule
 

@@ -39,7 +39,7 @@ class Journal(JournalFile):
         """Record a finished run. Raises UndecidedError if the disk is full."""
         new = tuple(each for each in run.states if run.number <= self._first.get(each, run.number))
         self._first.update(dict.fromkeys(new, run.number))
-        self.write(msgspec.structs.replace(run, states=new, observation=None))
+        self.write(msgspec.structs.replace(run, states=new))
 
 
 def read_runs(folder: Path) -> Iterator[Run]:

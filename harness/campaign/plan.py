@@ -113,7 +113,7 @@ class Plan(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, rename
     seed: Count | None = None
     """The first seed. The default is one that no campaign has used yet."""
     guided: bool = False
-    """Whether simulated tests are guided searches, which keep a corpus from night to night."""
+    """Accepted for the files of earlier releases (`compat/guided.py`)."""
     false_alarms: Annotated[float, Meta(gt=0, le=0.5)] = 0.01
     """The allowed share of campaigns that report a kept bound as missed."""
     shrink: Annotated[float, Meta(ge=0)] = 30.0
@@ -142,7 +142,6 @@ class Test(Struct, frozen=True, kw_only=True):
     weight: float = 1.0
     runs: int | None = None
     canary: bool = False
-    guided: bool = False
     settings: tuple[str, ...] = ()
     """As after --setting."""
     plan: str | None = None
@@ -268,7 +267,7 @@ class _Reader:
             for test in self._combinations(entry, number):
                 backends[test.on] = test
                 tested.add(registry.find("systems", test.system).value.name)
-                yield replace(test, guided=plan.guided and is_simulated(test.on))
+                yield test
         names = sorted({*tested, *registry.names("systems")})
         for number, known in enumerate(plan.known):
             if known.system is not None and known.system not in names:

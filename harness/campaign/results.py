@@ -46,7 +46,7 @@ def finish(
     summary = summarise(campaign, today, interrupted=schedule.stopped, why=schedule.why_stopped)
     if not schedule.stopped:
         if keep_baseline(campaign, renew=new_baseline):
-            tell(f"Later campaigns are compared with {campaign.baseline}; keep it with the plan.")
+            tell(f"Later campaigns are compared with {campaign.baseline}; keep it with the campaign file.")
         _explain(campaign, summary["findings"], shrink, tell)
         summary = summarise(campaign, today)  # with the smaller replays
     for name, text in (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 import tempfile
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 from time import perf_counter
@@ -34,8 +34,6 @@ class Runs:
     """By system."""
     work: Path
     """Where runs leave their directories."""
-    guides: Mapping[int, bytes] = field(default_factory=dict)
-    """What each guided test takes from its corpus."""
 
     def prepare(self) -> Callable[[int], Run]:
         """Return the function from a number to its run, once that is over."""
@@ -47,8 +45,8 @@ class Runs:
         self.work.mkdir(parents=True, exist_ok=True)
         store = Path(tempfile.mkdtemp(prefix=f"{number}-", dir=self.work))
         if test.shares_machine:
-            guide, is_first = self.guides.get(number % len(self.tests)), run.seed == self.first
-            run = simulate_one(test, run, store, guide, check_determinism=is_first and not test.canary)
+            is_first = run.seed == self.first
+            run = simulate_one(test, run, store, check_determinism=is_first and not test.canary)
         else:
             run = deploy_one(test, run, store)
         if run.verdict == "valid" and run.seed != self.first:

@@ -10,12 +10,10 @@ from msgspec.structs import replace
 
 from ..backends.sim.watchdog import StuckError
 from ..findings.fingerprint import fingerprint
-from ..search.feedback.runs import Trial, run_trial
 from ..search.generate.cases import draw, surveyed
 from ..search.task import Task, repeats
 from ..simulation.stored_run import keep_case
 from ..store.run_journals import FAILED, Run
-from .corpora import trial_of
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -27,17 +25,13 @@ JOURNALED = ("verdict", "reason", "repeated", "workload", "faults", "kinds", "re
 """What a campaign's journal keeps of a simulated run."""
 
 
-def simulate_one(test: Test, run: Run, store: Path, guide: bytes | None, *, check_determinism: bool) -> Run:
-    """Carry out the run of a seed; one that fails is simulated once more, and left in `store`.
-
-    A guided test has a `guide` from its corpus.
-    """
+def simulate_one(test: Test, run: Run, store: Path, *, check_determinism: bool) -> Run:
+    """Carry out the run of a seed; one that fails is simulated once more, and left in `store`."""
     space = surveyed(test.system, test.bugs, test.limits)
     task = Task(test.system, test.bugs, test.limits, space.vocabulary, sample=0)
     if check_determinism and (divergence := repeats(task, run.seed)):
         return replace(run, verdict="unknown", reason=NOT_DETERMINISTIC, divergence=divergence.sentence())
-    trial = trial_of(guide, run.seed) if guide else Trial(run.seed, "seed")
-    made, observation = run_trial(task, space, trial)
+    made = task.prepare()(run.seed)
     if made.verdict == FAILED:
         raise StuckError(made.reason)
     # States of different tests must differ, since the journal leaves out those that it has had.
@@ -46,12 +40,9 @@ def simulate_one(test: Test, run: Run, store: Path, guide: bytes | None, *, chec
         run,
         **{name: getattr(made, name) for name in JOURNALED},
         states=tuple(state ^ of_test for state in made.states),
-        observation=observation,
     )
     if run.verdict != "invalid" or test.canary:
         return run
-    verdict, directory = keep_case(
-        made.case or draw(space, run.seed), store, datetime.fromisoformat(run.started)
-    )
+    verdict, directory = keep_case(draw(space, run.seed), store, datetime.fromisoformat(run.started))
     found = fingerprint(run.system, verdict.to_json()["violations"])
     return replace(run, findings=(found.id,), reason=found.sentence, where=str(directory.path))

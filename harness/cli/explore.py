@@ -104,7 +104,7 @@ MAX_UNDECIDED_KEPT = 3
 @click.option("--resume", is_flag=True, help="Go on with the sweep that was last cut short.")
 @click.option("--every-crash", is_flag=True, help="Repeat one case, with a crash at each step in turn.")
 @click.option("--case", metavar="FILE|SEED", help="The case for --every-crash [default: a small one].")
-@click.option("--guided", is_flag=True, help="Place faults by feedback, right after rare steps.")
+@click.option("--guided", is_flag=True, hidden=True)
 @click.option("--keep-going", is_flag=True, help="Continue after the first violation.")
 @click.option(
     "--shrink",
@@ -147,8 +147,6 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
     options["jobs"] = options["jobs"] or cores()
     if options["case"] is not None and not options["every_crash"]:
         raise UsageError("--case needs --every-crash.")
-    if options["every_crash"] and options["guided"]:
-        raise UsageError("--every-crash and --guided can't be combined.")
     if options["every_crash"]:
         return _every_crash(limits, store, options, json_output=json_output)
     return _campaign(limits, store, options, json_output=json_output)

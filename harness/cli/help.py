@@ -127,7 +127,7 @@ TOPICS = {
             "How long", "--time --seeds --seed --jobs --keep-going --shrink", "raft --seeds 1000 --keep-going"
         ),
         Topic("Every step", "--sweep --steps --lease --resume", "./myapp.py:MyApp --sweep"),
-        Topic("Other ways to search", "--every-crash --case --guided", "kv --every-crash"),
+        Topic("Other ways to search", "--every-crash --case", "kv --every-crash"),
         Topic("Output", "--coverage --store --verbose --json", "raft --coverage"),
     ),
     "check": _HISTORIES,

@@ -22,7 +22,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from msgspec import UNSET, structs
+from msgspec import UNSET
 
 from splitbrain.systems.contract import SECOND
 
@@ -111,26 +111,13 @@ class Nemesis:
         self._occurrences[entry.id] = Occurrence(entry, fault, round(entry.instant * SECOND), series=series)
         return self._occurrences[entry.id]
 
-    # Changes of the plan while it runs, by a search that reacts to the nodes, or for a paced plan.
+    # Changes of the plan while it runs, for a paced plan or a trial.
 
     def add(self, entry: PlannedFault) -> None:
         """Plan another fault, which begins in the future."""
         self._plan_entry(entry)
         self._wake = min(self._wake, round(entry.instant * SECOND))
         self._occurrences = dict(sorted(self._occurrences.items(), key=lambda each: each[1].entry.instant))
-
-    def end_early(self, names: Collection[str], time: int) -> None:
-        """Shorten the faults with these names that are on, so that they end at a time in the future."""
-        for each in self._occurrences.values():
-            if each.entry.fault in names and each.phase is Phase.ON and time < (each.due or 0):
-                lasts = time - each.ends(time) + each.lasts
-                each.entry, each.due = structs.replace(each.entry, lasts=lasts / SECOND), time
-                self._wake = min(self._wake, time)
-
-    @property
-    def entries(self) -> tuple[PlannedFault, ...]:
-        """The planned faults, with these changes."""
-        return tuple(each.entry for each in self._occurrences.values())
 
     # Queries from the loop and the progress line.
 

@@ -64,8 +64,7 @@ def render_campaign(
             commands = [f"next:   add --seed {verdict['first_seed'] + verdict['runs']} to search further"]
         return joined([[*head, *indented(limits)], coverage, commands])
     worst, *others = verdict["violations"]
-    guided = " of a guided search, so use the replay file to repeat it" if verdict.get("guided") else ""
-    found = wrap(f"Found with {_seeds(worst['seeds'], worst['runs'])}{guided}.", width)
+    found = wrap(f"Found with {_seeds(worst['seeds'], worst['runs'])}.", width)
     for each in others:
         told = f"Also {each['kind']}, with {_seeds(each['seeds'], each['runs'])}: {each['summary']}"
         found += wrap(told, width, rest=GAP)

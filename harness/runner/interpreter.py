@@ -212,10 +212,6 @@ class Interpreter:
         """Begin no new operations; the open ones go on to their deadlines."""
         self._exhausted = True
 
-    def ask_by(self, time: int) -> None:
-        """Ask the generator again at this time at the latest."""
-        self._ask_at = min(self._ask_at, time)
-
     def go_on(self, generator: Liftable) -> None:
         """Resume with another generator, such as the workload's final reads."""
         self._generator = lift(generator)

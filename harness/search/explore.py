@@ -1,6 +1,6 @@
 """The loop of a search: runs many seeds on all cores, and counts them in the order of their numbers.
 
-A run is a pure function of its seed, and in a guided search of the runs before it. So the result depends on
+A run is a pure function of its seed. So the result depends on
 the first seed and the number of runs alone, and not on how many processes share the work.
 """
 
@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING
 
 from ..backends.external_nodes import prepare_nodes
 from ..backends.sim.watchdog import StuckError, after, time_limit
+from ..compat.guided import warn_if_guided
 from ..runner.prepare import named_bugs
 from ..simulation.coverage import milestones_of
 from ..store.run_journals import FAILED
 from ..support.workers import in_order
-from .feedback.runs import guided_runs
 from .generate.cases import surveyed
 from .generate.space import Limits, open_space
 from .tally import SearchResult
@@ -99,8 +99,7 @@ def explore(
         seconds: real seconds, counted from the end of the first run.
         jobs: how many processes run seeds.
         keep_going: whether to continue after a violation.
-        guided: whether most runs get their faults by feedback (`feedback/`), and not from their seeds.
-            Whole programs, and faults with an aim, always get plain seeds.
+        guided: is accepted for programs of earlier releases, and only warns (`compat/guided.py`).
         check_determinism: is called with the first seed. If it finds a divergence, nothing is searched.
         progress: is called after each run.
 
@@ -108,6 +107,7 @@ def explore(
         HarnessError: a run could not be carried out; the message names its seed.
         StuckError: the determinism check hung.
     """
+    warn_if_guided(guided=guided)
     longest = None if seconds is None else seconds + STARTUP_SECONDS
     if check_determinism is not None:
         with within(longest, "Repeating the first run"):
@@ -116,9 +116,9 @@ def explore(
     if isinstance(seeds, int):
         seeds = range(first, first + seeds)
     space = task.space()
-    search = SearchResult(task, first, guided=guided and space.can_be_guided)
+    search = SearchResult(task, first)
     search.milestones = dict.fromkeys(milestones_of(space.described), 0)
-    runs = (guided_runs if search.guided else in_order)(task, count(first) if seeds is None else seeds, jobs)
+    runs = in_order(task, count(first) if seeds is None else seeds, jobs)
     # With a seeded bug, only a violation of a kind that it causes ends the search.
     wanted = {kind for bug in named_bugs(space.described, task.bugs) for kind in bug.verdicts}
     begun, until_time, never_began = monotonic(), math.inf, after(math.inf if longest is None else longest)

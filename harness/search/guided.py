@@ -1,4 +1,4 @@
-"""A Hypothesis strategy for cases, and the guided search by its former signature."""
+"""A Hypothesis strategy for cases, and the search by the signature that it had in this module."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def cases(space: Space) -> st.SearchStrategy[RunSpec]:
 
 
 def explore(task: Task, **options: Any) -> tuple[SearchResult, dict[int, RunSpec]]:
-    """Return the result of `search.explore` with feedback, and the cases that did not pass."""
-    result = search(task, guided=True, **options)
+    """Return the result of `search.explore`, and the cases that did not pass."""
+    result = search(task, **options)
     failing = sorted({*(each.seed for each in result.findings), *result.unrepeated, *result.undecided})
     return result, {seed: result.case(seed) for seed in failing}

@@ -46,8 +46,6 @@ class SearchResult:
     extent: Extent = field(default_factory=Extent, compare=False)
     outcomes: Counter[str] = field(default_factory=Counter)
     """The number of operations that ended as ok, fail and info."""
-    guided: bool = False
-    """Whether it had feedback. Then most runs are known by numbers that are no seeds to run alone."""
     failing: dict[int, Run] = field(default_factory=dict)
     """The runs that did not pass, by seed."""
     passed: Counter[tuple[str, ...]] = field(default_factory=Counter)
@@ -79,7 +77,7 @@ class SearchResult:
 
     def case(self, seed: int) -> RunSpec:
         """Return the case of a run that did not pass."""
-        return self.failing[seed].case or draw(self.task.space(), seed)
+        return draw(self.task.space(), seed)
 
     def by_kind(self) -> dict[str, list[Run]]:
         """Return the findings by kind, each list by seed; a run with several kinds is under each."""

@@ -33,7 +33,6 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.system import NotePattern
 
-    from ..simulation.live_case import LiveCase
     from ..spec.run_spec import RunSpec
 
 SAMPLE = 16
@@ -72,15 +71,14 @@ class Task:
         patterns: Mapping[str, NotePattern],
         number: int,
         case: RunSpec,
-        steer: Callable[[LiveCase], object] | None = None,
     ) -> Run:
-        """Run a case as the run with this number. `steer` may extend it while it runs.
+        """Run a case as the run with this number.
 
         A run in which a step hung has the verdict `FAILED`.
         """
         covered = self.sample > 0 and number % self.sample == 0
         try:
-            return replace(summarise(space, case, patterns, covered=covered, steer=steer)[0], seed=number)
+            return replace(summarise(space, case, patterns, covered=covered)[0], seed=number)
         except StuckError as error:
             return Run(system=space.described.name, seed=number, started="", reason=str(error))
 
@@ -92,7 +90,6 @@ def summarise(
     patterns: Mapping[str, NotePattern],
     *,
     covered: bool = False,
-    steer: Callable[[LiveCase], object] | None = None,
 ) -> tuple[Run, Outcome]:
     """Run and check a case. If it has a violation, run it again to confirm that.
 
@@ -104,12 +101,12 @@ def summarise(
     resolved, coverage = space.resolve(case), None
     try:
         if covered:
-            outcome, coverage = measure(case, resolved, steer)
+            outcome, coverage = measure(case, resolved)
         else:
-            outcome = simulate(case, resolved, steer=steer)
+            outcome = simulate(case, resolved)
     except HarnessError as error:
         raise type(error)(f"seed {case.seed}: {error}") from error
-    case, assessment = outcome.steered or case, assess(resolved, outcome)
+    assessment = assess(resolved, outcome)
     broken = {violation.kind: violation.summary for violation in reversed(assessment.violations)}
     repeated = not broken or {*broken} <= {*assess(resolved, simulate(case, resolved, trace=True)).kinds}
     undecided = [check.reason for check in assessment.checks if check.valid == "unknown"]
@@ -135,7 +132,6 @@ def summarise(
         states=tuple(sorted(crc32(repr(state).encode()) for state in states_of(outcome))),
         faults=tuple(sorted(case.faults)),
         outcomes=Counter(line["type"] for line in outcome.lines if line["type"] != "invoke" and "f" in line),
-        case=outcome.steered,
     )
     return run, outcome
 

@@ -1,4 +1,4 @@
-"""Paces the operations of a simulated run that has bursts of load."""
+"""Paces the operations of a simulated run that has bursts of load, as some stored replay files do."""
 
 from __future__ import annotations
 
@@ -16,10 +16,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Bursty(Generator):
-    """Operations `interval` nanoseconds apart on average, and closer together during `bursts`.
-
-    `bursts` may grow while the run goes on, by bursts that begin in the future.
-    """
+    """Operations `interval` nanoseconds apart on average, and closer together during `bursts`."""
 
     paced: Generator
     interval: int

@@ -33,7 +33,6 @@ if TYPE_CHECKING:
 
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
-    from .live_case import LiveCase
 
 NO_FAULT = "no fault"
 """The label for counts made while no planned fault was active."""
@@ -144,12 +143,10 @@ def rules_of(node: type[BaseNode]) -> dict[str, str]:
     return rules
 
 
-def measure(
-    case: RunSpec, resolved: Resolved, steer: Callable[[LiveCase], object] | None = None
-) -> tuple[Outcome, Coverage]:
+def measure(case: RunSpec, resolved: Resolved) -> tuple[Outcome, Coverage]:
     """Simulate a case and count what it reaches."""
     meter = Meter(resolved.classes, resolved.workload.name)
-    outcome = simulate(case, replace(resolved, classes=meter.classes), said=meter.said, steer=steer)
+    outcome = simulate(case, replace(resolved, classes=meter.classes), said=meter.said)
     return outcome, meter.coverage(outcome)
 
 

@@ -20,9 +20,8 @@ from ..generators.base import lift
 from ..runner.loop import Watcher, drive, interpreter_for, nemesis_for, paced_operations
 from ..servers.checks import check_simulable
 from ..spec.reach import Reach
-from ..spec.run_spec import Burst, Operation, RunSpec, is_quick, settled_at
+from ..spec.run_spec import Operation, RunSpec, is_quick, settled_at
 from .bursts import Bursty
-from .live_case import LiveCase
 from .programs import refusals_as_usage_errors, simulated_classes
 
 if TYPE_CHECKING:
@@ -68,8 +67,6 @@ class Outcome:
     """Whether network and disks, apart from faults, were too fast and reliable to explain unavailability."""
     settled: int | None = None
     """If not `quick`, the time from which they were, if ever."""
-    steered: RunSpec | None = None
-    """The case that repeats the run, if it was extended while it ran."""
     logs: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """What each Python program printed and logged."""
 
@@ -96,7 +93,6 @@ def simulate(
     record: bool = False,
     census: bool = False,
     prepare: Callable[[SimulatedCluster], object] | None = None,
-    steer: Callable[[LiveCase], object] | None = None,
     interrupted: Callable[[], bool] = lambda: False,
     watch: Watcher = lambda *_, **__: None,
     said: Callable[[Mapping[str, Any]], object] = lambda _line: None,
@@ -105,10 +101,9 @@ def simulate(
     """Run a case.
 
     `trace` keeps the trace (`keep` sets how much), `record` keeps the schedule as overrides, and `census`
-    counts effects by label. `prepare` gets the cluster before its nodes start, and `steer` gets the means to
-    extend the case after that. `said` gets each line of the nemesis's journal as it is written. With
-    `enough`, the run ends at a node's first crash, or when `enough` returns true for the history and notes so
-    far. It is called a few times per virtual second.
+    counts effects by label. `prepare` gets the cluster before its nodes start. `said` gets each line of the
+    nemesis's journal as it is written. With `enough`, the run ends at a node's first crash, or when `enough`
+    returns true for the history and notes so far. It is called a few times per virtual second.
 
     Raises:
         HarnessError: a node raised before it was first ready, or the harness failed.
@@ -130,7 +125,7 @@ def simulate(
         record=record,
         census=census,
     )
-    history, bursts = Lines(), list(case.bursts or ())
+    history = Lines()
     faults: list[Mapping[str, Any]] = []
     is_enough = False
 
@@ -148,12 +143,9 @@ def simulate(
             prepare(world)
         world.open()
 
-        operations, final = _operations(case, resolved, bursts if bursts or steer else None)
+        operations, final = _operations(case, resolved)
         interpreter = interpreter_for(case, resolved, operations, history)
         nemesis = nemesis_for(case, resolved, world, interpreter, journal, probes=case.probes is not False)
-        live = LiveCase(case, world, nemesis, interpreter, bursts)
-        if steer is not None:
-            steer(live)
         seen_served = Served(history.lines)
         course = drive(
             world,
@@ -168,7 +160,7 @@ def simulate(
             served=seen_served,
             fail_fast=enough is not None,
         )
-    case, logs = live.case() if steer else case, world.processes.logs
+    logs = world.processes.logs
     return Outcome(
         system=system,
         members=members,
@@ -195,7 +187,6 @@ def simulate(
         struck=world.processes.struck,
         quick=is_quick(case),
         settled=settled_at(case),
-        steered=case if steer else None,
         waits=() if world.trace is None else waits(world.trace.entries, world.notes, resolved.leader_notes),
     )
 
@@ -232,9 +223,7 @@ class Served:
         return False
 
 
-def _operations(
-    case: RunSpec, resolved: Resolved, bursts: Sequence[Burst] | None
-) -> tuple[Liftable, Liftable]:
+def _operations(case: RunSpec, resolved: Resolved) -> tuple[Liftable, Liftable]:
     if case.operations is not None:
         return script(case.operations, case.concurrency), _rest_of(case)
     paced, workload = paced_operations(case, resolved.workload()), resolved.workload()
@@ -242,8 +231,8 @@ def _operations(
         workload.settle(case.workload_options), random.Random(f"{case.seed}/final")
     )
     return Bursty(
-        lift(paced), round(1 / case.rate * SECOND), bursts
-    ) if case.rate and bursts is not None else paced, final
+        lift(paced), round(1 / case.rate * SECOND), case.bursts
+    ) if case.rate and case.bursts else paced, final
 
 
 def _rest_of(case: RunSpec) -> Liftable:

@@ -88,7 +88,7 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The number of its operations that ended as ok, fail and info."""
     coverage: Any = None
     case: Any = None
-    """Its specification, if the seed alone does not determine that."""
+    """The specification of a run of the guided search, in the journals of earlier releases."""
     reached: tuple[str, ...] = ()
     """The milestones of the system that a simulated run saw."""
     nodes: int = 0
@@ -96,8 +96,6 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Digests of the states that a simulated run reached. A line omits those of runs with lower numbers."""
     measured: Mapping[str, float | None] = {}
     """The measurements of a real run."""
-    observation: Any = None
-    """What a guided run adds to its corpus. It is not journaled."""
     command: tuple[str, ...] = ()
     """The arguments of the `splitbrain` command that repeats a real run of a search, given its `plan`."""
     plan: Any = None

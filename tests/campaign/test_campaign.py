@@ -129,7 +129,7 @@ def test_a_campaign_that_was_cut_short_is_left_if_its_plan_has_changed(tmp_path,
     plan.write_text('runs = 2\n[[tests]]\nsystem = "kv"\n')
     assert main(["campaign", "night.toml", "--jobs", "1"]) == 0
     assert (
-        f"{first.folder.name} was interrupted, but is not resumed because its plan has"
+        f"{first.folder.name} was interrupted, but is not resumed because its file has"
         in capfd.readouterr().err
     )
 

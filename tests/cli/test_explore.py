@@ -58,14 +58,14 @@ def test_a_system_that_keeps_state_outside_its_nodes_is_not_searched(explore):
     assert "`VALUES` is changed at unfaithful.py line" in ended.verdict["reason"]
 
 
-@pytest.mark.parametrize(
-    ("words", "guided"),
-    [((), False), (("--guided",), True)],
-)
 @pytest.mark.slow
-def test_the_search_is_guided_only_on_request(explore, words, guided):
-    ended = explore("kv", "--bug", "ack-before-sync", "--jobs", 1, *words)
-    assert (ended.code, ended.kinds, ended.verdict["guided"]) == (1, {"LIN"}, guided)
+@pytest.mark.filterwarnings("always::DeprecationWarning")
+def test_the_flag_of_the_guided_search_gets_plain_seeds_and_says_so(explore):
+    plain, guided = (
+        explore("kv", "--bug", "ack-before-sync", "--jobs", 1, *words) for words in ((), ("--guided",))
+    )
+    assert (guided.code, guided.verdict["runs"]) == (1, plain.verdict["runs"])
+    assert "plain seeds" in guided.err
 
 
 @pytest.mark.slow
@@ -93,7 +93,6 @@ def test_a_milestone_that_only_uncounted_runs_saw_is_not_called_unreached(explor
         (["raft", "--faults", "earthquake"], "no fault 'earthquake'"),
         (["kv", "--faults", ""], "the list is empty"),
         (["kv", "--case", "3"], "--case needs --every-crash"),
-        (["kv", "--every-crash", "--guided"], "can't be combined"),
         (["kv", "--seeds", "0"], "seeds"),
         (["kv", "--every-crash", "--case", "missing.json"], "missing.json"),
         (["kv", "--every-crash", "--case", KV_CASE, "--nodes", "1"], "has its own nodes"),

@@ -11,7 +11,6 @@ import pytest
 FOLDER = Path(__file__).parents[2] / "benchmarks"
 
 IN_CI = {
-    "feedback": "kv:ack-before-sync --seconds 0.5",
     "invalid_memory": "2000",
     "lines": "kv --time 0.2 --only seeded",
     "matrix": "kv --on sim --seeds 2",
@@ -28,6 +27,7 @@ AT_NIGHT = {
     "predicates": "300",
     "published_bugs": "celery --tries 1 --seconds 5 --jobs 1",
     "real_runs": f"{shlex.quote(sys.executable)} --rounds 1 -- kv --faults none --time-limit 1",
+    "search_times": "kv:ack-before-sync --seconds 0.5",
     "servers": "'etcd --workload watch' --tries 1",
     "systems": "kv",
     "time_under_faults": f"{shlex.quote(sys.executable)} -m splitbrain explore etcd --seeds 1 --jobs 1",

@@ -10,6 +10,7 @@ from records import RELEASES, unpacked
 
 from splitbrain.campaign.journal import read_runs
 from splitbrain.checkers.verifier import verify
+from splitbrain.compat.guided import cases_of_corpus
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import read_plan, validate_plan
 from splitbrain.faults.targets import Cluster
@@ -191,3 +192,12 @@ def test_whatever_is_stored_today_states_its_version(tmp_path, command, monkeypa
     assert tomllib.loads((tmp_path / "new/findings.toml").read_text())["version"] == 1
     [lines] = tmp_path.glob("new/campaigns/2*/runs.jsonl")
     assert {json.loads(line)["version"] for line in lines.read_text().splitlines()} == {1}
+
+
+def test_the_corpus_of_a_guided_campaign_opens_and_is_left_as_it_is(tmp_path, command):
+    samples = unpacked("5575604", tmp_path)
+    (corpus,) = samples.glob("guided/campaigns/corpus/*.json")
+    stored, cases = corpus.read_bytes(), cases_of_corpus(corpus)
+    assert len(cases) == len(json.loads(stored)["corpus"]["entries"]) > 0
+    code, said = command("campaign", samples / "guided.toml", "--store", samples / "guided", "--jobs", 1)
+    assert (code, f"The {len(cases)} cases in" in said, corpus.read_bytes()) == (0, True, stored)

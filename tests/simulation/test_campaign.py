@@ -180,4 +180,4 @@ def test_a_fault_with_an_aim_hits_nothing_else(fault):
             hit |= {roles[node] for node in record.silent}
             hit |= {"/".join(sorted(map(roles.get, link))) for link in record.impaired}
     assert hit == {fault.partition("@")[2]}
-    assert "fault model" not in verdict_of(explore(task, seeds=3, guided=True), {})["reason"]
+    assert "fault model" not in verdict_of(explore(task, seeds=3), {})["reason"]

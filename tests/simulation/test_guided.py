@@ -1,4 +1,4 @@
-"""The Hypothesis strategy for cases, and the guided search by its former signature."""
+"""The Hypothesis strategy for cases, and the search by the signature that it had beside that."""
 
 import pytest
 from hypothesis import HealthCheck, given, settings

@@ -26,7 +26,7 @@ class EventQueue:
         self.events: list[BackendEvent] = []
         """Events not yet returned to the runner."""
         self._heap: list[tuple[int, int, Callable[..., None], tuple[Any, ...]]] = []
-        self._number = self._until = 0
+        self._number = 0
 
     def at(self, time: int, function: Callable[..., None], *arguments: Any) -> None:
         """Schedule a call."""
@@ -51,16 +51,12 @@ class EventQueue:
         if self.trace is not None:
             self.trace.add(self.time, kind, node, peer, message, fields)
 
-    def stop_at(self, time: int) -> None:
-        """Let the current call of `advance` return at this time at the latest."""
-        self._until = min(self._until, time)
-
     def advance(self, until: int) -> list[BackendEvent]:
         """Advance time until there are events for the runner, or to `until`; return the events."""
-        heap, self._until = self._heap, until
+        heap = self._heap
         while not self.events:
-            if not heap or heap[0][0] > self._until:
-                self.time = max(self.time, self._until)
+            if not heap or heap[0][0] > until:
+                self.time = max(self.time, until)
                 break
             self.time, _, function, arguments = heappop(heap)
             function(*arguments)

@@ -103,13 +103,6 @@ class Schedule:
         self._settled = True
         self._draw_from(*self._drawn_from)
 
-    def set_overrides(self, overrides: Sequence[Override]) -> None:
-        """Replace the overrides, for all later messages and syncs."""
-        seed, environment, _ = self._drawn_from
-        self._draw_from(seed, environment, overrides)
-        for address, lane in self._lanes.items():
-            lane.overrides = self._overrides.get(address)
-
     def draw_anew(self, seed: int, environment: Environment) -> None:
         """Use a new seed, and no overrides, for all later messages and syncs."""
         self._draw_from(seed, environment, ())

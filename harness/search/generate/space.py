@@ -197,11 +197,6 @@ class Space:
     aimed: Mapping[str, Fault] = field(default_factory=dict)
     """Those of `faults` whose names have an aim, such as `kill@worker`, as faults that draw such targets."""
 
-    @property
-    def can_be_guided(self) -> bool:
-        """Whether feedback may place faults. It would ignore aims, and can't tell a program's steps apart."""
-        return not (self.has_python_programs or self.aimed)
-
     def sizes(self) -> dict[str, tuple[int, ...]]:
         """The numbers of members that may be drawn, by role: up to the system's usual one."""
         fixed = read_sizes(self.described, self.limits.nodes or "")

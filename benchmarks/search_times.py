@@ -1,12 +1,11 @@
-"""How much processor time does the search take to find a bug, beside the search of a release?
+"""How much processor time does the search take to find a bug?
 
-    python benchmarks/feedback.py [BUG...] [--seconds 120] [--tries 1] [--release PYTHON]
-    python benchmarks/feedback.py --mutants SYSTEM... [--sample 8]
+    python benchmarks/search_times.py [BUG...] [--seconds 120] [--tries 1] [--release PYTHON]
+    python benchmarks/search_times.py --mutants SYSTEM... [--sample 8]
 
 A BUG is a file of new_bugs/ or held_out_bugs/, a seeded bug as SYSTEM:NAME, or `seeded` for all of those. The
-default is all of held_out_bugs/. Each is searched on one core with plain seeds, and then with feedback.
-`--release` names the interpreter of another installation, whose plain seeds are measured instead of this
-one's. The pilot runs are the same for both searches, and are not counted.
+default is all of held_out_bugs/. Each is searched on one core, and the pilot runs are not counted.
+`--release` names the interpreter of another installation, whose search is measured beside this one's.
 
 The search was not tuned on held_out_bugs/. Once it is, they measure nothing.
 """
@@ -36,7 +35,6 @@ if TYPE_CHECKING:
 HELD_OUT = Path(__file__).with_name("held_out_bugs")
 SYSTEM = re.compile(r"^class (\w+)\(\w+\):\n(?:(?: .*)?\n)*? +bugs\b.*= \(\)", re.MULTILINE)
 SEEDS_BETWEEN_TRIES = 1_000_000
-SEARCHES = ("plain", "guided")
 
 
 class OutOfTimeError(Exception):
@@ -67,9 +65,8 @@ def search(order: dict[str, Any]) -> dict[str, Any]:
         kinds = last if is_found else ["HANG"] if tally.stuck else []
         result.update(runs=tally.runs, seconds=round(seconds, 1), kinds=kinds)
 
-    options = {"guided": True} if order["search"] == "guided" else {}
     with mutated, suppress(OutOfTimeError):
-        explore.explore(task, first=order["seed"], progress=progress, **options)
+        explore.explore(task, first=order["seed"], progress=progress)
     return result
 
 
@@ -115,8 +112,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=120.0, help="of processor time for each search")
     parser.add_argument("--seed", type=int, default=0, help="the first seed")
     parser.add_argument("--tries", type=int, default=1)
-    parser.add_argument("--release", metavar="PYTHON", default=sys.executable)
-    parser.add_argument("--only", choices=SEARCHES, help="measure one of the two searches")
+    parser.add_argument("--release", metavar="PYTHON")
     parser.add_argument("--mutants", nargs="+", default=[], metavar="SYSTEM", help="search their mutants")
     parser.add_argument("--sample", type=int, default=8, help="mutants of each system")
     parser.add_argument("--pilots", metavar="FOLDER", help="keeps the pilot runs' results between calls")
@@ -125,7 +121,8 @@ def main() -> None:
     if asked.order:
         print(json.dumps(search(json.loads(asked.order))))
         return
-    times: dict[str, list[float]] = {name: [] for name in SEARCHES if asked.only in (None, name)}
+    pythons = {"this one": sys.executable} | ({"the release": asked.release} if asked.release else {})
+    times: dict[str, list[float]] = {name: [] for name in pythons}
     print(f"{machine()}; {asked.seconds:g} s each\n\n| bug | {' | '.join(times)} |")
     print("|---" * (1 + len(times)) + "|")
     with nullcontext(asked.pilots) if asked.pilots else tempfile.TemporaryDirectory() as folder:
@@ -133,9 +130,9 @@ def main() -> None:
             for number in range(asked.tries):
                 seed, cells = asked.seed + number * SEEDS_BETWEEN_TRIES, [bug]
                 for name, measured in times.items():
-                    order = {**subject, "seconds": asked.seconds, "seed": seed, "search": name}
+                    order = {**subject, "seconds": asked.seconds, "seed": seed}
                     order["pilots"] = f"{folder}/{name}-{bug.split()[0]}"
-                    seconds, text = measure(asked.release if name == "plain" else sys.executable, order)
+                    seconds, text = measure(pythons[name], order)
                     measured.append(seconds)
                     cells.append(text)
                 print(f"| {' | '.join(cells)} |", flush=True)
