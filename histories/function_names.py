@@ -41,6 +41,17 @@ def use_usual_names(draft: Draft, data_types: Collection[Collection[str]]) -> st
     return f"functions were read by their usual names: {told}"
 
 
+def obstacle(theirs: Collection[str], data_types: Collection[Collection[str]]) -> str | None:
+    """Return the function that keeps the others from getting their usual names, if there is one.
+
+    It is the first that the closest data type lacks, under whatever name.
+    """
+    closest = max(data_types, key=lambda each: sum(bool(_usual(name, each)) for name in theirs), default=())
+    if not any(name not in closest and _usual(name, closest) for name in theirs):
+        return None
+    return next((name for name in theirs if not _usual(name, closest)), None)
+
+
 def _usual(name: str, functions: Collection[str]) -> str | None:
     """Return the member of `functions` that `name` is a synonym of."""
     plain = _plain(name)

@@ -11,10 +11,14 @@ from splitbrain.checkers.isolation.level_names import BETWEEN, LevelError, decid
 from splitbrain.checkers.linearizability.check import UNSET
 from splitbrain.checkers.models import BUILT_IN, Model, choose
 from splitbrain.checkers.models.base import ModelError, ModelMismatch
+from splitbrain.checkers.values import show_name
+from splitbrain.histories.function_names import obstacle
 
 from ..errors import UsageError
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from splitbrain.checkers.budget import Budget
     from splitbrain.checkers.result import CheckResult
     from splitbrain.histories import History
@@ -74,6 +78,7 @@ def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
     try:
         return choose(history, budget, sequential=sequential)
     except ModelMismatch as mismatch:
+        _refuse_misnamed(history, BUILT_IN, mismatch)
         from .interpretations.values import are_numbers_text  # noqa: PLC0415  only for this message
 
         if are_numbers_text(history):
@@ -83,6 +88,19 @@ def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
                 "Name one of `splitbrain models` with --model, or a model of your own as ./file.py:Class."
             )
         raise UsageError(f"{history.source}: {mismatch} {advice}") from mismatch
+
+
+def _refuse_misnamed(history: History, models: Sequence[type[Model]], mismatch: ModelMismatch) -> None:
+    """Blame the function that is unknown under any name. `mismatch` would blame a synonym such as `Put`."""
+    name = obstacle(history.functions, [each.functions for each in models])
+    place = next((each.place for each in history if each.f == name), None) if name else None
+    if name is None or place is None:
+        return
+    kind = f"the model {models[0].name}" if len(models) == 1 else "the model that fits the other operations"
+    raise UsageError(
+        f"{history.source}: The operation at {place} is called {show_name(name)}, and {kind} has no such"
+        " function. Correct the name with --rename or in the reading, or name another model with --model."
+    ) from mismatch
 
 
 def decide(case: Case) -> CheckResult:
@@ -118,4 +136,6 @@ def decide(case: Case) -> CheckResult:
             level = options.consistency
             return decide_between(level, at_level) if level in BETWEEN else at_level(level)
     except (ModelMismatch, ModelError, LevelError) as error:
+        if isinstance(error, ModelMismatch) and type(model) in BUILT_IN:
+            _refuse_misnamed(history, [type(model)], error)
         raise UsageError(f"{history.source}: {error}") from error

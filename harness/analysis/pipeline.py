@@ -164,7 +164,7 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
     if (history.unread or history.log) and not of_run:
         from .other_readings import try_other_readings  # noqa: PLC0415  only for such files
 
-        results[0], said = try_other_readings(results[0], case, stated, _case_of)
+        results[0], said = try_other_readings(results[0], case, stated, case_of)
         remarks += said
     result = results[0]
     if (
@@ -188,7 +188,7 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
     )
 
 
-def _case_of(history: History, options: CheckOptions, budget: Budget) -> Case:
+def case_of(history: History, options: CheckOptions, budget: Budget) -> Case:
     """Return another reading of a history with the model and the defaults that it would get."""
     _, model = choose_model(history, options, budget)
     return _with_defaults(Case(history_for(model, history), model, options, budget))[0]

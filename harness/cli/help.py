@@ -132,6 +132,10 @@ TOPICS = {
     ),
     "check": _HISTORIES,
     "explain": _HISTORIES,
+    "report": (
+        *_HISTORIES[:3],
+        Topic("Output", "--issue --kind --json", "store/raft/latest --issue bug-report"),
+    ),
     "replay": (
         Topic(
             "A replay file with other code",

@@ -1,29 +1,33 @@
-"""`splitbrain report RUN...`: a run as a page for a browser."""
+"""`splitbrain report RUN...`: a run or a history as a page for a browser."""
 
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from splitbrain.histories import HistoryError
 from splitbrain.histories.directories import holds_history
 
+from ..analysis.options import CheckOptions
 from ..errors import USAGE, VALID, UsageError
 from ..report.history_report import write_history_report
 from ..report.issue.folder import write_issue
 from ..report.run_page import write_report
 from ..store.directory import RunDirectory
 from ..store.recognise import is_run
+from .check_options import check_options
+from .help import OptionsByTopic
 from .options import PATH, emit
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 
-@click.command()
+@click.command(cls=OptionsByTopic)
 @click.argument("runs", nargs=-1, required=True, metavar="RUN...", type=PATH)
+@check_options
 @click.option(
     "--issue",
     type=PATH,
@@ -32,14 +36,20 @@ if TYPE_CHECKING:
 )
 @click.option("--kind", metavar="K", help="The kind of violation that --issue is about [default: the first].")
 @click.option("--json", "json_output", is_flag=True, help="Print one line of JSON for each run.")
-def report(runs: tuple[Path, ...], *, issue: Path | None, kind: str | None, json_output: bool) -> int:
+def report(
+    runs: tuple[Path, ...], *, issue: Path | None, kind: str | None, json_output: bool, **options: Any
+) -> int:
     """Write report.html into the directory of each RUN: one file that opens in a browser, with no network.
 
     It holds the verdict and its proof, sanity checks, measurements, and a timeline of operations, faults,
     leaders and notes. The exit code is 0 if it was written, whatever the verdict.
 
-    RUN may also be a Jepsen store or a history file, which is checked first.
+    RUN may also be a Jepsen store or a history file, which is checked first, with the options of `check`.
+    The page of a file is written beside it, as FILE.report.html.
     """
+    asked = CheckOptions(**options)
+    if asked != CheckOptions() and (own := next(filter(is_run, runs), None)):
+        raise UsageError(f"{own} is a run, which records how it is checked; those options are for a history.")
     if issue is not None:
         if len(runs) > 1:
             raise UsageError("--issue takes one run: a report is about one bug.")
@@ -53,7 +63,9 @@ def report(runs: tuple[Path, ...], *, issue: Path | None, kind: str | None, json
     for run in runs:
         try:
             is_history = not is_run(run) and (run.is_file() or (run.is_dir() and holds_history(run)))
-            path, verdict = write_history_report(run) if is_history else write_report(RunDirectory(run))
+            path, verdict = (
+                write_history_report(run, asked) if is_history else write_report(RunDirectory(run))
+            )
         except (UsageError, HistoryError) as error:
             code = USAGE
             click.echo(f"splitbrain: {error}", err=True)

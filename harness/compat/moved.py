@@ -32,6 +32,7 @@ MOVED = {
     "agent.strikes": "agent.network.strikes",
     "agent.traffic_control": "agent.network.traffic_control",
     "allowed_code": "plugins.allowed_code",
+    "analysis.unread": "compat.old_analysis analysis.other_readings",
     "backend": "backends.events backends.base agent.network.link_policy",
     "backends.abilities": "backends.capabilities",
     "backends.base:Aborted": "backends.events:Aborted",
@@ -314,6 +315,7 @@ MEMBERS = {
 """By module and class: the old and the new name of each renamed field or method."""
 
 INSTEAD = {
+    "splitbrain.compat.old_analysis:account_for_unread": "splitbrain.check",
     "splitbrain.compat.old_names:LEADER": '"leader"',
     "splitbrain.compat.old_names:clients": "the generator itself",
     "splitbrain.compat.old_names:flag_parameter": "a field of the fault's dataclass",

@@ -12,6 +12,7 @@ follows the reading and guesses nothing.
     guess_values.py    2. argument, result and key (guess_keys.py)
     guess_outcomes.py  3. the fields and words that tell how an operation ended (guess_flags.py)
     questions.py       4. other readings that fit the data; effects.py has their evidence
+    stated.py          what the user has stated, and the log lacks
     translation.py     records and a reading -> native entries; ends.py decides which calls never ended
     log.py             all of these in order: `Log`
     further_fields.py  whether a file in the native format needs any of this

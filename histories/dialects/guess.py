@@ -50,7 +50,7 @@ class Guess:
         self.known_functions = known_functions
         """Those of the built-in models; none if the model is the user's own."""
         self.reading = deepcopy(names.reading) if names.reading else Reading()
-        self._fit_to_log()
+        self.stated_reading = self._fit_to_log()
         self.calls: dict[str, list[Call]] = {}
         """By function."""
         self.problems: list[tuple[int, str]] = []
@@ -71,8 +71,11 @@ class Guess:
             self.reading.roles.update({path: {ANY: "none"} for path in table.called(name)})
         self.stated = set(self.reading.roles)
 
-    def _fit_to_log(self) -> None:
-        """Find the fields of a stated reading. In `Input.Key = "key"`, Key is a field and no function."""
+    def _fit_to_log(self) -> Reading:
+        """Find the fields and functions of a stated reading, and return a copy of it that no guess changes.
+
+        In `Input.Key = "key"`, Key is a field and no function.
+        """
         roles = self.reading.roles
         for path, own in list(roles.items()):
             for name in [name for name in own if f"{path}.{name}" in self.table.paths]:
@@ -82,6 +85,13 @@ class Guess:
             elif path not in self.table.paths and (needed := NEEDED.intersection(own.values())):
                 message = f"the reading has {path} as the {min(needed)}, but the fields are {self.listed}"
                 raise HistoryError(self.table.records[0].source, None, message)
+        # A table by function may use the log's word for one that is renamed.
+        renamed = {**self.reading.functions, **self.names.words}
+        meanings = (each for words in self.reading.outcomes.values() for each in words.values())
+        for by_function in (*roles.values(), *meanings):
+            for word in by_function.keys() & (renamed.keys() - set(renamed.values())):
+                by_function.setdefault(renamed[word], by_function.pop(word))
+        return deepcopy(self.reading)
 
     def _resolved(self, own: str, theirs: str) -> list[str]:
         paths = []
@@ -159,6 +169,19 @@ class Guess:
         words = self.table.words(path)
         return Counter(words[call.answer] for call in calls if call.answer is not None)
 
+    def functions_with(self, path: str, word: str | None = None) -> list[str]:
+        """Return the functions whose records have a field, or have a word in it."""
+        column, words = self.table.column(path), self.table.words(path) if word is not None else []
+        return [
+            function
+            for function, calls in self.calls.items()
+            if any(
+                number is not None and (column[number] is not None if word is None else words[number] == word)
+                for call in calls
+                for number in (call.request, call.answer)
+            )
+        ]
+
     def is_sealed(self, path: str) -> bool:
         """Return whether a field lies inside a value, where its name says nothing about its role."""
         outer = path.rpartition(".")[0]
@@ -169,6 +192,8 @@ class Guess:
     def stated_meaning(self, path: str, word: str, function: str = ANY) -> str | None:
         """Return what the user says that a word means: WORD, FIELD:WORD or FUNCTION:FIELD:WORD."""
         words = dict.fromkeys([word, word.partition(":")[0], *[ANY] * (not vocabulary.is_no_error(word))])
+        if word in ("true", "false"):  # the log may spell it as Python or a spreadsheet does
+            words = dict.fromkeys([word, word.title(), word.upper(), *words])
         own = [f"{name}:{each}" for each in words for name in (path, vocabulary.last_name(path))]
         for spelling in (*(f"{function}:{each}" for each in own), *own, *words) if self.names.words else ():
             if (meaning := self.names.words.get(spelling)) in MEANINGS:
@@ -176,8 +201,7 @@ class Guess:
         is_null = self.names.null in (word, word.partition(":")[0]) and self.names.null != "null"
         if is_null and vocabulary.kind_of(function) == "read":
             return "absent"
-        # Not `self.reading`, which also has what was guessed.
-        return self.names.reading.meaning(path, word, function) if self.names.reading else None
+        return self.stated_reading.meaning(path, word, function)
 
     def mean(self, path: str, word: str, meaning: str, function: str = ANY) -> None:
         """Enter the meaning of a word, unless the user has stated one."""

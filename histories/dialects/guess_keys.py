@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from . import vocabulary
 from .effects import tokens
 from .reading import Alternative, Choice, Question
+from .records import are_flags
 from .vocabulary import BOOKKEEPING, KEY, KEY_SPACE, LIKE_KEY, WRITES
 
 if TYPE_CHECKING:
@@ -24,7 +25,7 @@ MAX_CHANCE = 1e-3
 
 def guess_key(guess: Guess) -> None:
     """Add the fields that agree with the reads to the key, or ask about them."""
-    if "key" in guess.mapped or not guess.stated.isdisjoint(guess.reading.fields("key")):
+    if "key" in guess.mapped:  # the option names the whole key, but a file may leave a part of it open
         return
     reads, writes = guess.of_kind("read"), guess.of_kind(*WRITES)
     free = [path for path in guess.free(LIKE_KEY) if not guess.reading.roles.get(path)]
@@ -42,6 +43,8 @@ def guess_key(guess: Guess) -> None:
             guess.remarks += (
                 [] if KEY.fits(path) else [f"the field {path} was read as {'part of ' * bool(keys)}the key"]
             )
+            if agreement < 1 and chance >= MAX_CHANCE and not KEY.fits(path):
+                guess.questions.append(_whether_it_is_no_key(guess, path, keys))
         else:
             name = guess.table.short_name(path)
             option = "+".join([*map(guess.table.short_name, keys), name])
@@ -50,11 +53,21 @@ def guess_key(guess: Guess) -> None:
             guess.questions.append(Question(path, Choice(ignored=(name,)), (alternative,)))
 
 
+def _whether_it_is_no_key(guess: Guess, path: str, others: Sequence[str]) -> Question:
+    """Return the question about a field that only its name makes a key, and that some reads contradict."""
+    name = guess.table.short_name(path)
+    option = "+".join([*map(guess.table.short_name, others), name])
+    alternative = Alternative(f"{name} is no key", Choice(ignored=(name,)), only_excuses=True)
+    return Question(path, Choice(fields=(("key", option),)), (alternative,))
+
+
 def _may_be_key(guess: Guess, path: str, reads: Sequence[Call], writes: Sequence[Call]) -> bool:
     if guess.table.is_opened(path) or (BOOKKEEPING.fits(path) and not LIKE_KEY.fits(path)):
         return False
     read, written = guess.asked(path, reads), guess.asked(path, writes)
     if not all(type(each) in (str, int) for each in (*read, *written)):
+        return False
+    if are_flags((*read, *written)) and not KEY.fits(path):
         return False
     different = {*read, *written}
     is_address = all(vocabulary.ADDRESS.fullmatch(str(each)) for each in different)

@@ -35,6 +35,7 @@ def guess_outcomes(guess: Guess) -> None:
     for path in guess.reading.fields("event"):
         _read_statuses(guess, path)
     _read_results(guess)
+    _read_flags_of_comparisons(guess)
     flags = _flags(guess)
     for path in guess.reading.fields("error") or _errors(guess, flags):
         guess.assign([path], "error")
@@ -267,6 +268,19 @@ def _read_results(guess: Guess) -> None:
                 spelling = f"{function}:{guess.table.short_name(path)}:{word}"
                 alternative = Alternative(f"{word!r} is a value", Choice(words=((spelling, "ok"),)))
                 guess.questions.append(Question(path, Choice(words=((spelling, "info"),)), (alternative,)))
+
+
+def _read_flags_of_comparisons(guess: Guess) -> None:
+    """Find the cas whose result says whether it matched: a flag in any spelling that is no written value."""
+    for function, calls in guess.calls.items():
+        for path in guess.reading.fields("result", function) if vocabulary.kind_of(function) == "cas" else ():
+            words = guess.words_of(path, calls).keys() - {""}
+            if not words <= {*NO, *YES}:
+                continue
+            spelled = {token(each) for each in guess.answered(path, calls) if type(each) in (str, int)}
+            if not spelled or spelled.isdisjoint(written_values(guess)):
+                for word in sorted(words):
+                    guess.mean(path, word, "mismatch" if word in NO else "ok", function)
 
 
 def _result_word(word: str) -> str | None:

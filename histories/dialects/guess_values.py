@@ -14,7 +14,7 @@ from . import vocabulary
 from .effects import token, tokens
 from .guess_keys import guess_key
 from .reading import ANY, PUT_IF_ABSENT, VERSIONED_PUT, Alternative, Choice, Question
-from .records import is_empty
+from .records import are_flags, is_empty
 from .vocabulary import BOOKKEEPING, EXPECTED, KEY, KEY_SPACE, LIKE_KEY, NEW, RESULT, TRANSFER, VALUE, WRITES
 
 if TYPE_CHECKING:
@@ -255,29 +255,56 @@ def _may_be_arguments(guess: Guess, function: str) -> list[str]:
 
 
 def _read_later(guess: Guess, function: str, calls: Sequence[Call]) -> list[str]:
-    """Return the field of some writes that has the most values that a field of the reads returns."""
+    """Return the field of some writes whose values reads return best, and ask about its rivals."""
     reads = guess.of_kind("read")
-    given = {path: tokens(guess.asked(path, calls)) for path in _may_be_arguments(guess, function)}
+    first_given = {path: _first_given(guess, path, calls) for path in _may_be_arguments(guess, function)}
     scores: dict[str, tuple[int, int, int]] = {}
     for result in guess.of_answers(guess.free()):
         if guess.has_events and tokens(guess.asked(result, reads)):
             continue  # a read is given its key, and not its result
-        returned = tokens(guess.answered(result, reads))
-        for argument, values in given.items():
-            matches = len(values & returned)
-            is_enough = matches >= (
-                MIN_MATCHES if argument == result and not LIKE_KEY.fits(result) else 1
-            ) and 3 * matches >= len(returned)
+        returned = _first_returned(guess, result, reads)
+        for argument, given in first_given.items():
+            shared = given.keys() & returned.keys()
+            needed = MIN_MATCHES if argument == result and not LIKE_KEY.fits(result) else 1
+            is_enough = len(shared) >= needed and 3 * len(shared) >= len(returned)
             if is_enough and (
                 RESULT.fits(result) or argument == result or not tokens(guess.asked(argument, reads))
             ):
-                # A latency is in reads and writes too, but few of its values are in both.
+                # A key is in reads and writes too, but may be read before it is written.
+                matches = sum(given[each] <= returned[each] for each in shared)
+                # A latency is in both too, but few of its values are.
                 agreement = round(3 * matches / len(returned)) * matches
                 # The number of a client is in both too, but also in deletes, which have no value.
                 is_in_deletes = bool(tokens(guess.asked(argument, guess.of_kind("delete"))))
                 score = (RESULT.fits(result), not is_in_deletes, agreement)
                 scores[argument] = max(scores.get(argument, score), score)
-    return [max(scores, key=scores.__getitem__)] if scores else []
+    # Of two that fit alike, the value is the one that differs more often.
+    ranked = sorted(scores, key=lambda path: (scores[path], len(first_given[path])), reverse=True)
+    for other in ranked[1:]:
+        if len(first_given[other]) > len(first_given[ranked[0]]):
+            name, chosen = guess.table.short_name(other), guess.table.short_name(ranked[0])
+            choice = Choice(fields=(("value", name),))
+            alternative = Alternative(f"{name} is the value", choice, only_excuses=True)
+            guess.questions.append(Question(ranked[0], Choice(fields=(("value", chosen),)), (alternative,)))
+    return ranked[:1]
+
+
+def _first_given(guess: Guess, path: str, writes: Sequence[Call]) -> dict[Any, float]:
+    """Return for each value in a field when the first write with it began."""
+    return _earliest(guess.asked(path, writes), [call.start for call in writes])
+
+
+def _first_returned(guess: Guess, path: str, reads: Sequence[Call]) -> dict[Any, float]:
+    """Return for each value in a field when the first read with it ended."""
+    return _earliest(guess.answered(path, reads), [call.end for call in reads])
+
+
+def _earliest(values: Sequence[Any], times: Sequence[float]) -> dict[Any, float]:
+    earliest: dict[Any, float] = {}
+    for value, time in zip(values, times, strict=True):
+        for each in tokens([value]):
+            earliest[each] = min(time, earliest.get(each, time))
+    return earliest
 
 
 def written_values(guess: Guess) -> set[Any]:
@@ -321,7 +348,7 @@ def _result(guess: Guess, function: str, calls: Sequence[Call]) -> list[str]:
 
 
 def _holds_flags(guess: Guess, path: str, calls: Sequence[Call]) -> bool:
-    return {type(each) for each in guess.answered(path, calls)} - {type(None)} == {bool}
+    return are_flags(guess.answered(path, calls))
 
 
 def _is_compared(guess: Guess, path: str, function: str) -> bool:
@@ -385,12 +412,13 @@ def _result_of_reads(
         return 2 * sum(each in written or str(each).endswith(pieces) for each in found) > len(found) / 2
 
     def is_own(path: str) -> bool:
-        is_flag = any(type(each) is bool for each in guess.answered(path, calls))
-        is_other = is_flag or any(hint.fits(path) for hint in (BOOKKEEPING, vocabulary.ERROR, LIKE_KEY))
+        is_other = _holds_flags(guess, path, calls) or any(
+            hint.fits(path) for hint in (BOOKKEEPING, vocabulary.ERROR, LIKE_KEY)
+        )
         is_argument = any(
             guess.reading.role(path, call.function) in ("argument", "value") for call in writes[:50]
         )
-        is_shared = not is_argument and bool(tokens(guess.answered(path, writes))) and not RESULT.fits(path)
+        is_shared = not is_argument and _writes_have(guess, path) and not RESULT.fits(path)
         return (is_argument or not is_other) and not is_shared and bool(values(path))
 
     own = [path for path in free if path not in named and is_own(path)]
@@ -470,8 +498,12 @@ def _lacks_expected(guess: Guess, function: str) -> bool:
 
 def _has_unread_answers(guess: Guess, calls: Sequence[Call]) -> bool:
     """Return whether reads have a field that writes lack, and that may be their result."""
-    writes = guess.of_kind(*WRITES)
     free = [path for path in guess.of_answers(guess.free()) if not vocabulary.ERROR.fits(path)]
-    return any(
-        tokens(guess.answered(path, calls)) and not tokens(guess.answered(path, writes)) for path in free
-    )
+    return any(tokens(guess.answered(path, calls)) and not _writes_have(guess, path) for path in free)
+
+
+def _writes_have(guess: Guess, path: str) -> bool:
+    """Return whether writes have values in a field. A cas may have its answer where reads have theirs."""
+    writes = guess.of_kind("write", "insert", "add") or guess.of_kind("cas")
+    values = guess.answered(path, writes)
+    return bool(tokens(values)) and not are_flags(values)

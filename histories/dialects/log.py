@@ -14,9 +14,10 @@ from .guess_frame import guess_frame
 from .guess_outcomes import guess_outcomes
 from .guess_values import guess_values
 from .questions import find_questions
-from .reading import ANY
 from .records import Record, Table
+from .stated import account_for_stated
 from .translation import Translation
+from .vocabulary import kind_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from ..history import History
     from ..keys import Keyed
     from ..readers.names import Names
-    from .reading import Choice, Reading
+    from .reading import Choice
 
 
 class Log:
@@ -52,50 +53,21 @@ class Log:
         self.reading = guess.reading
         self.questions = [each for each in guess.questions if each.alternatives]
         self.functions = list(guess.calls)
-        if names.reading is not None:
-            self._account_for(names.reading)
+        if names.reading is not None or names.words:
+            account_for_stated(guess)
 
-    def _account_for(self, stated: Reading) -> None:
-        """Name what a stated reading has and the log doesn't. It may be misspelt, or be for other logs.
-
-        Raises:
-            HistoryError: a field has a role for a function that the log lacks, and none for one that it has.
-        """
-        for path in stated.roles:
-            strangers = sorted(self.reading.roles.get(path, {}).keys() - {ANY, *self.functions})
-            having = self.functions_with(path) if strangers else []
-            if without := [each for each in having if self.reading.role(path, each) is None]:
-                raise HistoryError(
-                    self.source,
-                    None,
-                    f"the reading gives {path} a role for {strangers[0]}, which is no function of the log, "
-                    f'and none for {without[0]}; correct the name, or add {without[0]} = "none"',
-                )
-        unused = [
-            path for path in (*stated.roles, *stated.outcomes, *stated.units) if path not in self.table.paths
-        ]
-        words = {word for path in self.reading.fields("function") for word in self.table.words(path)}
-        unused += [word for word in stated.functions if words and word not in words]
-        if unused:
-            self._guess.remarks.append(
-                f"the reading names {', '.join(dict.fromkeys(unused))}, which the log lacks"
-            )
+    @property
+    def unknown_functions(self) -> list[str]:
+        """The functions that no built-in model has under any name; none if the model is the user's own."""
+        known = self._guess.known_functions
+        return [each for each in self.functions if known and each and each not in known and not kind_of(each)]
 
     def __repr__(self) -> str:
         return f"Log({self.source!r}, {self.reading!r})"
 
     def functions_with(self, path: str, word: str | None = None) -> list[str]:
         """Return the functions whose records have a field, or have a word in it."""
-        column, words = self.table.column(path), self.table.words(path) if word is not None else []
-        return [
-            function
-            for function, calls in self._guess.calls.items()
-            if any(
-                number is not None and (column[number] is not None if word is None else words[number] == word)
-                for call in calls
-                for number in (call.request, call.answer)
-            )
-        ]
+        return self._guess.functions_with(path, word)
 
     def has_dates(self, path: str) -> bool:
         return any(isinstance(each, str | dict) and each for each in self.table.column(path))

@@ -16,7 +16,7 @@ from collections import Counter
 from functools import cached_property
 from itertools import pairwise
 from math import inf, log
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from . import vocabulary
 from .effects import Effects
@@ -62,12 +62,28 @@ def find_questions(guess: Guess) -> None:
     for function, calls in guess.calls.items():
         if vocabulary.plain(function) in ("acquire", "lock") and not guess.reading.fields("result", function):
             _ask_for_token(guess, function, calls)
+    # A field that was asked about as a part of the key may since have turned out to be an outcome.
+    outcomes = {*guess.reading.fields("outcome"), *guess.reading.fields("error")}
+    outcomes.update(*(guess.reading.fields("outcome", function) for function in guess.calls))
+    guess.questions[:] = [
+        each for each in guess.questions if not (each.assumed.ignored and each.path in outcomes)
+    ]
+
+
+class _Certain(NamedTuple):
+    """A meaning of a word that the data leave no doubt about. `odds` is a logarithm."""
+
+    odds: float
+    path: str
+    word: str
+    meaning: str
+    calls: Sequence[Call]
 
 
 class _Weighing:
     def __init__(self, guess: Guess) -> None:
         self._guess = guess
-        self._has_taken = False
+        self._certain: list[_Certain] = []
 
     @cached_property
     def _successful(self) -> list[Call]:
@@ -91,14 +107,19 @@ class _Weighing:
             for own in words.values()
             for each in own.values()
         }
-        for function, calls in guess.calls.items():
-            results = guess.reading.fields("result", function) if _kind(guess, function) == "cas" else []
-            if any(type(each) is bool for path in results for each in guess.answered(path, calls)):
+        for function in guess.calls:
+            if _kind(guess, function) == "cas" and (
+                guess.reading.fields("compared", function)
+                or any(path in guess.reading.outcomes for path in guess.reading.fields("result", function))
+            ):
                 told.add("mismatch")
         return told | ({"info"} if "error" in told else set())
 
     def run(self) -> bool:
-        """Weigh each field, and return whether one was given a role."""
+        """Weigh each field, and return whether one was given a role.
+
+        Only the likeliest is. Others may fit the same calls by chance, and are weighed again without them.
+        """
         guess = self._guess
         for path in guess.free():
             if (BOOKKEEPING.fits(path) and not _is_named(path)) or guess.table.holds_only_objects(path):
@@ -111,16 +132,19 @@ class _Weighing:
             are_addresses = all(vocabulary.ADDRESS.fullmatch(word) for word in words if word)
             if (len(words) > 1 or _is_named(path)) and not are_addresses:
                 self._weigh(path, self._groups(path, is_sparse=is_sparse))
-        return self._has_taken
+        if self._certain:
+            self._take(max(self._certain, key=lambda each: each.odds))
+        return bool(self._certain)
 
     def _weigh(self, path: str, groups: Groups) -> None:
-        """Take the likeliest reading of a field for each kind of call, or ask about the likely ones."""
+        """For each kind of call, note the reading of a field that is certain, or ask about likely ones."""
         guess, alternatives = self._guess, []
         for kind, own in groups.items():
             ranked = sorted(self._readings(path, kind, groups), reverse=True)
             odds, word, meaning = ranked[0] if ranked else (-inf, "", "")
-            if meaning in CERTAIN_ODDS and odds >= log(CERTAIN_ODDS[meaning]) and len(own) == 2:
-                self._take(path, word, meaning, own[word])
+            is_certain = meaning in CERTAIN_ODDS and odds >= log(CERTAIN_ODDS[meaning]) and len(own) == 2
+            if is_certain and meaning not in self._told:  # a log has no need to say it twice
+                self._certain.append(_Certain(odds, path, word, meaning, own[word]))
                 continue
             # If one word of a flag says no, the other doesn't.
             likely = [
@@ -207,8 +231,9 @@ class _Weighing:
         unanswered = sum(self._effects.of(call) == "missed" for call in reads)
         yield "info", evidence["info"] + slow + unanswered * log(1 / BROKEN)
 
-    def _take(self, path: str, word: str, meaning: str, calls: Sequence[Call]) -> None:
-        guess, self._has_taken = self._guess, True
+    def _take(self, certain: _Certain) -> None:
+        guess = self._guess
+        _, path, word, meaning, calls = certain
         for function in {call.function for call in calls}:
             guess.assign([path], "outcome", function)
             for each in guess.words_of(path, guess.calls[function]):

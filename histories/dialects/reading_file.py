@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any
 from ..errors import printable
 from ..readers.times import UNITS
 from .reading import ANY, MEANINGS, ROLES, Reading
+from .records import word_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -61,7 +62,7 @@ def parse_reading(text: str) -> Reading:
         functions=functions,
         outcomes={
             path: {
-                word: _by_function(meaning, f"outcomes.{path}.{word}", MEANINGS)
+                word_of(word): _by_function(meaning, f"outcomes.{path}.{word}", MEANINGS)
                 for word, meaning in _table(words, f"outcomes.{path}").items()
             }
             for path, words in outcomes.items()
@@ -139,13 +140,12 @@ def _mark(log: Log, path: str) -> str:
 
 
 def _functions(log: Log) -> Iterator[str]:
-    named = {
-        **{name: name for name in log.functions if name and name not in log.reading.functions.values()},
-        **log.reading.functions,
-    }
-    if named:
+    renamed = {word: function for word, function in log.reading.functions.items() if word != function}
+    unknown = [name for name in log.unknown_functions if name not in renamed.values()]
+    if renamed or unknown:
         yield "[functions]"
-        yield from (f"{_key(word)} = {_text(function)}" for word, function in named.items())
+        yield from (f"{_key(word)} = {_text(function)}" for word, function in renamed.items())
+        yield from (f'# {_key(name)} = "NAME"  # no built-in model has this function' for name in unknown)
 
 
 def _outcomes(log: Log) -> Iterator[str]:

@@ -31,7 +31,7 @@ FEW_WORDS = 40
 URL_NAMES = frozenset({"url", "URL", "Url", "uri", "URI", "Uri"})
 URL = re.compile(r"(?:\w+://[^/]*)?(/[^?#]*)")
 FLAG_WORDS = {"true": "true", "yes": "true", "t": "true", "false": "false", "no": "false", "f": "false"}
-"""The ways in which Python, spreadsheets and psql write flags."""
+"""Texts that may be flags, as psql and people write them."""
 
 
 class Record(NamedTuple):
@@ -83,6 +83,12 @@ def word_of(value: Any) -> str:
     if type(value) is bool:
         return "true" if value else "false"
     return json.dumps(whole(value), ensure_ascii=False, default=str)
+
+
+def are_flags(values: Iterable[Any]) -> bool:
+    """Return whether there are values, and all that are not missing spell true or false."""
+    words = set(map(word_of, values)) - {""}
+    return bool(words) and words <= {"true", "false"}
 
 
 def is_empty(value: Any) -> bool:

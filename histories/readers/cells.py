@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 NULLS = frozenset({"", "NULL", "None", "nil", "<nil>", "NaN", "nan", "N/A", "#N/A", "\\N"})
+FLAGS = {"true": True, "True": True, "TRUE": True, "false": False, "False": False, "FALSE": False}
+"""As JSON, Python and spreadsheets write them."""
 NUMBER = re.compile(
     r"(?P<whole>-?(?:[1-9][0-9]{0,2}(?P<group>[,.'\u2019 \xa0\u202f])[0-9]{3}(?:(?P=group)[0-9]{3})*"
     r"|0|[1-9][0-9]*))"
@@ -62,8 +64,8 @@ class Cells:
         """Parse a cell as JSON, falling back to text."""
         if text in NULLS:
             return None
-        if text[0].isalpha() and text not in ("true", "false", "null"):  # most cells, and JSON fails slowly
-            return text
+        if text[0].isalpha() and text != "null":  # most cells, and JSON fails slowly
+            return FLAGS.get(text, text)
         may_be_formatted = not text.isdigit() and len(text) <= MAX_NUMBER_CHARS
         if may_be_formatted and (number := NUMBER.fullmatch(text)):
             return self._number(number)

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..dialects.vocabulary import means_something
 from ..errors import HistoryError, NoHistoryError, TornHistoryError
+from .cells import FLAGS
 from .json_lines import parse_object
 from .source import Entry, Source
 from .spellings import Spelled
@@ -100,4 +101,4 @@ def _value(text: str) -> Any:
     try:
         return None if text in ("", "<nil>") else json.loads(text)
     except ValueError:
-        return text
+        return FLAGS.get(text, text)

@@ -1,4 +1,4 @@
-"""Cells that read as the same value but are spelled differently: `1.1` and `1.10`, `1` and `"1"`.
+"""Cells that read as one value in two spellings: `1.1` and `1.10`, `1` and `"1"`, `true` and `True`.
 
 Tables and `name=value` logs have no types. Two spellings may be one value that two programs formatted, or two
 strings. Merging two strings would hide a stale read, and splitting one value would invent one. So:
@@ -29,7 +29,7 @@ QUANTITIES = frozenset({"add", "increment", "incr", "inc", "incrby", "transfer"}
 
 
 class Spelled(dict[str, Any]):
-    """The fields of an entry, with the text of each number or null that JSON would spell differently."""
+    """The fields of an entry, with the text of each number, flag or null that JSON spells differently."""
 
     def __init__(self, cells: Iterable[tuple[str, Any, str]]) -> None:
         """Take the name, value and text of each cell."""
@@ -41,11 +41,16 @@ class Spelled(dict[str, Any]):
 
 
 def _is_scalar(value: Any) -> bool:
-    return value is None or type(value) in (int, float)
+    return value is None or type(value) in (int, float, bool)
 
 
 def _usual(value: Any) -> str:
-    return "" if value is None else str(value)
+    return "" if value is None else json.dumps(value) if type(value) is bool else str(value)
+
+
+def _distinct(value: Any) -> Any:
+    """Return a value as a key of a dict, where True would be 1."""
+    return _usual(value) if type(value) is bool else value
 
 
 def settle_spellings(rows: Sequence[Row]) -> Iterator[str]:
@@ -92,18 +97,18 @@ def _settle_values(rows: Sequence[Row]) -> Iterator[str]:
 
 
 def _by_value(rows: Iterable[Row], field: str) -> dict[Any, list[str]]:
-    """Return the spellings of each number, and of null, in a field."""
+    """Return the spellings of each number and flag, and of null, in a field."""
     found: dict[Any, dict[str, None]] = defaultdict(dict)
     for row in rows:
         if field in row.fields and _is_scalar(value := row.fields[field]):
-            found[value][row.spellings.get(field, _usual(value))] = None
+            found[_distinct(value)][row.spellings.get(field, _usual(value))] = None
     return {value: list(texts) for value, texts in found.items()}
 
 
 def _as_strings(rows: Sequence[Row], fields: Sequence[str], strings: dict[Any, set[str]]) -> None:
     for row in rows:
         for name in fields:
-            text, value = row.spellings.get(name), row.fields.get(name)
+            text, value = row.spellings.get(name), _distinct(row.fields.get(name))
             if text is not None and text in strings.get(value, ()):
                 bare = text.strip('"')
                 row.fields[name] = bare if bare == _usual(value) or bare not in strings[value] else text

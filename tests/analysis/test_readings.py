@@ -168,6 +168,71 @@ def test_a_misspelt_field_of_outcomes_is_named_and_settles_nothing(tmp_path):
     assert "the reading names eror, which the log lacks" in verdict.remarks
 
 
+@pytest.mark.parametrize(
+    ("text", "named"),
+    [
+        ('[outcomes.err]\nqouta = "fail"', "err qouta"),
+        ('[outcomes.err]\nquota = { ptu = "fail" }', "ptu"),
+        ('[outcomes.err]\nquota = "fail"\nbusy = "fail"', None),
+    ],
+)
+def test_a_misspelt_outcome_is_named_but_not_one_that_is_merely_unused(text, named, tmp_path):
+    (tmp_path / "mine.toml").write_text(text)
+    remarks = splitbrain.check(REFUSED_AND_SEEN, reading=tmp_path / "mine.toml").remarks
+    expected = [f"the reading names {named}, which the log lacks"] if named else []
+    assert [each for each in remarks if "lacks" in each] == expected
+
+
+def test_a_misspelt_renaming_is_named():
+    remarks = splitbrain.check(REFUSED_AND_SEEN, rename={"qouta": "fail", "busy": "fail"}).remarks
+    assert "--rename names qouta, which the log lacks" in remarks
+
+
+@pytest.mark.parametrize("model", [None, "kv"])
+def test_a_misspelt_function_is_blamed_and_not_the_others(model, tmp_path, capsys):
+    log = saved(tmp_path, rows(("Put", 1), ("Get", 1)))
+    assert main(["check", log, "--show-reading"]) == 0
+    shown = capsys.readouterr().out
+    assert "[functions]" not in shown
+    (tmp_path / "mine.toml").write_text(f'{shown}[functions]\nGet = "read"')
+    assert splitbrain.check(log, model, reading=tmp_path / "mine.toml").valid is True
+    (tmp_path / "mine.toml").write_text(f'{shown}[functions]\nGet = "raed"')
+    with pytest.raises(splitbrain.UsageError, match="The operation at line 2 is called raed"):
+        splitbrain.check(log, model, reading=tmp_path / "mine.toml")
+
+
+def test_report_takes_a_reading(tmp_path, capsys):
+    (tmp_path / "mine.toml").write_text('[fields]\nzork = "key"')
+    log = saved(tmp_path, DOUBTFUL["a key"][0])
+    assert main(["report", log, "--reading", str(tmp_path / "mine.toml"), "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["valid"] is True
+
+
+@pytest.mark.parametrize("flags", ["True False", "TRUE FALSE", "t f", "yes no", "1 0"])
+@pytest.mark.parametrize(("last", "valid"), [("d", True), ("c", False)])
+def test_a_cas_may_answer_with_any_flag_where_reads_have_their_value(flags, last, valid, tmp_path):
+    yes, no = flags.split()
+    calls = ["put,a,,", "get,,,a", f"cas,c,b,{no}", f"cas,d,a,{yes}", f"get,,,{last}"]
+    lines = [f"0,{2 * at},{2 * at + 1},{call}" for at, call in enumerate(calls, 1)]
+    (tmp_path / "log").write_text("\n".join(["client,start,end,op,value,old,zork", *lines]))
+    (tmp_path / "mine.toml").write_text('[fields]\nzork = { get = "result", cas = "result" }')
+    assert splitbrain.check(tmp_path / "log", reading=tmp_path / "mine.toml").valid is valid
+    assert splitbrain.check(tmp_path / "log").valid in (valid, "unknown")
+
+
+def test_two_spellings_of_a_flag_that_are_both_written_are_two_values(tmp_path):
+    calls = ["put,1", "put,true", "put,True", "get,true"]
+    lines = [f"0,{2 * at},{2 * at + 1},{call}" for at, call in enumerate(calls, 1)]
+    (tmp_path / "log").write_text("\n".join(["client,start,end,op,value", *lines]))
+    assert splitbrain.check(tmp_path / "log").valid is False
+
+
+def test_a_key_that_only_its_name_suggests_proves_no_violation():
+    lines = rows(*pairs(12), slow_path="a")
+    lines[0]["slow_path"] = lines[1]["slow_path"] = lines[5]["slow_path"] = "b"
+    assert "unless slow_path is no key" in splitbrain.check(lines).reason
+
+
 def test_a_path_in_a_reading_needs_no_quotes(tmp_path):
     lines = [
         line | {"in": {"zork": line.pop("zork")}} for line in json.loads(json.dumps(DOUBTFUL["a key"][0]))

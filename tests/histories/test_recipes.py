@@ -21,7 +21,7 @@ def test_functions_are_read_by_their_usual_names_if_a_data_type_has_all_of_them(
     assert "Set as write, GET as read" in capsys.readouterr().out
     path.write_text("client,op,value,start,end\n1,Set,5,0,1\n1,hit,5,2,3\n")
     assert main(["check", str(path)]) == 64
-    assert "none has the operation Set" in capsys.readouterr().err
+    assert "The operation at line 3 is called hit" in capsys.readouterr().err
 
 
 def test_each_recipe_gives_what_the_page_says(tmp_path, monkeypatch, capsys):

@@ -11,8 +11,17 @@ from splitbrain.analysis.shown_reading import shown_reading
 
 from .twins import advised, judge, write_twin
 
+HARD = {
+    75: "a flag that another field explains",
+    748: "a status that could be a part of the key",
+    992: "clients that look like values",
+    1490: "True and False among the results of a table",
+    1794: "a flag that agrees by chance with the result of a cas",
+    1952: "a flag that agrees by chance with an error",
+    2811: "a flag that is named like a key",
+}
 SEEDS = [
-    (*range(16), 75, 992),  # with an explained flag, and with clients that look like values
+    (*range(16), *HARD),
     pytest.param(range(16, 150), marks=pytest.mark.slow),
     pytest.param(range(150, 3000), marks=[pytest.mark.nightly, pytest.mark.timeout(1800)]),
 ]
@@ -42,6 +51,9 @@ def test_the_reading_that_is_shown_gives_the_same_history(seeds, tmp_path):
             twin.reading.write_text(text)
             unedited = splitbrain.load_history(twin.log, reading=twin.reading)
             assert list(unedited) == list(guessed), seed
+            assert {each.path for each in unedited.log.questions} == {
+                each.path for each in guessed.log.questions
+            }, seed
             if guessed.log.questions:
                 verdict = splitbrain.check(twin.log, reading=twin.reading)
                 assert verdict.valid == splitbrain.check(twin.log).valid, seed
