@@ -51,14 +51,14 @@ def _example(log: Log, history: History) -> list[str]:
     if not history:
         return []
     operation = history[next(telling, 0)]
-    records = (each for each in log.table.records if each.line == operation.line)
-    fields = next(records, log.table.records[0]).fields
+    records = [each for each in log.table.records if each.line == operation.line]
     parts = {"key": operation.key, "argument": operation.value, "result": operation.result}
     told = ", ".join(f"{name} {_short(value)}" for name, value in parts.items() if value is not None)
     outcome = operation.status if operation.applied else "mismatch"
     understood = f"{operation.f} by {operation.by}, {told + ', ' if told else ''}outcome {outcome}"
-    if operation.line is None:
+    if len(records) != 1:  # an array may be all on one line
         return [f"One operation: {understood}"]
+    fields = records[0].fields
     top = {
         name: value
         for name, value in fields.items()

@@ -102,24 +102,19 @@ class Effects:
             "missed" if is_unique and _least_after(self._earliest_ends.get(key), call.end) < inf else "none"
         )
 
-    def _value(self, role: str, call: Call) -> Any:
-        number = call.answer if role == "result" else call.request
-        paths = self._guess.fields_of(role, call.function)
-        return None if number is None or not paths else self._guess.table.column(paths[0])[number]
-
     def _comparison(self, call: Call) -> tuple[Any, Any]:
-        new = self._value("argument", call)
+        new = self._guess.value_of("argument", call)
         return (
             (new[0], new[1])
             if isinstance(new, list) and len(new) == 2
-            else (self._value("expected", call), new)
+            else (self._guess.value_of("expected", call), new)
         )
 
     def _written(self, call: Call) -> list[Any]:
         key, kind, value = (
             self._keys[call.request],
             vocabulary.kind_of(call.function),
-            self._value("argument", call),
+            self._guess.value_of("argument", call),
         )
         if is_transaction(value):
             return [(key, name, token(each)) for f, name, each in value if f not in ("r", "read")]
@@ -127,7 +122,7 @@ class Effects:
         return [] if kind == "read" or value is None else [(key, token(value))]
 
     def _read(self, call: Call) -> list[Any]:
-        key, result = self._keys[call.request], self._value("result", call)
+        key, result = self._keys[call.request], self._guess.value_of("result", call)
         if is_transaction(result):
             reads = [(name, found) for f, name, found in result if f in ("r", "read")]
             return [(key, name, token(each)) for name, found in reads for each in leaves(found)]
@@ -140,7 +135,7 @@ class Effects:
     def _found_nothing(self, call: Call) -> bool:
         if vocabulary.kind_of(call.function) != "read":
             return False
-        return is_empty(self._value("result", call)) and not any(
+        return is_empty(self._guess.value_of("result", call)) and not any(
             each in self._writers for each in self._read(call)
         )
 

@@ -125,6 +125,16 @@ class Guess:
             self._settled[role, function] = self.reading.fields(role, function)
         return self._settled[role, function]
 
+    def value_of(self, role: str, call: Call) -> Any:
+        """Return a call's value for a role that is settled: that of the first such field that it has."""
+        number = call.answer if role == "result" else call.request
+        if number is None:
+            return None
+        for path in self.fields_of(role, call.function):
+            if (value := self.table.column(path)[number]) is not None:
+                return value
+        return None
+
     def is_free(self, path: str, function: str = ANY) -> bool:
         """Return whether neither a field nor an object around it has a role for a function."""
         if path in self.stated or self.reading.role(path, function) is not None:

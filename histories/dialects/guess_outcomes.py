@@ -37,7 +37,9 @@ def guess_outcomes(guess: Guess) -> None:
     _read_results(guess)
     _read_flags_of_comparisons(guess)
     flags = _flags(guess)
-    for path in guess.reading.fields("error") or _errors(guess, flags):
+    # The option names the one field of errors, but a file may leave a further one open.
+    errors = guess.reading.fields("error")
+    for path in errors if errors and "error" in guess.mapped else [*errors, *_errors(guess, flags)]:
         guess.assign([path], "error")
         _read_errors(guess, path)
     for path in _statuses(guess, flags):
@@ -353,7 +355,8 @@ def _distrust(guess: Guess, path: str) -> None:
             word for word in reading.outcomes[path] if reading.meaning(path, word, function) in NO_OUTCOME
         }
         marked = [call for call in calls if call.answer is not None and words[call.answer] in failures]
-        for call, value in zip(marked, guess.answered(results[0], marked), strict=True):
+        for call in marked:
+            value = guess.value_of("result", call)
             if not is_empty(value) and call.answer is not None:
                 written = written_values(guess) if written is None else written
                 if token(value) in written and not guess.stated_meaning(path, words[call.answer], function):

@@ -15,6 +15,8 @@ HARD = {
     75: "a flag that another field explains",
     748: "a status that could be a part of the key",
     992: "clients that look like values",
+    1111: "a field that is the value of writes alone",
+    1152: "two fields of errors, of which one is open",
     1490: "True and False among the results of a table",
     1794: "a flag that agrees by chance with the result of a cas",
     1952: "a flag that agrees by chance with an error",
@@ -51,9 +53,7 @@ def test_the_reading_that_is_shown_gives_the_same_history(seeds, tmp_path):
             twin.reading.write_text(text)
             unedited = splitbrain.load_history(twin.log, reading=twin.reading)
             assert list(unedited) == list(guessed), seed
-            assert {each.path for each in unedited.log.questions} == {
-                each.path for each in guessed.log.questions
-            }, seed
+            assert set(unedited.log.questions) == set(guessed.log.questions), seed
             if guessed.log.questions:
                 verdict = splitbrain.check(twin.log, reading=twin.reading)
                 assert verdict.valid == splitbrain.check(twin.log).valid, seed
