@@ -84,7 +84,7 @@ def place_all(contents: Contents, ranks: Column, blocked: Column) -> Planned:
     """
     end, calls = _last_position(contents.invokes, contents.returns), len(contents.invokes)
     plan = _Plan(counting(end + 4), counting(end + 4), end, zeros(calls), zeros(calls), blocked)
-    room, by_priority = no_placements(contents), zeros(len(ranks))
+    placements, by_priority = no_placements(contents), zeros(len(ranks))
     nothing = Steps(zeros(0), zeros(0), zeros(0), zeros(0))
     for value in range(len(ranks)):
         by_priority[ranks[value]] = value
@@ -96,14 +96,14 @@ def place_all(contents: Contents, ranks: Column, blocked: Column) -> Planned:
         _cover(plan, max(-1, contents.first[value]), min(contents.last[value], end + 1))
         if come >= go:
             come = go = _last_free(plan, come) if contents.removals[value] == NONE else go
-        _add_calls(contents, plan, value, rank, come, go, room)
+        _add_calls(contents, plan, value, rank, come, go, placements)
     for call in contents.empties:
         gap = _next_free(plan, contents.invokes[call])
         if gap >= contents.returns[call]:
             blocked[0], blocked[1] = contents.invokes[call], gap
             return Planned(nothing, COVERED, NONE, call)
-        put(room, gap, LOOKS, len(ranks), SEES, NONE, call)
-    placed = in_order(room)
+        put(placements, gap, LOOKS, len(ranks), SEES, NONE, call)
+    placed = in_order(placements)
     rank_of, sees = zeros(len(placed.calls)), zeros(len(placed.calls))
     for place in range(len(sees)):
         rank_of[place] = -1 if placed.values[place] == NONE else ranks[placed.values[place]]
@@ -168,22 +168,22 @@ def _find_gaps(contents: Contents, plan: _Plan, value: int) -> tuple[int, int, i
 
 @part
 def _add_calls(  # noqa: PLR0917 - a kernel takes positional arguments
-    contents: Contents, plan: _Plan, value: int, rank: int, come: int, go: int, room: Placements
+    contents: Contents, plan: _Plan, value: int, rank: int, come: int, go: int, placements: Placements
 ) -> None:
     """Note where the calls of a value go."""
     falling, at_once = len(contents.first) - rank, come == go
     if contents.insertions[value] != NONE:
-        put(room, come, LOOKS if at_once else COMES, rank, ADDS, value, contents.insertions[value])
+        put(placements, come, LOOKS if at_once else COMES, rank, ADDS, value, contents.insertions[value])
     for look in range(contents.begin[value], contents.begin[value + 1]):
         call = contents.peeks[look]
         earliest, latest = plan.earliest[call], plan.latest[call]
         gap = latest if latest <= go else earliest if earliest >= come else go
         if at_once:
-            put(room, go, LOOKS, rank, SEES, value, call)
+            put(placements, go, LOOKS, rank, SEES, value, call)
         elif gap == go:
-            put(room, gap, LEAVES, falling, SEES, value, call)
+            put(placements, gap, LEAVES, falling, SEES, value, call)
         else:
-            put(room, gap, COMES if gap == come else LOOKS, rank, SEES, value, call)
+            put(placements, gap, COMES if gap == come else LOOKS, rank, SEES, value, call)
     if contents.asked[value] != NEVER:
         phase, place = LOOKS if at_once else LEAVES, rank if at_once else falling
-        put(room, go, phase, place, REMOVES, value, contents.removals[value])
+        put(placements, go, phase, place, REMOVES, value, contents.removals[value])

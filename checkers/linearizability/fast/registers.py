@@ -62,7 +62,7 @@ from ...values import show
 from ..calls import NONE, Calls, Kinds
 from ..outcome import Linearization, Outcome, Refutation, Undecided
 from . import zones
-from .zones import FINE, NO_CALL, Accesses, Blocks, Clusters
+from .zones import FINE, NO_BLOCK, NO_CALL, Accesses, Blocks, Clusters, Conflict
 from .zones import observed_values as observed_values  # noqa: PLC0414 - exported
 
 if TYPE_CHECKING:
@@ -96,14 +96,14 @@ def refute(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None =
     assert accesses is not None
     watch.begin("scanning the reads")
     first_writer = filled(accesses.values, NO_CALL)
-    found, one, other = zones.break_condition(accesses, first_writer)
-    if found == zones.NEVER_WRITTEN:
-        return Refutation("never-written", (one,))
-    if found == zones.FROM_THE_FUTURE:
-        return Refutation("read-from-the-future", (one, other))
-    if found == zones.TWO_CAS:
-        writer = first_writer[accesses.reads[one]]
-        return Refutation("two-cas", (one, other) if writer == NO_CALL else (writer, one, other))
+    kind, call, other = zones.break_condition(accesses, first_writer)
+    if kind == zones.NEVER_WRITTEN:
+        return Refutation("never-written", (call,))
+    if kind == zones.FROM_THE_FUTURE:
+        return Refutation("read-from-the-future", (call, other))
+    if kind == zones.TWO_CAS:
+        writer = first_writer[accesses.reads[call]]
+        return Refutation("two-cas", (call, other) if writer == NO_CALL else (writer, call, other))
     return None
 
 
@@ -115,16 +115,16 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None =
     count = len(calls.kinds)
     watch.begin("finding the writers")
     clusters = _no_clusters(accesses)
-    found, call, _ = zones.find_writers(accesses, clusters)
-    if found == zones.SEVERAL_WRITERS:
-        value = kinds.values[kinds.writes[calls.kinds[call]]]
+    conflict = zones.find_writers(accesses, clusters)
+    if conflict.kind == zones.SEVERAL_WRITERS:
+        value = kinds.values[kinds.writes[calls.kinds[conflict.call]]]
         return Undecided(f"the value {show(value)} was observed and has several writers")
-    if found == zones.NEVER_WRITTEN:
+    if conflict.kind == zones.NEVER_WRITTEN:
         return Undecided("a value was observed that was never written")
     watch.begin("ordering the clusters")
     aside = zeros(count)
     observers = plain(aside[: zones.find_readers(accesses, clusters, aside)])[::-1]
-    order = _link(accesses, clusters) or _in_order(accesses, clusters)
+    order = _in_order(accesses, clusters)
     if isinstance(order, Refutation):
         return order
     complete: Sequence[int] | None = plain(order) if isinstance(calls.kinds, list) else order
@@ -141,11 +141,11 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None =
 def order_of(accesses: Accesses) -> list[int] | None:
     """Return a linearization of calls that each read or write a value, or None if the zones find none."""
     clusters = _no_clusters(accesses)
-    if zones.find_writers(accesses, clusters)[0] != FINE:
+    if zones.find_writers(accesses, clusters).kind != FINE:
         return None
     observers = zones.find_readers(accesses, clusters, zeros(len(accesses.reads)))
     assert not observers
-    order = _link(accesses, clusters) or _in_order(accesses, clusters)
+    order = _in_order(accesses, clusters)
     return None if isinstance(order, Refutation) else plain(order)
 
 
@@ -154,36 +154,46 @@ def _no_clusters(accesses: Accesses) -> Clusters:
     return Clusters(filled(accesses.values, NO_CALL), empty[:], empty[:], empty[:], empty)
 
 
-def _link(accesses: Accesses, clusters: Clusters) -> Refutation | None:
-    """Link each cas to the cluster of the value that it replaced; refute forks and cycles."""
-    initial = len(accesses.reads)
-    found, source, rival = zones.link(accesses, clusters, zeros(initial + 1))
-    if found == zones.TWO_CAS:
-        rivals = (clusters.following[source], rival)
-        return Refutation("two-cas", rivals if source == initial else (source, *rivals))
-    if found == zones.CAS_CYCLE:
-        cycle = [source]
-        while clusters.following[cycle[-1]] != source:
-            cycle.append(clusters.following[cycle[-1]])
-            assert cycle[-1] != NO_CALL
-        return Refutation("cas-cycle", cycle)
-    return None
-
-
 def _in_order(accesses: Accesses, clusters: Clusters) -> Column | Refutation:
-    """Write out the blocks, sorted, unless there is a contradiction inside one or between two."""
-    blocks = Blocks(*(zeros(len(accesses.reads) + 2) for _ in Blocks._fields))
-    found, one, other = zones.write_blocks(accesses, clusters, blocks)
-    if found == zones.FROM_THE_FUTURE:
-        return Refutation("read-from-the-future", (one, other))
-    if found == zones.CAS_CHAIN:
-        return Refutation("cas-chain", _between(accesses, clusters, one, other))
-    order = zeros(blocks.begin[one])
-    found, one, other = zones.compare_blocks(blocks, places_in_order(blocks.rank[:one]), order)
-    if found == FINE:
+    """Chain the clusters to blocks and sort those, unless there is a contradiction in one or between two."""
+    heads = zones.find_heads(accesses, clusters)
+    conflict = zones.link(accesses, clusters, heads)
+    if conflict.kind != FINE:
+        return _refutation(accesses, clusters, conflict)
+    by_block = (zeros(len(heads)) for _ in Blocks._fields[2:])
+    blocks = Blocks(zeros(len(accesses.reads)), zeros(len(heads) + 1), *by_block)
+    conflict = zones.write_blocks(accesses, clusters, heads, blocks)
+    if conflict.kind != FINE:
+        return _refutation(accesses, clusters, conflict)
+    order = zeros(blocks.begin[-1])
+    rivals = zones.compare_blocks(blocks, places_in_order(blocks.zone_start), order)
+    if NO_BLOCK in rivals:
         return order
-    named = (blocks.returner[one], blocks.invoker[one], blocks.returner[other], blocks.invoker[other])
-    return Refutation("zones", [call for call in dict.fromkeys(named) if call != NO_CALL])
+    bounds = (
+        call for block in rivals for call in (blocks.first_to_return[block], blocks.last_invoked[block])
+    )
+    return Refutation("zones", [call for call in dict.fromkeys(bounds) if call != NO_CALL])
+
+
+def _refutation(accesses: Accesses, clusters: Clusters, conflict: Conflict) -> Refutation:
+    """Return a conflict within a block, with all the calls that it rests on."""
+    kind, call, other = conflict
+    if kind == zones.FROM_THE_FUTURE:
+        return Refutation("read-from-the-future", (call, other))
+    if kind == zones.CAS_CHAIN:
+        return Refutation("cas-chain", _between(accesses, clusters, call, other))
+    if kind == zones.TWO_CAS:
+        replaced = accesses.reads[call]
+        is_initial = replaced == zones.INITIAL
+        return Refutation(
+            "two-cas", (call, other) if is_initial else (clusters.writer[replaced], call, other)
+        )
+    assert kind == zones.CAS_CYCLE
+    cycle = [call]
+    while clusters.following[cycle[-1]] != call:
+        cycle.append(clusters.following[cycle[-1]])
+        assert cycle[-1] != NO_CALL
+    return Refutation("cas-cycle", cycle)
 
 
 def _between(accesses: Accesses, clusters: Clusters, early: int, late: int) -> list[int]:

@@ -30,7 +30,7 @@ from splitbrain.kernels.runtime import part
 
 from ..calls import FOREVER
 from .containers import COMES, LEAVES, LOOKS, NEVER, NONE, certain, covering
-from .placements import ADDS, REMOVES, SEES, put
+from .placements import ADDS, REMOVES, SEES, first_place, put
 from .trees import NOTHING, change, greatest, root, tree_of
 
 if TYPE_CHECKING:
@@ -247,7 +247,8 @@ def _place(  # noqa: PLR0917 - a kernel takes positional arguments
         elif row.gaps[peek] == gap_after:
             put(placements, gap_after, LEAVES, -depth, SEES, value, peek)
         else:  # behind the calls that found nothing, and before the values that are in for an instant
-            put(placements, row.gaps[peek], LOOKS, value + 1 - placements.reach, SEES, value, peek)
+            place = first_place(placements) + 1 + value
+            put(placements, row.gaps[peek], LOOKS, place, SEES, value, peek)
     if contents.asked[value] != NEVER:
         put(placements, gap_after, LEAVES, -depth, REMOVES, value, contents.removals[value])
 

@@ -51,7 +51,7 @@ from ..outcome import Refutation, Undecided
 from .by_value import gather
 from .containers import LOOKS, NONE, Contents, Words, core, free_gaps, is_made_up, seen_last
 from .crashed_removals import Steps, settled
-from .placements import ADDS, REMOVES, SEES, Placed, in_order, no_placements, put
+from .placements import ADDS, REMOVES, SEES, Placed, as_put, clear, first_place, in_order, no_placements, put
 from .stack_segments import Stuck, contradiction, take_out_all
 
 if TYPE_CHECKING:
@@ -95,12 +95,12 @@ def _solve(contents: Contents, watch: Watch) -> Steps | Refutation:
 
 @kernel
 def _place_all(contents: Contents, gaps: Column) -> _Solution:
-    room = no_placements(contents)
-    stuck = take_out_all(contents, room)
+    placements = no_placements(contents)
+    stuck = take_out_all(contents, placements)
     if len(stuck.values) > 0:
         return _Solution(Steps(zeros(0), zeros(0), zeros(0), zeros(0)), stuck)
     for place in range(len(gaps)):
-        put(room, gaps[place], LOOKS, -room.reach, SEES, NONE, contents.empties[place])
+        put(placements, gaps[place], LOOKS, first_place(placements), SEES, NONE, contents.empties[place])
     made_up, count = zeros(len(contents.first)), 0
     for value in range(len(made_up)):
         if contents.first[value] > contents.last[value]:
@@ -108,24 +108,24 @@ def _place_all(contents: Contents, gaps: Column) -> _Solution:
                 made_up[count] = value
                 count += 1
             else:
-                _at_once(contents, value, contents.last[value], room)
-    placed = in_order(room)
+                _at_once(contents, value, contents.last[value], placements)
+    placed = in_order(placements)
     if count > 0:
-        placed = _put_in(contents, placed, shorter(made_up, count), room)
+        placed = _put_in(contents, placed, shorter(made_up, count), placements)
     return _Solution(_steps(placed, len(made_up)), stuck)
 
 
 @part
-def _at_once(contents: Contents, value: int, gap: int, room: Placements) -> None:
+def _at_once(contents: Contents, value: int, gap: int, placements: Placements) -> None:
     """Place all calls of a value at one instant in a gap."""
-    put(room, gap, LOOKS, value, ADDS, value, contents.insertions[value])
+    put(placements, gap, LOOKS, value, ADDS, value, contents.insertions[value])
     for peek in range(contents.begin[value], contents.begin[value + 1]):
-        put(room, gap, LOOKS, value, SEES, value, contents.peeks[peek])
-    put(room, gap, LOOKS, value, REMOVES, value, contents.removals[value])
+        put(placements, gap, LOOKS, value, SEES, value, contents.peeks[peek])
+    put(placements, gap, LOOKS, value, REMOVES, value, contents.removals[value])
 
 
 @part
-def _put_in(contents: Contents, placed: Placed, values: Column, room: Placements) -> Placed:
+def _put_in(contents: Contents, placed: Placed, values: Column, placements: Placements) -> Placed:
     """Insert values with a made-up pop, each where it is longest until a call sees a value below it."""
     disturbed, count = _disturbed(placed, len(contents.first)), len(placed.gaps)
     places, gaps, order = zeros(len(values)), zeros(len(values)), counting(len(values))
@@ -138,14 +138,15 @@ def _put_in(contents: Contents, placed: Placed, values: Column, room: Placements
         places[at], gaps[at] = best, min(gap, placed.gaps[best]) if best < count else gap
     sort_by(gaps, order)
     sort_by(places, order)
-    room.used[0] = done = 0  # the room is filled anew, and this time in order
+    clear(placements)  # all calls are put again, this time in their order
+    done = 0
     for place in range(count + 1):
         while done < len(order) and places[order[done]] == place:
-            _at_once(contents, values[order[done]], gaps[order[done]], room)
+            _at_once(contents, values[order[done]], gaps[order[done]], placements)
             done += 1
         if place < count:
             put(
-                room,
+                placements,
                 placed.gaps[place],
                 LOOKS,
                 0,
@@ -153,13 +154,7 @@ def _put_in(contents: Contents, placed: Placed, values: Column, room: Placements
                 placed.values[place],
                 placed.calls[place],
             )
-    count, whole = room.used[0], room.placed
-    return Placed(
-        shorter(whole.gaps, count),
-        shorter(whole.does, count),
-        shorter(whole.values, count),
-        shorter(whole.calls, count),
-    )
+    return as_put(placements)
 
 
 @part

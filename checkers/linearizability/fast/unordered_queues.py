@@ -62,12 +62,12 @@ def _solve(contents: Contents, watch: Watch) -> Steps | Refutation:
 
 @kernel
 def _place_all(contents: Contents, gaps: Column) -> Steps:
-    room = no_placements(contents)
+    placements = no_placements(contents)
     for place in range(len(gaps)):
-        put(room, gaps[place], LOOKS, NONE, SEES, NONE, contents.empties[place])
+        put(placements, gaps[place], LOOKS, NONE, SEES, NONE, contents.empties[place])
     for value in range(len(contents.first)):
-        _place(contents, value, room)
-    placed = in_order(room)
+        _place(contents, value, placements)
+    placed = in_order(placements)
     ranks, sees = zeros(len(placed.calls)), zeros(len(placed.calls))
     for place in range(len(ranks)):
         sees[place] = placed.values[place] == NONE
@@ -76,16 +76,24 @@ def _place_all(contents: Contents, gaps: Column) -> Steps:
 
 
 @part
-def _place(contents: Contents, value: int, room: Placements) -> None:
+def _place(contents: Contents, value: int, placements: Placements) -> None:
     """Place each operation of a value, including a made-up removal."""
     comes, goes = contents.first[value] - 1, contents.last[value]
     at_once = goes <= comes
     if contents.insertions[value] != NONE:
-        put(room, comes, COMES, value, ADDS, value, contents.insertions[value])
+        put(placements, comes, COMES, value, ADDS, value, contents.insertions[value])
     for place in range(contents.begin[value], contents.begin[value + 1]):
         peek = contents.peeks[place]
         gap = comes if at_once else max(comes, contents.invokes[peek])
-        put(room, gap, COMES if gap == comes else LEAVES if gap == goes else LOOKS, value, SEES, value, peek)
+        put(
+            placements,
+            gap,
+            COMES if gap == comes else LEAVES if gap == goes else LOOKS,
+            value,
+            SEES,
+            value,
+            peek,
+        )
     if contents.asked[value] != NEVER:
         gap, phase = comes if at_once else goes, COMES if at_once else LEAVES
-        put(room, gap, phase, value, REMOVES, value, contents.removals[value])
+        put(placements, gap, phase, value, REMOVES, value, contents.removals[value])

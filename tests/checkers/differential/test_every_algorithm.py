@@ -107,7 +107,7 @@ def test_what_an_algorithm_says_falsely_would_shrink(name):
 
 
 def anything_goes(_blocks, _by_rank, _order):
-    return zones.FINE, zones.NO_CALL, zones.NO_CALL
+    return zones.NO_BLOCK, zones.NO_BLOCK
 
 
 def nothing_is_used(*_):

@@ -193,7 +193,7 @@ def _trial(history, proof, model=CasRegister):
     numbers = {position: number for number, position in enumerate(calls.invokes)}
     order = [numbers[position] for position in proof["keys"][0]["order"]]
     replay = Replay(calls, order, columns.kinds, model(), None)
-    trial = sensitivity._Trial(
+    trial = sensitivity._MutationChecker(
         history, [replay], table, random.Random(0), model=model(), initial=None, loose=False, key_named=False
     )
     return replay, trial

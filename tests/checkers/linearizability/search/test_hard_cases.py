@@ -63,8 +63,10 @@ def test_each_algorithm_that_decides_is_right(small, case):
     outcomes = [registers.decide(calls, kinds, Watch(Budget()))]
     if all(kinds.flat[kind] for kind in calls.kinds):
         outcomes.append(registers.refute(calls, kinds, Watch(Budget())))
-    for search in (configuration_graph, depth_first, run):
-        outcomes.append(search.decide(calls, kinds, model, None, Budget(configurations=50_000)))
+    outcomes += [
+        search.decide(calls, kinds, model, None, Budget(configurations=50_000))
+        for search in (configuration_graph, depth_first, run)
+    ]
     assert any(isinstance(each, Linearization | Refutation) for each in outcomes)
     for outcome in outcomes:
         assert not isinstance(outcome, Refutation if case["valid"] else Linearization)
@@ -89,7 +91,9 @@ def test_pricing_is_right(small, case):
 def test_the_search_that_prices_guide_is_right_by_itself(small, case):
     history = history_of(case["events"])
     calls, kinds = one_key(history, CasRegister())
-    relaxed = relax(canonical_kinds(calls, kinds)[0], kinds, Transitions(CasRegister(), kinds, None), Budget())
+    relaxed = relax(
+        canonical_kinds(calls, kinds)[0], kinds, Transitions(CasRegister(), kinds, None), Budget()
+    )
     if relaxed.stuck is not None:
         assert not case["valid"]
         return
