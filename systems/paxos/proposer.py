@@ -3,6 +3,9 @@
 from .. import Json, Request, is_majority
 from .learner import Learner
 
+Preparation = tuple[list[Json], dict[str, list[Json]]]
+"""A ballot, and for each acceptor that has promised it, what that acceptor had accepted."""
+
 
 class Proposer(Learner):
     """Gets one value chosen for each key: a client's, or one that may have been chosen before."""
@@ -12,9 +15,7 @@ class Proposer(Learner):
         self.values: dict[str, Json] = {}  # key -> the value that the first client wants
         self.waiting: dict[str, list[Request]] = {}  # key -> the requests that wait for the decision
         self.rounds: dict[str, int] = {}  # key -> the highest round heard of
-        self.preparing: dict[
-            str, tuple[list[Json], dict[str, list[Json]]]
-        ] = {}  # its ballot, and the promises
+        self.preparing: dict[str, Preparation] = {}  # key -> the phase 1 that is under way
 
     def serve_propose(self, request: Request, key: str, value: Json) -> None:
         """Answer with the chosen value, once there is one."""

@@ -7,15 +7,16 @@ needs a locked cell gets a no vote at once, so there is no waiting and no deadlo
 
 from .. import Json, Node, act, fits
 
+Prepared = tuple[dict[str, Json], list[Json]]
+"""The cells that a transaction holds, with the values that a commit gives them, and its results."""
+
 
 class Participant(Node):
     """Holds cells, and changes those of a transaction together with all others or not at all."""
 
     def setup(self) -> None:
         self.cells: dict[str, Json] = {}
-        self.prepared: dict[
-            str, tuple[dict[str, Json], list[Json]]
-        ] = {}  # what it will write, and its results
+        self.prepared: dict[str, Prepared] = {}  # the transactions that it voted yes on, until their outcome
         self.outcomes: dict[str, str] = {}
 
     def on_prepare(self, src: str, txn: str, key: Json, actions: list[Json]) -> None:
