@@ -1,10 +1,16 @@
-"""Counters that are not linearizable: Maelstrom's g-counter and pn-counter, and Jepsen's counter."""
+"""Counters that are not linearizable: Maelstrom's g-counter and pn-counter, and Jepsen's counter.
+
+For a read, an add is *certain* if it was acknowledged before the read began. It is *possible* if it is not
+certain, did not fail, and began before the read ended. Maelstrom checks only the final reads, against each
+sum of these (`check_final_sums`). Jepsen's adds are never negative, so it checks every read against the least
+and the greatest sum (`check_bounds`).
+"""
 
 from __future__ import annotations
 
 from bisect import bisect_left
 from itertools import accumulate
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ..values import listed
 from .report import MAX_NAMED_VALUES, Anomaly, Report, Subject, counted, end_of, final_reads, named
@@ -20,54 +26,85 @@ Ranges = list[tuple[int, int]]
 """Sorted, disjoint ranges of whole numbers, both ends included."""
 
 
-def check_final_sums(subject: Subject) -> Report:
-    """Each final read is the sum of the acknowledged adds, plus any choice of those without an answer.
+class _Expectation(NamedTuple):
+    """What one read may return."""
 
-    An add that overlaps the read is a choice too. Other reads may return anything.
+    certain: list[Operation]
+    possible: list[Operation]
+    allowed: Ranges
+
+    def allows(self, result: int) -> bool:
+        return any(low <= result <= high for low, high in self.allowed)
+
+
+def check_final_sums(subject: Subject) -> Report:
+    """Each final read is the sum of the certain adds, plus any choice of the possible ones.
+
+    Other reads may return anything.
     """
     adds, reads = _adds_and_reads(subject)
     finals = final_reads(subject, reads)
     if not finals:
         which = "final read" if reads else "read"
         return Report(untested=f"no {which} succeeded, so a lost add would not have been seen")
-    anomalies, checked = [], 0
+    acknowledged = sum(add.status == "ok" for add in adds)
+    anomalies, is_tested = [], False
     for read in finals:
-        subject.budget.charge(len(adds))
-        done = [add for add in adds if add.status == "ok" and end_of(add) < read.invoke]
-        indices = {add.index for add in done}
-        open_ = [add.value for add in adds if add.index not in indices and add.invoke < end_of(read)]
-        total, checked = sum(add.value for add in done), max(checked, len(done))
-        allowed = _sums(total, open_, subject.budget)
-        if read.index not in subject.final and any(
-            add.status == "ok" for add in adds if add.index not in indices
-        ):
+        expected = _expectation(read, adds, subject.budget)
+        if read.index not in subject.final and len(expected.certain) < acknowledged:
             return Report(untested="no read is marked as final, and adds continued after the last one began")
-        if not any(low <= read.result <= high for low, high in allowed):
-            choices = f"; with the {len(open_):,} that may have happened, {_in_words(allowed)} would be valid"
-            sentence = (
-                f"at the end, {named(read)} returned {read.result}, but the"
-                f" {counted(len(done), 'acknowledged add')} before it sum to {total}"
-            ) + (choices if open_ else "")
-            anomalies.append(Anomaly("wrong-sum", sentence, read, details={"acceptable": allowed}))
-    which = f"the {counted(len(finals), 'final read')}" if len(finals) > 1 else named(finals[0])
-    values = listed(
-        [str(value) for value in dict.fromkeys(read.result for read in finals)][:MAX_NAMED_VALUES]
+        if not expected.allows(read.result):
+            anomalies.append(_wrong_sum(read, expected))
+        is_tested |= bool(expected.certain or read.result)
+    untested = "" if is_tested else "no add succeeded, so nothing was tested"
+    return Report(anomalies, _summary(finals, len(adds)), untested)
+
+
+def _expectation(read: Operation, adds: Sequence[Operation], budget: Budget) -> _Expectation:
+    budget.charge(len(adds))
+    certain, possible = [], []
+    for add in adds:
+        if add.status == "ok" and end_of(add) < read.invoke:
+            certain.append(add)
+        elif add.invoke < end_of(read):
+            possible.append(add)
+    allowed = _sums(sum(add.value for add in certain), [add.value for add in possible], budget)
+    return _Expectation(certain, possible, allowed)
+
+
+def _wrong_sum(read: Operation, expected: _Expectation) -> Anomaly:
+    certain, possible, allowed = expected
+    sentence = (
+        f"at the end, {named(read)} returned {read.result}, but the"
+        f" {counted(len(certain), 'acknowledged add')} before it sum to {sum(add.value for add in certain)}"
     )
-    summary = f"{which} returned {values}, which is consistent with {counted(len(adds), 'add')}."
-    tested = checked or any(read.result for read in finals)
-    return Report(anomalies, summary, "" if tested else "no add succeeded, so nothing was tested")
+    if possible:
+        sentence += (
+            f"; with the {len(possible):,} that may have happened, {_in_words(allowed)} would be valid"
+        )
+    return Anomaly("wrong-sum", sentence, read, details={"acceptable": allowed})
+
+
+def _summary(finals: Sequence[Operation], adds: int) -> str:
+    which = f"the {counted(len(finals), 'final read')}" if len(finals) > 1 else named(finals[0])
+    values = [str(value) for value in dict.fromkeys(read.result for read in finals)]
+    returned = listed(values[:MAX_NAMED_VALUES])
+    return f"{which} returned {returned}, which is consistent with {counted(adds, 'add')}."
 
 
 def check_bounds(subject: Subject) -> Report:
     """Each read is between the sum acknowledged before it began and the sum attempted before it ended."""
     adds, reads = _adds_and_reads(subject)
-    done = sorted((add for add in adds if add.status == "ok"), key=end_of)
-    ends, starts = [end_of(add) for add in done], [add.invoke for add in adds]
-    lows, highs = ([0, *accumulate(add.value for add in each)] for each in (done, adds))
+    acknowledged = sorted((add for add in adds if add.status == "ok"), key=end_of)
+    ends, starts = [end_of(add) for add in acknowledged], [add.invoke for add in adds]
+    # By number of adds: the sum of the first to be acknowledged, and of the first to begin.
+    acknowledged_sums = [0, *accumulate(add.value for add in acknowledged)]
+    attempted_sums = [0, *accumulate(add.value for add in adds)]
     anomalies = []
     for read in reads:
         subject.budget.spend()
-        low, high = lows[bisect_left(ends, read.invoke)], highs[bisect_left(starts, end_of(read))]
+        low = acknowledged_sums[bisect_left(ends, read.invoke)]
+        high = attempted_sums[bisect_left(starts, end_of(read))]
         if not low <= read.result <= high:
             bound = f"{low} had been acknowledged" if read.result < low else f"only {high} had been attempted"
             sentence = f"{named(read)} returned {read.result}, but adds that sum to {bound}"

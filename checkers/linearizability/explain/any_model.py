@@ -32,25 +32,34 @@ class AnyModel(DataType):
 
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
         """Return the smallest witness found, or None if the calls are accesses to a register."""
-        kinds, column = reduction.kinds, reduction.calls.kinds
-        if all(map(kinds.flat.__getitem__, column)):
+        kinds = reduction.calls.kinds
+        if all(map(reduction.kinds.flat.__getitem__, kinds)):
             return None
-        end = reduction.end_of(refutation)
-        whole = reduction.attempt(set(range(len(column))), reduction.everything._replace(end=end))
-        if whole is None:
+        all_calls = set(range(len(kinds)))
+        until_violation = reduction.everything._replace(end=reduction.end_of(refutation))
+        whole = reduction.attempt(all_calls, until_violation)
+        if whole is None:  # the budget does not suffice to refute it again
             return reduction.cut_short(refutation, algorithm)
-        return reduction.minimize(reduction.smaller(self._later(reduction, whole), whole) or whole)
+        without_past = _without_past(reduction, whole)
+        return reduction.minimize(reduction.smaller(without_past, whole) or whole)
 
-    def _later(self, reduction: Reduction, whole: Witness) -> Witness | None:
-        """Return a witness that begins at the last moment when nothing ran and one state was possible."""
-        budget = reduction.part(TRIAL_CONFIGURATIONS)
-        model, initial = reduction.model, reduction.initial
-        walked = configuration_graph.decide(whole.calls, whole.kinds, model, initial, budget)
-        known = walked.cut.known if isinstance(walked, Refutation) and walked.cut is not None else None
-        if known is None:
-            return None
-        start = whole.members[known.call]
-        returned = reduction.calls.returns[start]
-        value = reduction.with_value(known.state)
-        window = Window(value, frozenset([value]), start, returned, returned, whole.window.end)
-        return reduction.attempt(set(whole.members), window)
+
+def _without_past(reduction: Reduction, whole: Witness) -> Witness | None:
+    """Return a witness that begins at the last moment when nothing ran and one state was possible."""
+    budget = reduction.part(TRIAL_CONFIGURATIONS)
+    outcome = configuration_graph.decide(whole.calls, whole.kinds, reduction.model, reduction.initial, budget)
+    if not isinstance(outcome, Refutation) or outcome.cut is None or outcome.cut.known is None:
+        return None
+    known = outcome.cut.known
+    last_to_return = whole.members[known.call]
+    moment, state = reduction.calls.returns[last_to_return], reduction.with_value(known.state)
+    # The state is known only once that call has returned, so the window treats it as an instant there.
+    window = Window(
+        initial=state,
+        origins=frozenset([state]),
+        start=last_to_return,
+        invoked=moment,
+        returned=moment,
+        end=whole.window.end,
+    )
+    return reduction.attempt(set(whole.members), window)
