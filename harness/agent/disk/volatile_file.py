@@ -32,6 +32,16 @@ WRITEBACK_SECONDS = 30.0
 MAX_UNSYNCED_BYTES = 64 << 20
 """A file with more is written back unasked, as a kernel would. This bounds the memory of the log."""
 
+LOSE_ALL_WEIGHT = 3
+ANY_PREFIX_WEIGHT = 2
+TRUNCATION_WEIGHT = 6
+"""The relative chances that no change survives a power cut, that any prefix of them does, or that a prefix
+does which ends with a truncation, if there is one. The first and the last do most harm."""
+TEAR_PROBABILITY = 0.5
+"""The chance that a power cut tears writes into sectors, unless it loses all changes or the fault decides."""
+SECTOR_SURVIVAL_PROBABILITY = 0.5
+"""The chance that an overwritten sector has reached the disk, if writes are torn."""
+
 
 class Write(NamedTuple):
     """A write of `length` bytes into a file of `old_size`; `replaced` is what stood there."""
@@ -71,9 +81,11 @@ class VolatileFile:
         self._log: list[Write | Resize] = []
         self._log_bytes = 0
         self._times: list[float] = []
+        """When each change of the log was made."""
         self._flushed = 0
         """How many changes of the log ext4 has written because of `auto_da_alloc`."""
         self._emptied = False
+        """Whether it was truncated to nothing since a program last closed it."""
         self.truncated = False
         """Whether data was cut off since the last sync."""
         self._unwritten: dict[int, bytearray] = {}
@@ -192,23 +204,35 @@ class VolatileFile:
         self.evict()
         unsynced = sum(change.length for change in self._log if isinstance(change, Write))
         drawn = self._draw_prefix(random)
-        torn = drawn is not None and random.random() < 0.5 if tear is None else tear
-        # Where sectors are torn, any overwritten one may be lost, so the oldest change is a bound.
-        first = drawn if drawn is not None and drawn < len(self._log) else 0
-        age = time.monotonic() - self._times[first] if self._times else 0.0
-        ext4 = "" if first >= self._on_ext4() else "auto_da_alloc" if first < self._flushed else "writeback"
-        prefix = self._tear_append(drawn or 0, random) if torn else drawn or 0
-        kept = self._undo(prefix, random if torn else None)
+        if tear is None:
+            tear = drawn is not None and random.random() < TEAR_PROBABILITY
+        prefix = drawn or 0
+        age, ext4 = self._describe_loss(prefix)
+        if tear:
+            kept = self._undo(self._tear_append(prefix, random), reorder=random)
+        else:
+            kept = self._undo(prefix, reorder=None)
         self.sync()
         return Cut(unsynced, kept, age, ext4)
 
     def _draw_prefix(self, random: Random) -> int | None:
-        """Draw how many changes survive in order; None loses all. That, or a truncation, does most harm."""
-        truncations = [number for number, change in enumerate(self._log, 1) if _shrinks(change)]
-        choices = [None, None, None, random.randint(0, len(self._log)), random.randint(0, len(self._log))]
-        if truncations:
-            choices += [random.choice(truncations)] * 6
+        """Draw how many changes survive in order. None means that all are lost, and that none is torn."""
+        choices: list[int | None] = [None] * LOSE_ALL_WEIGHT
+        choices += [random.randint(0, len(self._log)) for _ in range(ANY_PREFIX_WEIGHT)]
+        if truncations := [number for number, change in enumerate(self._log, 1) if _shrinks(change)]:
+            choices += [random.choice(truncations)] * TRUNCATION_WEIGHT
         return random.choice(choices)
+
+    def _describe_loss(self, prefix: int) -> tuple[float, str]:
+        """Return `Cut.age` and `Cut.ext4` for a power cut that keeps so many changes."""
+        # If all survive in order, a torn sector of any of them may still be lost, so the first is a bound.
+        oldest_lost = prefix if prefix < len(self._log) else 0
+        age = time.monotonic() - self._times[oldest_lost] if self._times else 0.0
+        if oldest_lost < self._flushed:
+            return age, "auto_da_alloc"
+        if oldest_lost < self._on_ext4():
+            return age, "writeback"
+        return age, ""
 
     def _tear_append(self, prefix: int, random: Random) -> int:
         """Split the append that follows the prefix at a sector, and return the prefix with its first part."""
@@ -232,10 +256,11 @@ class VolatileFile:
         log = self._log
         # Nothing can survive that was written after a truncation that is undone, and nothing can be lost
         # that was written before one that survives.
-        last = next((at for at in range(prefix, len(log)) if _shrinks(log[at])), len(log))
-        first = next((at for at in reversed(range(prefix)) if _shrinks(log[at])), 0)
+        first_undone_truncation = next((at for at in range(prefix, len(log)) if _shrinks(log[at])), len(log))
+        last_kept_truncation = next((at for at in reversed(range(prefix)) if _shrinks(log[at])), 0)
+        left_to_chance = range(last_kept_truncation, first_undone_truncation)
         size = log[prefix].old_size if prefix < len(log) else self.size
-        settled: set[int] = set()
+        settled: set[int] = set()  # the sectors in which a later write has survived
         kept = 0
         for at, change in reversed(list(enumerate(log))):
             if isinstance(change, Resize):
@@ -245,8 +270,9 @@ class VolatileFile:
                 continue
             for start, end in _pieces(change.offset, change.length, SECTOR_BYTES):
                 survives = at < prefix
-                if reorder is not None and first <= at < last and end <= change.old_size:
-                    survives = reorder.random() < 0.5
+                is_overwrite = end <= change.old_size
+                if reorder is not None and at in left_to_chance and is_overwrite:
+                    survives = reorder.random() < SECTOR_SURVIVAL_PROBABILITY
                 if survives or start // SECTOR_BYTES in settled:
                     settled.add(start // SECTOR_BYTES)  # with all that was written to it before
                     kept += end - start if start < size else 0
