@@ -1,4 +1,9 @@
-"""Gathers the facts by which a run is judged from its files. `runner/fact_recorder.py` does so meanwhile."""
+"""Gathers the facts by which a run is judged from its files.
+
+`Facts` consist of the *claims*, which follow from what was run, and of what happened: faults, the lives of
+nodes, and an *attempt* for each operation. An attempt is an operation with its *home*, the node through which
+it was tried. `runner/fact_recorder.py` collects the same facts while a run goes on, with these functions.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +35,9 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
     from ..workloads.base import Workload
 
+READING_STEPS = ("r", "rp", "count")
+"""How a transaction names the read of a key, the read by a predicate, and a count."""
+
 
 def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     """Return the fields of `Facts` that follow from what was run."""
@@ -58,21 +66,25 @@ class Homes:
         self._threads, self._moves = spec.concurrency, moves
 
     def of(self, process: int, invoked: int, completion: Mapping[str, Any]) -> str:
+        """Return the home of the operation that a process invoked at a time, given its last line."""
         if self.are_named and "node" in completion:
             return str(completion["node"])
-        place = process % self._threads + self._threads * bisect_right(self._moves, invoked)
-        return self._nodes[place % len(self._nodes)]
+        # Threads are dealt out to the nodes in turn, and each move deals them out again from where it ended.
+        thread, moves_so_far = process % self._threads, bisect_right(self._moves, invoked)
+        return self._nodes[(moves_so_far * self._threads + thread) % len(self._nodes)]
 
 
 def only_reads(f: str, steps: Any) -> bool:
+    """Return whether an operation is a transaction without a write."""
     if f != "txn" or not isinstance(steps, list | tuple):
         return False
     return all(
-        isinstance(step, list | tuple) and any(f in step[:1] for f in ("r", "rp", "count")) for step in steps
+        isinstance(step, list | tuple) and any(read in step[:1] for read in READING_STEPS) for step in steps
     )
 
 
 def is_end_of_job(kind: str, fields: Mapping[str, Any]) -> bool:
+    """Return whether a note says that a job has ended, other than the one that tests for readiness."""
     return kind == END and fields.get("job") != READY
 
 
@@ -135,4 +147,20 @@ def attempt_of(operation: Operation, node: str, *, is_adapters_mistake: bool = F
         only_reads=only_reads(operation.f, operation.value),
         applied=operation.applied,
         is_adapters_mistake=is_adapters_mistake,
+    )
+
+
+def attempt_of_lines(invocation: Mapping[str, Any], completion: Mapping[str, Any], node: str) -> Attempt:
+    """Return the same as `attempt_of`, without positions, for a run that has no `History` yet."""
+    return Attempt(
+        node=node,
+        f=completion["f"],
+        key=completion.get("key"),
+        invoked=invocation["time"],
+        ended=completion["time"],
+        status=completion["type"],
+        error=completion.get("error"),
+        only_reads=only_reads(completion["f"], invocation["value"]),
+        applied=completion.get("applied") is not False,
+        is_adapters_mistake=ADAPTERS_MISTAKE in completion,
     )

@@ -1,13 +1,16 @@
-"""Keeps the facts of a real run while it goes on, so that the runner can ask the judge whether to wait."""
+"""Keeps the facts of a real run while it goes on, so that the runner can ask the judge whether to wait.
+
+`Facts` are what the rules of the judge look at. After a run, `judging/gather.py` reads them from its files.
+Meanwhile they are collected here, from each line of the history as it is written.
+"""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ..judging.gather import Homes, claims_of, is_end_of_job, only_reads
-from ..judging.rules.attempts import Attempt, Attempts
+from ..judging.gather import Homes, attempt_of_lines, claims_of, is_end_of_job
+from ..judging.rules.attempts import Attempts
 from ..judging.rules.facts import Facts
-from ..servers.adapter import ADAPTERS_MISTAKE
 from .interpreter import NEMESIS, Recorder
 
 if TYPE_CHECKING:
@@ -28,13 +31,20 @@ class FactRecorder:
         self.keys: dict[str, Any] = {}
         """The keys of all operations by their `repr`, in the order of their first use."""
         self.moves: list[int] = []
+        """The times at which all clients were sent on to other nodes."""
+        self.last_news = 0
+        """When an operation last had a result that none had before, since `watch_for_news`."""
         self._journal, self._claims = journal, claims_of(spec, resolved)
         self._homes = Homes(spec, resolved, self.moves)
         self._open: dict[int, Mapping[str, Any]] = {}
+        """By process, the invocation that awaits its completion."""
         self._injected: dict[str, int] = {}
+        """By fault, when it began."""
         self._jobs: dict[str, list[int]] = {}
-        self._results: set[int] | None = None
-        self._last_news = 0
+        """By node, when its background jobs ended."""
+        self._watches_for_news = False
+        self._results: set[int] = set()
+        """A hash of each result since `watch_for_news`."""
 
     def append(self, line: Mapping[str, Any], /) -> int:
         """Journal a line of the history, take note of it, and return its position."""
@@ -51,35 +61,27 @@ class FactRecorder:
         return position
 
     def _completed(self, invocation: Mapping[str, Any], line: Mapping[str, Any]) -> None:
-        attempt = Attempt(
-            node=self._homes.of(line["process"], invocation["time"], line),
-            f=line["f"],
-            key=line.get("key"),
-            invoked=invocation["time"],
-            ended=line["time"],
-            status=line["type"],
-            error=line.get("error"),
-            only_reads=only_reads(line["f"], invocation["value"]),
-            applied=line.get("applied") is not False,
-            is_adapters_mistake=ADAPTERS_MISTAKE in line,
-        )
+        node = self._homes.of(line["process"], invocation["time"], line)
+        attempt = attempt_of_lines(invocation, line, node)
         self.attempts.add(attempt)
-        if self._results is not None and attempt.served:
+        if self._watches_for_news and attempt.served:
             result = hash(repr((attempt.f, attempt.node, attempt.key, line["value"])))
             if result not in self._results:
                 self._results.add(result)
-                self._last_news = attempt.ended
+                self.last_news = attempt.ended
+
+    def watch_for_news(self) -> None:
+        """Keep `last_news` from now on. That takes time for each operation, so only final ones get it."""
+        self._watches_for_news = True
+
+    def clients_moved(self, now: int) -> None:
+        """Record that all clients were sent on to other nodes."""
+        self.moves.append(now)
 
     def take_note(self, node: str, kind: str, fields: Mapping[str, Any], now: int) -> None:
-        """Hear a note of a node."""
+        """Record a node's note if it says that a background job has ended."""
         if is_end_of_job(kind, fields):
             self._jobs.setdefault(node, []).append(now)
-
-    def last_news(self) -> int:
-        """Return when an operation last had a result that none had before, counting from the first call."""
-        if self._results is None:
-            self._results = set()
-        return self._last_news
 
     def facts(
         self, now: int, faults: Sequence[FaultRecord], nodes: Mapping[str, NodeRecord], ending: Ending

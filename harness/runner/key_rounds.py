@@ -113,7 +113,7 @@ class KeyRounds:
         nodes = len(facts.system.served_by(facts.members))
         for first in range(0, nodes, interpreter.concurrency):
             if first and interpreter.done and not self._phases.cut_short:
-                self._recorder.moves.append(self._phases.backend.now())
+                self._recorder.clients_moved(self._phases.backend.now())
                 self._phases.act(interpreter.move_clients())
             self._final(
                 visit_keys(keys, visits, concurrency=interpreter.concurrency, nodes=nodes, new_keys=new_keys),

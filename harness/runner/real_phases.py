@@ -299,7 +299,7 @@ class RealRun:
         def deadline() -> int:
             if self._is_pointless(self._now(), began):
                 return began
-            return min(max(horizon, recorder.last_news()) + silence, began + limit)
+            return min(max(horizon, recorder.last_news) + silence, began + limit)
 
         def meanwhile(now: int) -> None:
             if now > began + SETTLE:
@@ -307,6 +307,7 @@ class RealRun:
             if waiting_since is not None:
                 self._idle.turn(max(began, waiting_since()), horizon)
 
+        recorder.watch_for_news()
         is_complete = self._phases.final(operations, deadline, meanwhile)
         self._idle.stop()
         if is_complete or self._stopped:
