@@ -1,4 +1,11 @@
-"""Each start and end of a node's process, as its agent reported it. `judging/rules/exits.py` judges them.
+"""The processes that each node has had, as its agent reported them. `judging/rules/exits.py` judges them.
+
+A *life* is one process of a node, from its start to its end. It ends in one of four ways:
+
+- A fault kills or stops it (`asked`).
+- It exits, and the node's restart policy starts another (`restarts`).
+- It is a job, and is done (`finished`).
+- It exits, and the node stays down (`left_node_down`).
 
 Times are nanoseconds since the run began, by the controller's clock. Nodes first start before that.
 """
@@ -14,11 +21,15 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 KILL, STOP = "kill", "stop"
+OWN_PROTOCOL = "own"
+"""The `protocol` of an unmodified server, which speaks none of ours."""
+STEPS_PROTOCOL = "steps"
+"""The `protocol` of a node that is written against our node API, and runs in our runtime."""
 _FOREVER = 2**63 - 1
 
 
 class ChildCrash(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A process that a node's program had started, and that ended by a signal of its own making."""
+    """A process that a node's program had started, and that crashed, as by SIGSEGV or SIGABRT."""
 
     time: int
     status: str
@@ -32,24 +43,33 @@ class Life(Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown
 
     started: int
     up: int | None = None
+    """When it was ready to serve, if it ever was."""
     ended: int | None = None
     status: str = ""
+    """How it ended, in words such as "exit status 1"."""
     log: str = ""
     """The lines of its log that say why it ended."""
+
+    # What we did to end it.
     asked: str = ""
     """`KILL` or `STOP` if a fault ended it. Otherwise it ended by itself."""
     obeyed: bool = False
     """Whether it ended with status 0, or by the signal with which it was asked to stop."""
     overdue: bool = False
     """Whether it was killed because it took too long to come up, or to stop."""
+
+    # What follows if it ended by itself.
     restarts: bool = False
     """Whether its restart policy starts another."""
     finished: bool = False
     """Whether it may be a job, and ended with status 0. It is then never run again."""
+
+    # What may excuse its end.
     had_bad_disk: bool = False
     """Whether a fault made its disk full or failing while it ran."""
     error: str = ""
     """A cause outside the node's code: a failed call of our runtime, or a signal that we did not send."""
+
     child_crashes: tuple[ChildCrash, ...] = ()
 
     @property
@@ -64,7 +84,7 @@ class Life(Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown
 
 
 class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
-    """The processes of a node, and what its launch says of them."""
+    """The lives of a node, oldest first. The fields before them are those of its `agent.launch.Launch`."""
 
     name: str
     protocol: str
@@ -77,12 +97,12 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
     @property
     def is_server(self) -> bool:
         """Whether it is an unmodified program, which doesn't tell us when it is ready."""
-        return self.protocol == "own"
+        return self.protocol == OWN_PROTOCOL
 
     @property
     def writes_own_files(self) -> bool:
         """Whether it uses its disk without our runtime, so that only its exit tells of a failed call."""
-        return self.protocol != "steps"
+        return self.protocol != STEPS_PROTOCOL
 
     @property
     def is_down(self) -> bool:
@@ -95,12 +115,15 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
         return bool(self.lives) and self.lives[-1].finished
 
     def start(self, now: int) -> None:
-        """Record a new process. That of a finished job only answers probes."""
+        """Record a new process.
+
+        A job that has finished gets no further life. What is started for it then only answers our probes.
+        """
         if not self.has_finished:
             self.lives.append(Life(started=now))
 
     def update(self, fields: Mapping[str, Any]) -> Life | None:
-        """Record news of the current process, and return it. After its end there is none."""
+        """Set some fields of the current life, and return it. Return None if no process is running."""
         if not self.lives or self.lives[-1].ended is not None:
             return None
         self.lives[-1] = replace(self.lives[-1], **fields)
@@ -111,7 +134,7 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
         self.lives[-1] = replace(self.lives[-1], child_crashes=(*self.lives[-1].child_crashes, crash))
 
     def count_from(self, origin: int) -> None:
-        """Date everything from a later time, at which the run begins."""
+        """Subtract `origin`, the moment at which the run begins, from all times so far."""
         for number, life in enumerate(self.lives):
             times = {"started": life.started, "up": life.up, "ended": life.ended}
             shifted = {name: time - origin for name, time in times.items() if time is not None}

@@ -24,7 +24,7 @@ from ...simulation.edits import with_faults, with_incidents, with_operations
 from ...simulation.stored_run import USUAL
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
     from ...backends.sim.cluster import SimulatedCluster
     from ...backends.sim.environment import Environment
@@ -38,6 +38,8 @@ KEEP_PROBABILITY = 0.5
 """Probability that an event that had not begun happens at all, in a "same" future."""
 MIN_FUTURE_SECONDS = 0.5
 """Enough for an election."""
+END_MARGIN_SECONDS = 0.001
+"""A plan must last beyond its last fault's beginning, also after its nanoseconds are rounded to seconds."""
 
 
 def future(case: RunSpec, outcome: Outcome, moment: int, continuation: Continuation, number: int) -> RunSpec:
@@ -46,27 +48,39 @@ def future(case: RunSpec, outcome: Outcome, moment: int, continuation: Continuat
     `case` spells out its operations, and `outcome` is its run. A future is as long as the whole case, so
     that an event is as likely soon after an early moment as after a late one.
     """
-    random, same = Random(f"{continuation}/{number}"), continuation == "same"
+    random = Random(f"{continuation}/{number}")
     began = {
         each.id: each.began for each in outcome.records if each.began is not None and each.began < moment
     }
 
     def happens() -> bool:
-        return same and random.random() < KEEP_PROBABILITY
+        """Draw whether an event that had not begun is part of the future."""
+        return continuation == "same" and random.random() < KEEP_PROBABILITY
 
     faults = [each for each in case.plan.faults if each.id in began or happens()]
     points = [each for each in case.crash_points if outcome.struck.get(each, moment) < moment or happens()]
-    operations = [each for each in case.operations or () if each.at < moment or not same or happens()]
-    around = Neighbourhood(with_operations(with_incidents(case, [*faults, *points]), operations))
+    operations = list(case.operations or ())
+    if continuation == "same":
+        operations = [each for each in operations if each.at < moment or happens()]
+    chosen = with_operations(with_incidents(case, [*faults, *points]), operations)
     length = round(max(case.plan.duration, MIN_FUTURE_SECONDS) * SECOND)
-    case = around.case(around.retimed(moment, length, random))
-    case = replace(case, plan=replace(case.plan, duration=(moment + length) / SECOND + 0.001))
-    if same:
-        return case
+    retimed = _spread_out(chosen, moment, length, random)
+    return retimed if continuation == "same" else _with_faults_ended(retimed, began, moment)
+
+
+def _spread_out(case: RunSpec, moment: int, length: int, random: Random) -> RunSpec:
+    """Give the events from `moment` on new times within `length` nanoseconds, and end the plan there."""
+    around = Neighbourhood(case)
+    retimed = around.case(around.retimed(moment, length, random))
+    duration = (moment + length) / SECOND + END_MARGIN_SECONDS
+    return replace(retimed, plan=replace(retimed.plan, duration=duration))
+
+
+def _with_faults_ended(case: RunSpec, began: Mapping[str, int], moment: int) -> RunSpec:
+    """End each fault at `moment` at the latest. `began` says when each one began."""
     so_far = {name: max(moment - since, ORDERING_GAP_NANOSECONDS) / SECOND for name, since in began.items()}
-    return with_faults(
-        case, [replace(each, lasts=min(each.lasts, so_far[each.id])) for each in case.plan.faults]
-    )
+    shortened = [replace(each, lasts=min(each.lasts, so_far[each.id])) for each in case.plan.faults]
+    return with_faults(case, shortened)
 
 
 def another_chance(

@@ -1,8 +1,15 @@
-"""The lines of a story for messages whose arrival matters: late ones, stale ones and duplicates."""
+"""The lines of a story for messages whose arrival matters.
+
+- A message is *late* if it took much longer than most.
+- A *duplicate* is any copy of a message after the first.
+- A message is *stale* if its receiver has recorded a higher epoch than the message has, or if either end has
+  restarted since it was sent. An *epoch* is a term, a ballot or the like.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
+from statistics import median_high
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..text import plural
@@ -16,7 +23,10 @@ if TYPE_CHECKING:
     from .events import Message, RunEvents
 
 LATE_NS = 50 * MILLISECOND
-"""A message is late if it takes longer than this, and five times the median."""
+LATE_FACTOR = 5
+"""A message is late if it takes longer than `LATE_NS`, and longer than so many times the median."""
+MAX_MARKS = 2
+"""A line for several messages shows only so many of their marks."""
 EPOCHS = ("term", "ballot", "epoch", "view", "round")
 """Fields that protocols count up, so that a lower value belongs to the past."""
 
@@ -32,12 +42,11 @@ class Arrival(NamedTuple):
 def arrival_sentences(events: RunEvents) -> list[Sentence]:
     """Report the arrivals that are late, stale or duplicates; those of one node and instant share a line."""
     messages, marks = between_nodes(events), Marks(events)
-    took = sorted(each.arrivals[0] - each.sent for each in messages if each.arrivals)
-    bound = max(LATE_NS, 5 * took[len(took) // 2]) if took else 0
+    longest_usual = _longest_usual_delay(messages)
     together: dict[tuple[int, str], list[Arrival]] = {}
     for message in messages:
         for copy, time in enumerate(message.arrivals):
-            arrival = Arrival(message, time - message.sent > bound, marks.of(message, copy))
+            arrival = Arrival(message, time - message.sent > longest_usual, marks.of(message, copy))
             if arrival.late or arrival.mark:
                 together.setdefault((time, message.destination), []).append(arrival)
     return [
@@ -46,7 +55,13 @@ def arrival_sentences(events: RunEvents) -> list[Sentence]:
     ]
 
 
+def _longest_usual_delay(messages: Sequence[Message]) -> int:
+    delays = [each.arrivals[0] - each.sent for each in messages if each.arrivals]
+    return max(LATE_NS, LATE_FACTOR * median_high(delays or [0]))
+
+
 def _order(message: Message, time: int) -> int:
+    """Return the place in the trace at which a message arrived at some time."""
     return message.arrival_orders.get(time, message.ended_order)
 
 
@@ -61,52 +76,77 @@ def _in_words(node: str, arrivals: Sequence[Arrival], events: RunEvents) -> str:
         return f"{receives} what {message.source} sent at {sent}: {message.source} {what}{mark}"
     senders = Counter(each.message.source for each in arrivals)
     listed = ", ".join(f"{name} ({count})" for name, count in senders.items())
-    mark = "".join(f" [{count} {text}]" for text, count in Counter(marked).most_common(2))
+    mark = "".join(f" [{count} {text}]" for text, count in Counter(marked).most_common(MAX_MARKS))
     return f"{receives} {plural(len(arrivals), 'message')}, sent since {sent}: {listed}{mark}"
 
 
-class Marks:
-    """Finds out whether a message is a duplicate, or stale when it arrives.
+class _Epoch(NamedTuple):
+    """One number that a node counts up. Paxos has a ballot for each key."""
 
-    It is stale if its receiver has recorded a higher term, ballot or the like, or if either end has restarted
-    since it was sent. Records and notes are compared, not sent messages: a pre-vote names a future term.
-    """
+    node: str
+    field: str
+    key: str
+
+    @classmethod
+    def of(cls, node: str, field: str, fields: Mapping[str, Any]) -> _Epoch:
+        return cls(node, field, repr(fields.get("key")))
+
+
+class _Rise(NamedTuple):
+    """A value of an epoch that was higher than all before, and the place in the trace that recorded it."""
+
+    order: int
+    value: Any
+
+
+class Marks:
+    """Finds out whether a message is a duplicate, or stale when it arrives."""
 
     def __init__(self, events: RunEvents) -> None:
-        self._restarts = [
-            each for each in events.node_events if each.kind == "start" and each.fields["life"] > 1
-        ]
-        self._rises: dict[tuple[str, str, str], list[tuple[int, Any]]] = {}
-        """By node, field and key: each value that was higher than all before, with its place in the trace."""
-        recorded = [(each.order, each.node, each.fields) for each in events.notes]
-        recorded += [(each.order, each.node, each.fields) for each in events.writes if each.kind == "persist"]
-        for order, node, fields in sorted(recorded, key=lambda each: each[0]):
-            for name in EPOCHS:
-                if isinstance(fields, dict) and isinstance(fields.get(name), (int, list)):
-                    rises = self._rises.setdefault(_counter(node, name, fields), [])
-                    if not rises or _is_lower(rises[-1][1], fields[name]):
-                        rises.append((order, fields[name]))
+        starts = (each for each in events.node_events if each.kind == "start")
+        self._restarts = [each for each in starts if each.fields["life"] > 1]
+        self._rises = _rises_of(events)
 
     def of(self, message: Message, copy: int = 0) -> str:
         """Return the mark for one copy of a message, or nothing."""
         if copy:
             return "duplicate"
-        time, node = message.arrivals[0], message.destination
-        arrived = _order(message, time)
-        for name in EPOCHS:
-            rises = self._rises.get(_counter(node, name, message.body), ()) if name in message.body else ()
-            newest = next((value for order, value in reversed(rises) if order < arrived), None)
-            if _is_lower(message.body.get(name), newest):
-                old = say_value(message.body[name])
-                return f"stale: it has {name} {old}, but {node} has reached {say_value(newest)}"
-        for each in self._restarts:
-            if each.node in (message.source, node) and message.order < each.order < arrived:
-                return f"stale: {each.node} has restarted since"
+        arrived = _order(message, message.arrivals[0])
+        return self._of_old_epoch(message, arrived) or self._of_restart(message, arrived)
+
+    def _of_old_epoch(self, message: Message, arrived: int) -> str:
+        node = message.destination
+        for field in filter(message.body.__contains__, EPOCHS):
+            rises = self._rises.get(_Epoch.of(node, field, message.body), ())
+            reached = next((each.value for each in reversed(rises) if each.order < arrived), None)
+            if _is_lower(message.body[field], reached):
+                old = say_value(message.body[field])
+                return f"stale: it has {field} {old}, but {node} has reached {say_value(reached)}"
+        return ""
+
+    def _of_restart(self, message: Message, arrived: int) -> str:
+        for restart in self._restarts:
+            is_an_end = restart.node in (message.source, message.destination)
+            if is_an_end and message.order < restart.order < arrived:
+                return f"stale: {restart.node} has restarted since"
         return ""
 
 
-def _counter(node: str, name: str, fields: Mapping[str, Any]) -> tuple[str, str, str]:
-    return node, name, repr(fields.get("key"))
+def _rises_of(events: RunEvents) -> dict[_Epoch, list[_Rise]]:
+    """Return how each epoch rose, by the nodes' notes and records.
+
+    The messages that a node sent don't count, since a pre-vote names a future term.
+    """
+    recorded = [(each.order, each.node, each.fields) for each in events.notes]
+    recorded += [(each.order, each.node, each.fields) for each in events.writes if each.kind == "persist"]
+    rises: dict[_Epoch, list[_Rise]] = {}
+    for order, node, fields in sorted(recorded, key=lambda each: each[0]):
+        for field in EPOCHS:
+            if isinstance(fields, dict) and isinstance(fields.get(field), (int, list)):
+                earlier = rises.setdefault(_Epoch.of(node, field, fields), [])
+                if not earlier or _is_lower(earlier[-1].value, fields[field]):
+                    earlier.append(_Rise(order, fields[field]))
+    return rises
 
 
 def _is_lower(one: Any, other: Any) -> bool:

@@ -1,4 +1,12 @@
-"""Builds the images of a project with buildah, and remembers what each was built from."""
+"""Builds the images of a compose project with buildah, and reuses those whose inputs have not changed.
+
+A *build* is the `build` section of a service, and its *recipe* is the text of its Dockerfile. A *context* is
+a folder whose files the recipe may copy. An additional context may also be the image of another service.
+
+1. Services are ordered so that each is built after those whose images it uses as contexts.
+2. The inputs of a build are hashed: its options, recipe, base images, and the files of its contexts.
+3. A file named after that hash holds the image that an earlier build made. Without one, buildah is run.
+"""
 
 from __future__ import annotations
 
@@ -20,9 +28,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
 LOG_LINES = 15
+"""How much of buildah's output a failed build shows."""
 SERVICE = "service:"
 """Begins an additional context that is the image of another service."""
 NEWER_SYNTAX = ("<<", "--link", "--mount")
+"""What a Dockerfile may have that an older buildah doesn't know."""
 MODERN_BUILDAH = (1, 41)
 """The first version that knows all of that."""
 
@@ -30,42 +40,48 @@ MODERN_BUILDAH = (1, 41)
 def build_images(services: Mapping[str, Mapping[str, Any]]) -> dict[str, Image]:
     """Return the image of each service that has `build`. Raises UsageError if one can't be built."""
     builds = {name: service["build"] for name, service in services.items() if "build" in service}
-    bases = {name: _service_contexts(build) for name, build in builds.items()}
-    try:
-        order = list(TopologicalSorter({name: own.values() for name, own in bases.items()}).static_order())
-    except CycleError as error:
-        raise UsageError(f"The builds of {' and '.join(error.args[1][1:])} need each other.") from None
     images: dict[str, Image] = {}
-    for name in order:
+    for name in _in_order(builds):
         if name not in builds:
             raise UsageError(f"A build needs the image of {name}, which is left out or has no `build`.")
-        contexts = dict(builds[name].get("additional_contexts", {}))
-        for key, base in bases[name].items():
-            contexts[key] = f"container-image://{images[base].source.partition(':')[2]}"
-        images[name] = _image(
-            name, {**builds[name], "additional_contexts": contexts}, services[name].get("image")
-        )
+        build = _with_images_as_contexts(builds[name], images)
+        images[name] = _image(name, build, services[name].get("image"))
     return images
 
 
+def _in_order(builds: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    """Return the services that are built or needed, each after those whose images it needs."""
+    needed = {name: _service_contexts(build).values() for name, build in builds.items()}
+    try:
+        return list(TopologicalSorter(needed).static_order())
+    except CycleError as error:
+        cycle = error.args[1][1:]  # its first service is also its last
+        raise UsageError(f"The builds of {' and '.join(cycle)} need each other.") from None
+
+
 def _service_contexts(build: Mapping[str, Any]) -> dict[str, str]:
+    """Return the additional contexts that are images of other services, each with that service."""
     contexts = build.get("additional_contexts", {})
     return {key: value.removeprefix(SERVICE) for key, value in contexts.items() if value.startswith(SERVICE)}
+
+
+def _with_images_as_contexts(build: Mapping[str, Any], images: Mapping[str, Image]) -> dict[str, Any]:
+    """Return a build whose contexts name images instead of services, as buildah needs it."""
+    contexts = dict(build.get("additional_contexts", {}))
+    for key, service in _service_contexts(build).items():
+        _transport, _, image = images[service].source.partition(":")
+        contexts[key] = f"container-image://{image}"
+    return {**build, "additional_contexts": contexts}
 
 
 def _image(name: str, build: Mapping[str, Any], tag: str | None) -> Image:
     """Build an image, unless its files and base images are as they were at an earlier build."""
     check_tools({"buildah": "buildah"})
-    context = Path(build["context"])
-    try:
-        recipe = build.get("dockerfile_inline") or (context / build["dockerfile"]).read_text(errors="replace")
-    except OSError as error:
-        raise UsageError(f"{name}: {error.filename} can't be read: {error.strerror}.") from error
-    mentioned = f"{recipe} {build.get('args')}"
-    bases = {other: found for other, found in local_images().items() if repository(other) in mentioned}
-    bases = {other: bases[other] for other in bases if not (tag and other.endswith((tag, f"{tag}:latest")))}
-    stamps = [list(_stamps(Path(folder))) for folder in (context, *build["additional_contexts"].values())]
-    record = projects_folder() / f"build-{digest_of(build, tag, recipe, bases, stamps)}"
+    recipe = _recipe(name, build)
+    contexts = (build["context"], *build["additional_contexts"].values())
+    files = [list(_stamps(Path(context))) for context in contexts]
+    inputs = digest_of(build, tag, recipe, _possible_bases(recipe, build, tag), files)
+    record = projects_folder() / f"build-{inputs}"
     if record.is_file() and not build.get("no_cache") and image_of(record.read_text()).is_cached:
         return Image.parse(record.read_text())
     image = _build(name, build, tag, recipe)
@@ -73,6 +89,31 @@ def _image(name: str, build: Mapping[str, Any], tag: str | None) -> Image:
         projects_folder().mkdir(0o700, parents=True, exist_ok=True)
         record.write_text(unpacked(image))
     return image
+
+
+def _recipe(name: str, build: Mapping[str, Any]) -> str:
+    if inline := build.get("dockerfile_inline"):
+        return str(inline)
+    try:
+        return Path(build["context"], build["dockerfile"]).read_text(errors="replace")
+    except OSError as error:
+        raise UsageError(f"{name}: {error.filename} can't be read: {error.strerror}.") from error
+
+
+def _possible_bases(recipe: str, build: Mapping[str, Any], tag: str | None) -> dict[str, str]:
+    """Return the local images whose names occur anywhere in a recipe or in its arguments.
+
+    The recipe is searched as text and not parsed, since FROM may name its image through an argument. An image
+    too many costs only a needless build when it changes. The build's own image is left out, since each build
+    would change it.
+    """
+    text = f"{recipe} {build.get('args')}"
+    own_names = (tag, f"{tag}:latest") if tag else ()
+    return {
+        name: image
+        for name, image in local_images().items()
+        if repository(name) in text and not name.endswith(own_names)
+    }
 
 
 def _build(name: str, build: Mapping[str, Any], tag: str | None, recipe: str) -> Image:
@@ -92,14 +133,7 @@ def _build(name: str, build: Mapping[str, Any], tag: str | None, recipe: str) ->
 def _options(build: Mapping[str, Any], tag: str | None) -> Iterator[str]:
     # Only Docker's format has HEALTHCHECK and SHELL. With chroot a build needs no cgroups.
     yield from ("--isolation=chroot", "--format=docker", "--layers", "--force-rm")
-    # A newer buildah raises these limits by default, and fails where even root may not.
-    most_processes = int(Path("/proc/sys/kernel/pid_max").read_text(encoding="ascii"))
-    _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
-    _, processes = resource.getrlimit(resource.RLIMIT_NPROC)
-    yield f"--ulimit=nofile={files}:{files}"
-    if not 0 < processes < most_processes:  # an older one has lowered its own limit to that
-        processes = most_processes
-    yield f"--ulimit=nproc={processes}:{processes}"
+    yield from _present_limits()
     for key, value in build.get("args", {}).items():
         if value is not None:
             yield f"--build-arg={key}={value}"
@@ -116,6 +150,17 @@ def _options(build: Mapping[str, Any], tag: str | None) -> Iterator[str]:
         yield "--no-cache"
 
 
+def _present_limits() -> Iterator[str]:
+    """Yield options that keep our limits. A newer buildah raises them, and fails where even root may not."""
+    most_processes = int(Path("/proc/sys/kernel/pid_max").read_text(encoding="ascii"))
+    _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    _, processes = resource.getrlimit(resource.RLIMIT_NPROC)
+    if not 0 < processes < most_processes:  # an older buildah has lowered its own limit to that
+        processes = most_processes
+    yield f"--ulimit=nofile={files}:{files}"
+    yield f"--ulimit=nproc={processes}:{processes}"
+
+
 def _advice(recipe: str) -> str:
     """Name a newer builder, if the Dockerfile may need one."""
     version = re.search(r"(\d+)\.(\d+)", run_tool(["buildah", "--version"]).stdout)
@@ -129,7 +174,10 @@ def _advice(recipe: str) -> str:
 
 
 def _stamps(context: Path) -> Iterator[tuple[str, int, int]]:
-    """Yield what changes with the files of a build. A store of runs often lies there, and always changes."""
+    """Yield the path, size and time of change of each file in a context.
+
+    A store of runs is skipped. It often lies in the project's folder, and changes with every run.
+    """
     for parent, folders, files in os.walk(context):
         folders[:] = sorted(name for name in folders if name != ".git" and not _is_store(Path(parent, name)))
         for name in sorted(files):
