@@ -29,7 +29,7 @@ from splitbrain.search.real.search import Budget, Search
 from splitbrain.search.real.space import open_space
 
 if TYPE_CHECKING:
-    from splitbrain.search.real.search import Progress, Trial
+    from splitbrain.search.real.search import CaseRun, Progress
 
 SEEDS_A_TRY = 1000
 
@@ -41,14 +41,14 @@ class Symptom(NamedTuple):
     faults: tuple[str, ...] = ()
     workload: str = ""
 
-    def fits(self, trial: Trial) -> bool:
+    def fits(self, case_run: CaseRun) -> bool:
         """Tell whether a run showed it."""
-        planned = {each.fault for each in trial.plan.faults}
-        found = trial.finding and f"{trial.finding.kind} {trial.finding.shape}"
+        planned = {each.fault for each in case_run.plan.faults}
+        found = case_run.finding and f"{case_run.finding.kind} {case_run.finding.shape}"
         has_faults = all(planned & {*group.split("|")} for group in self.faults)
         return (
             has_faults
-            and self.workload in ("", trial.case.workload)
+            and self.workload in ("", case_run.case.workload)
             and bool(re.search(self.pattern, found or ""))
         )
 
@@ -105,7 +105,7 @@ def one_try(name: str, number: int, arguments: argparse.Namespace) -> dict[str, 
     options, bugs = SEARCHES[name]
 
     def found(progress: Progress) -> dict[str, float]:
-        failed = [each for each in reversed(progress.trials) if each.finding]
+        failed = [each for each in reversed(progress.case_runs) if each.finding]
         return {
             bug: round(each.ended) for bug, symptom in bugs.items() for each in failed if symptom.fits(each)
         }
@@ -122,10 +122,10 @@ def one_try(name: str, number: int, arguments: argparse.Namespace) -> dict[str, 
         "try": number,
         "seconds": round(progress.seconds),
         "found": found(progress),
-        "outcomes": Counter(trial.result.verdict for trial in progress.trials),
+        "outcomes": Counter(case_run.result.verdict for case_run in progress.case_runs),
         "findings": {
-            f"{trials[0].finding.kind} {trials[0].finding.shape}": len(trials)
-            for trials in progress.findings.values()
+            f"{case_runs[0].finding.kind} {case_runs[0].finding.shape}": len(case_runs)
+            for case_runs in progress.findings.values()
         },
         "unknown": list(progress.undecided.values()),
         "load": round(os.getloadavg()[1], 1),

@@ -174,7 +174,7 @@ def measure_sensitivity(
         for calls in columns.keys
         if freeze(calls.key) in orders
     ]
-    trial = _Trial(
+    trial = _MutationChecker(
         beginning,
         replays,
         table,
@@ -227,7 +227,7 @@ def _order_within(calls: Calls, order: Sequence[int]) -> list[int]:
 
 
 @dataclass(eq=False)
-class _Trial:
+class _MutationChecker:
     """Draws mutations and checks each."""
 
     _history: History

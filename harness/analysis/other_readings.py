@@ -49,10 +49,10 @@ def try_other_readings(
         return replace(result, reason=f"{result.reason} {_open_fields(log.questions)}"), remarks
     from .interpretations.second_look import share_of  # noqa: PLC0415  only for such files
 
-    trial = _Trial(log, result, stated, prepare, share_of(case.budget, result))
+    rereader = _Rereader(log, result, stated, prepare, share_of(case.budget, result))
     try:
         reversing = next(
-            (each for each in _combinations(log.questions, result) if trial.reverses(each)), None
+            (each for each in _combinations(log.questions, result) if rereader.reverses(each)), None
         )
     except BudgetExceeded:
         if result.valid is False:
@@ -61,8 +61,8 @@ def try_other_readings(
         reason += f" {_open_fields(log.questions)}"
         return replace(result, valid="unknown", reason=reason, certificate=None), remarks
     if reversing is None:
-        return result, remarks + trial.remarks
-    reason = _question(result, reversing, log.questions, trial.further)
+        return result, remarks + rereader.remarks
+    reason = _question(result, reversing, log.questions, rereader.further)
     return replace(result, valid="unknown", reason=reason, violations=(), certificate=None), remarks
 
 
@@ -92,7 +92,7 @@ def _one_for_each_function(question: Question) -> list[Alternative]:
     return list(chosen.values())
 
 
-class _Trial:
+class _Rereader:
     """Decides a log under other readings."""
 
     def __init__(

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from ..diagnosis.bisect.search import Bisection
 from ..diagnosis.bisect.tree import commits_between, other_revisions
-from ..diagnosis.bisect.trials import Trials
+from ..diagnosis.bisect.trials import RevisionRuns
 from ..errors import UNKNOWN, VALID, UsageError
 from ..findings.catalog import look_up
 from ..replay.file import read_replay, write_replay
@@ -49,7 +49,7 @@ def bisect(
     """
     path, case, wanted = _failure(failure, store)
     with other_revisions(case) as (tree, moved), interrupts() as interrupted, Progress() as shown:
-        top, trials, suspects = tree.top, Trials(tree, moved), commits_between(tree.top, good, bad)
+        top, trials, suspects = tree.top, RevisionRuns(tree, moved), commits_between(tree.top, good, bad)
         answer = Bisection(trials, suspects, {*wanted}, seconds, interrupted, shown.revisions).find()
         if answer.replay is not None:
             name = f"{path.stem}-{str(answer.commit)[:12]}.json"

@@ -82,7 +82,7 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
     with LiveLine() as line:
 
         def is_enough(now: Progress) -> bool:
-            counts = {"runs": len(now.trials), "findings": len(now.findings), "seen": len(now.seen)}
+            counts = {"runs": len(now.case_runs), "findings": len(now.findings), "seen": len(now.seen)}
             line.say(progress_line(seconds=now.seconds, running=now.running, **counts), now.seconds)
             return bool(now.findings) and not options["keep_going"]
 

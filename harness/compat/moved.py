@@ -116,6 +116,7 @@ MOVED = {
     "cli.shrink_real:MAX_POINTS_TRIED": "search.real.shrink_run:MAX_POINTS_TRIED",
     "cli.shrink_real:size_of": "search.real.shrink_run:size_of",
     "cli.waiting": "report.check_progress",
+    "diagnosis.bisect.trials:Trials": "diagnosis.bisect.trials:RevisionRuns",
     "diagnosis.cause.executed:Step": "diagnosis.cause.executed:HandledEvent",
     "diagnosis.cause.futures:Luck": "diagnosis.cause.futures:Continuation",
     "explore": "",
@@ -252,6 +253,7 @@ MOVED = {
     "running": "api",
     "search.generate.cases:draw_deviations": "search.generate.cases:draw_overrides",
     "search.generate.fault_sequences:Step": "search.generate.fault_sequences:FaultStep",
+    "search.real.search:Trial": "search.real.search:CaseRun",
     "search.reproduce_run:Found": "search.reproduce_run:Reproduction",
     "servers.adapter:Node": "servers.adapter:ServerNode",
     "servers.beside": "servers.local_files",
@@ -309,6 +311,7 @@ MEMBERS = {
     "splitbrain.backends.events": {"NodeExited": {"trouble": "error"}},
     "splitbrain.faults.base": {"Fault": {"abilities": "capabilities"}},
     "splitbrain.faults.targets": {"Cluster": {"speech": "message_samples"}},
+    "splitbrain.search.real.search": {"Progress": {"trials": "case_runs"}},
     "splitbrain.servers.adapter": {"ServerNode": {"first_life": "first_incarnation"}},
     "splitbrain.spec.run_spec": {"RunSpec": {"deviations": "overrides"}},
 }

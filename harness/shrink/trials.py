@@ -75,7 +75,7 @@ class Trier:
         self._known: dict[str, bool] = {}
         self._counted: set[str] = set()
         self._workers = workers
-        self._pool = Pool(_Trials(origin, kind, finding), workers, longest=None)
+        self._pool = Pool(_CandidateRuns(origin, kind, finding), workers, longest=None)
         self._working: set[str] = set()
 
     def __enter__(self) -> Self:
@@ -141,7 +141,7 @@ class Trier:
             ) from error
 
 
-class _Trials(NamedTuple):
+class _CandidateRuns(NamedTuple):
     """The worker task that runs candidates."""
 
     origin: RunSpec

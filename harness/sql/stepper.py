@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from .connection import Answer, Connection
     from .guest import Guest
     from .statements import Statement
-    from .trials import Program, Trial
+    from .trials import Program, Schedule
 
 SHOWN_TABLE = "witness"
 """The name of the table in scripts."""
@@ -64,7 +64,7 @@ class Script(Struct, frozen=True):
 class Recording(NamedTuple):
     """What a trial did. `entries` are the lines of its history."""
 
-    trial: Trial
+    trial: Schedule
     script: Script
     entries: list[dict[str, Any]]
 
@@ -102,7 +102,9 @@ class _Transaction:
         return self.invocation is not None and bool(self.todo or self.blocked)
 
 
-def step_through(guest: Guest, level: str, trial: Trial, table: str, *, careful: bool = False) -> Recording:
+def step_through(
+    guest: Guest, level: str, trial: Schedule, table: str, *, careful: bool = False
+) -> Recording:
     """Run a trial on a table with the initial rows. A `careful` run waits longer, to be sure what blocks.
 
     Raises:
@@ -113,7 +115,7 @@ def step_through(guest: Guest, level: str, trial: Trial, table: str, *, careful:
 
 
 class _Stepper:
-    def __init__(self, guest: Guest, level: str, trial: Trial, table: str, *, careful: bool) -> None:
+    def __init__(self, guest: Guest, level: str, trial: Schedule, table: str, *, careful: bool) -> None:
         self._guest, self._trial, self._table = guest, trial, table
         self._patience = max(
             CAREFUL_PATIENCE_SECONDS if careful else MIN_PATIENCE_SECONDS, 4 * guest.round_trip

@@ -32,8 +32,11 @@ class Program(Struct, frozen=True):
         return all(each.kind in ("select", "count") for each in self.statements)
 
 
-class Trial(Struct, frozen=True):
-    """Transactions, and whose turn it is at each step. A turn is a statement, or the end of a transaction."""
+class Schedule(Struct, frozen=True):
+    """What one trial runs: transactions, and whose turn it is at each step.
+
+    A turn is a statement, or the end of a transaction.
+    """
 
     programs: Annotated[tuple[Program, ...], Meta(min_length=1, max_length=MAX_TRANSACTIONS)]
     turns: tuple[int, ...]
@@ -53,14 +56,14 @@ def _turns(programs: Sequence[Program]) -> list[int]:
     return [number for number, each in enumerate(programs) for _ in range(len(each.statements) + 1)]
 
 
-def _trial(programs: Sequence[Program], turns: Sequence[int]) -> Trial:
+def _trial(programs: Sequence[Program], turns: Sequence[int]) -> Schedule:
     """Return a trial in which each write has a last digit of its own."""
     digits = count(1)
 
     def numbered(each: Statement) -> Statement:
         return replace(each, v=each.v // 10 * 10 + next(digits)) if each.v else each
 
-    return Trial(
+    return Schedule(
         tuple(replace(own, statements=tuple(map(numbered, own.statements))) for own in programs), tuple(turns)
     )
 
@@ -69,12 +72,12 @@ def _on(kind: Kind, key: int, k: int = 0) -> Statement:
     return Statement(kind, Where("id", key, key), 10 * k)
 
 
-def _shape(turns: str, *programs: Sequence[Statement] | Program) -> Trial:
+def _shape(turns: str, *programs: Sequence[Statement] | Program) -> Schedule:
     whole = [each if isinstance(each, Program) else Program(tuple(each)) for each in programs]
     return _trial(whole, [int(turn) - 1 for turn in turns])
 
 
-def _shapes() -> Iterator[Trial]:
+def _shapes() -> Iterator[Schedule]:
     r1, r3, w1, w3 = _on("select", 1), _on("select", 3), _on("update", 1, 1), _on("update", 3, 3)
     everything, lock1, lock3 = Statement("select"), _on("lock", 1), _on("lock", 3)
     insert2, insert4, twos = _on("insert", 2, 2), _on("insert", 4, 2), Where("k", 2, 2)
@@ -129,17 +132,17 @@ WEIGHTS: dict[Kind, int] = {
 }
 
 
-def shapes(kinds: Collection[str]) -> list[Trial]:
+def shapes(kinds: Collection[str]) -> list[Schedule]:
     """Return the known shapes that need only these kinds of statements."""
     return [each for each in SHAPES if each.needs <= set(kinds)]
 
 
-def trials(kinds: Collection[str], random: Random) -> Iterator[Trial]:
+def trials(kinds: Collection[str], random: Random) -> Iterator[Schedule]:
     """Yield trials without end, the systematic ones first."""
     known = shapes(kinds)
     yield from known
     others = [
-        Trial(shape.programs, turns)
+        Schedule(shape.programs, turns)
         for shape in known
         if len(shape.programs) == 2
         for turns in sorted(set(permutations(shape.turns)) - {shape.turns})
@@ -152,7 +155,7 @@ def trials(kinds: Collection[str], random: Random) -> Iterator[Trial]:
         yield random_trial(kinds, random)
 
 
-def random_trial(kinds: Collection[str], random: Random) -> Trial:
+def random_trial(kinds: Collection[str], random: Random) -> Schedule:
     """Return two or three random transactions in a random interleaving."""
     programs = [
         Program(
@@ -165,7 +168,7 @@ def random_trial(kinds: Collection[str], random: Random) -> Trial:
     return _trial(programs, random.sample(turns, len(turns)))
 
 
-def _varied(shape: Trial, kinds: Collection[str], random: Random) -> Trial:
+def _varied(shape: Schedule, kinds: Collection[str], random: Random) -> Schedule:
     """Return a shape in which some reads are other reads, and some writes other writes."""
 
     def other(statement: Statement) -> Statement:
@@ -188,7 +191,7 @@ def _random_statement(kinds: Collection[str], random: Random) -> Statement:
     return replace(statement, undone=kind in WRITES and "savepoint" in kinds and random.random() < 0.1)
 
 
-def smaller(trial: Trial) -> Iterator[Trial]:
+def smaller(trial: Schedule) -> Iterator[Schedule]:
     """Yield the trial without one transaction, without one statement, or with a plainer statement."""
     programs = trial.programs
     for number in range(len(programs)) if len(programs) > 1 else ():

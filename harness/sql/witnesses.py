@@ -33,7 +33,7 @@ from ..support.typed_json import from_json, to_json
 from ..verdict import conclude
 from .scripts import as_text
 from .stepper import Script, step_through
-from .trials import Trial, smaller
+from .trials import Schedule, smaller
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -66,10 +66,10 @@ def finding_of(recording: Recording) -> Finding | None:
     return Finding(anomaly, frozenset(each for each, order in orders.items() if order is None))
 
 
-def witness_of(guest: Guest, level: str, trial: Trial, finding: Finding) -> Recording | None:
+def witness_of(guest: Guest, level: str, trial: Schedule, finding: Finding) -> Recording | None:
     """Shrink a trial, and return its run on a fresh table, or None if that doesn't show the same finding."""
 
-    def shows(candidate: Trial) -> bool:
+    def shows(candidate: Schedule) -> bool:
         guest.reset(guest.table)
         found = finding_of(step_through(guest, level, candidate, guest.table))
         return found is not None and found.anomaly == finding.anomaly and found.breaks >= finding.breaks
@@ -84,7 +84,7 @@ def witness_of(guest: Guest, level: str, trial: Trial, finding: Finding) -> Reco
     return None
 
 
-def repeat(guest: Guest, level: str, trial: Trial, anomaly: str) -> tuple[Recording, Finding | None]:
+def repeat(guest: Guest, level: str, trial: Schedule, anomaly: str) -> tuple[Recording, Finding | None]:
     """Run a trial carefully on fresh tables until it shows an anomaly, at most `ATTEMPTS` times."""
     runs = []
     for _ in range(ATTEMPTS):
@@ -124,7 +124,7 @@ class WitnessRecord(Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
     started: str
     spec: Spec
     anomaly: str
-    trial: Trial
+    trial: Schedule
     script: Script
 
     @property

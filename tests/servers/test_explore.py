@@ -13,7 +13,7 @@ from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.coverage import assertions_in, features_of
 from splitbrain.search.real.generate import CaseGenerator, case_of
-from splitbrain.search.real.search import Progress, Trial
+from splitbrain.search.real.search import CaseRun, Progress
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
 from splitbrain.store.run_journals import Run
@@ -166,12 +166,12 @@ def test_log_lines_differ_by_their_words_alone():
 def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, said):
     seeds = iter(range(99))
 
-    def trial(fault, outcome):
+    def case_run(fault, outcome):
         space = open_space(RunOptions(f"{TOY}:Toy", faults=(fault,)))
         (case,) = cases(space, 1)
         word = "valid" if outcome is True else outcome
         case = replace(case, seed=next(seeds))
-        return Trial(
+        return CaseRun(
             case,
             case.plan(space),
             Run(system="toy", started="", seed=case.seed, verdict=word, reason="It was slow."),
@@ -179,7 +179,7 @@ def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, s
         )
 
     space = open_space(RunOptions(f"{TOY}:Toy", faults=("kill", "pause")))
-    verdict = verdict_of(space, Progress([trial(*each) for each in outcomes]), 0)
+    verdict = verdict_of(space, Progress([case_run(*each) for each in outcomes]), 0)
     assert verdict["valid"] == valid
     assert said in verdict["reason"]
 

@@ -100,7 +100,7 @@ def test_a_witness_is_shrunk_to_the_statements_that_it_needs(tmp_path):
     pytest.importorskip("duckdb")
     from splitbrain.sql.guest import visit
     from splitbrain.sql.statements import Statement, Where
-    from splitbrain.sql.trials import Program, Trial
+    from splitbrain.sql.trials import Program, Schedule
     from splitbrain.sql.witnesses import Finding, witness_of
     from splitbrain.support.guests import Endpoint
 
@@ -108,7 +108,9 @@ def test_a_witness_is_shrunk_to_the_statements_that_it_needs(tmp_path):
         own = [("count", 2, 0), ("select", read, 0), ("upsert", write, v)]
         return Program(tuple(Statement(kind, Where("id", key, key), v) for kind, key, v in own))
 
-    trial = Trial((skewed(1, 3, 31), skewed(3, 1, 12), Program((Statement("select"),))), (0, 1) * 4 + (2, 2))
+    trial = Schedule(
+        (skewed(1, 3, 31), skewed(3, 1, 12), Program((Statement("select"),))), (0, 1) * 4 + (2, 2)
+    )
     with visit(DuckDB(), Endpoint.parse("duckdb:")) as guest:
         small = witness_of(guest, "SNAPSHOT", trial, Finding("G2-item", frozenset())).trial
         assert witness_of(guest, "SNAPSHOT", small, Finding("G1a", frozenset())) is None

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import HarnessError, UsageError
 from ...support.workers import cores, results
-from .trials import Recording, Trials, is_drawn
+from .trials import Recording, RevisionRuns, is_drawn
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -87,7 +87,7 @@ class Bisection:
     are still likely, and the elapsed seconds.
     """
 
-    trials: Trials
+    trials: RevisionRuns
     suspects: Suspects
     wanted: set[str]
     seconds: float

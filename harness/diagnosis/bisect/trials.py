@@ -46,7 +46,7 @@ class Shown(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Trials:
+class RevisionRuns:
     """Runs of the revision that is checked out in `tree`."""
 
     tree: Tree
@@ -104,7 +104,7 @@ class Trials:
 class Recording:
     """The worker task that records the same runs as replays."""
 
-    trials: Trials
+    trials: RevisionRuns
 
     def prepare(self) -> Callable[[int], Replay]:
         """Return the function from a number to the replay of its run."""

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from .cases import Case
-    from .search import Progress, Trial
+    from .search import CaseRun, Progress
     from .space import Space
 
 MUTATED_SHARE = 0.3
@@ -40,22 +40,22 @@ class RandomCases:
             self._has_opened = True
             if (opening := self._generator.opening(seconds)) is not None:
                 return opening
-        if self._corpus and len(progress.trials) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
+        if self._corpus and len(progress.case_runs) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
             # Weight cases by the rarity of their features. The weight falls as mutants show them too.
             weights = [sum(1 / progress.seen[feature] ** 2 for feature in found) for _, found in self._corpus]
             parent, _ = self._random.choices(self._corpus, weights)[0]
             return self._generator.mutate(parent, seconds, may_be_heavy=may_be_heavy)
         return self._generator.fresh(seconds, may_be_heavy=may_be_heavy)
 
-    def keeps(self, trial: Trial) -> bool:
+    def keeps(self, case_run: CaseRun) -> bool:
         progress = self._progress
-        if trial.findings:
-            return any(len(progress.findings[finding.id]) <= RUNS_KEPT for finding in trial.findings)
-        return any(trial.case.seed in seeds[:RUNS_KEPT] for seeds in by_reason(progress.undecided))
+        if case_run.findings:
+            return any(len(progress.findings[finding.id]) <= RUNS_KEPT for finding in case_run.findings)
+        return any(case_run.case.seed in seeds[:RUNS_KEPT] for seeds in by_reason(progress.undecided))
 
-    def learn(self, trial: Trial, verdict: Mapping[str, Any], run: Path | None) -> None:
-        progress, case = self._progress, trial.case
-        if case.is_heavy and trial.result.verdict == "valid":
+    def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
+        progress, case = self._progress, case_run.case
+        if case.is_heavy and case_run.result.verdict == "valid":
             self._generator.throughput = verdict["measurements"].get("throughput")
         if case.seed in progress.undecided:
             self._generator.try_again(case)
@@ -63,8 +63,8 @@ class RandomCases:
             return
         features = features_of(run, verdict)
         if not features <= progress.seen.keys():
-            progress.last_new = len(progress.trials)
-            if trial.result.verdict == "valid":  # mutants of other runs would mostly fail in the same way
+            progress.last_new = len(progress.case_runs)
+            if case_run.result.verdict == "valid":  # mutants of other runs would mostly fail in the same way
                 self._corpus.append((case, features))
         progress.seen.update(features)
         faults = {fault.fault for episode in case.episodes for fault in episode.faults}

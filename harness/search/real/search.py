@@ -47,7 +47,7 @@ MOST_FAILURES = 5
 
 
 @dataclass(frozen=True)
-class Trial:
+class CaseRun:
     """A case that was run. `result` is its line in the store's journal, and `run` its directory, if kept."""
 
     case: Case
@@ -74,7 +74,7 @@ class Trial:
 class Progress:
     """The state of a search. `seen` counts the runs that showed each feature."""
 
-    trials: list[Trial] = field(default_factory=list)
+    case_runs: list[CaseRun] = field(default_factory=list)
     seen: Counter[Feature] = field(default_factory=Counter)
     points: Points = field(default_factory=Points)
     last_new: int = 0
@@ -85,18 +85,18 @@ class Progress:
     interrupted: bool = False
 
     @property
-    def findings(self) -> dict[str, list[Trial]]:
+    def findings(self) -> dict[str, list[CaseRun]]:
         """The failed runs, by the id of their finding."""
-        found: dict[str, list[Trial]] = {}
-        for trial in self.trials:
-            for finding in trial.findings:
-                found.setdefault(finding.id, []).append(trial)
+        found: dict[str, list[CaseRun]] = {}
+        for case_run in self.case_runs:
+            for finding in case_run.findings:
+                found.setdefault(finding.id, []).append(case_run)
         return found
 
     @property
     def undecided(self) -> dict[int, Undecided]:
         """The reason of each run that decided nothing, by seed."""
-        results = (trial.result for trial in self.trials)
+        results = (case_run.result for case_run in self.case_runs)
         return {run.seed: Undecided.of(run) for run in results if run.verdict not in ("valid", "invalid")}
 
 
@@ -115,10 +115,10 @@ class CaseSource(Protocol):
     def next_case(self, seconds: float, *, may_be_heavy: bool) -> Case | None:
         """Return a case whose faults should fit into `seconds`, or None if there is none until a run ends."""
 
-    def keeps(self, trial: Trial) -> bool:
+    def keeps(self, case_run: CaseRun) -> bool:
         """Return whether the run of a case stays in the store."""
 
-    def learn(self, trial: Trial, verdict: Mapping[str, Any], run: Path | None) -> None:
+    def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
         """Take the result of a case. `run` is its directory, if it has one; it may be gone afterwards."""
 
 
@@ -131,7 +131,7 @@ class Search:
         self.progress = Progress()
         self._space, self._store, self._budget = space, store, budget
         self._source = source or RandomCases(space, seed, self.progress)
-        self._running: dict[Subcommand, Trial] = {}
+        self._running: dict[Subcommand, CaseRun] = {}
         self._revision = revision_of(space.system)
         self._began = monotonic()
         self._failures = 0
@@ -179,7 +179,7 @@ class Search:
         return left - START_SECONDS - min(self._space.system.recovery, START_SECONDS)
 
     def _wants_more(self) -> bool:
-        started = len(self.progress.trials) + len(self._running)
+        started = len(self.progress.case_runs) + len(self._running)
         if self._budget.runs is not None and started >= self._budget.runs:
             return False
         return not started or self._seconds_for_faults() > min(self._space.system.recovery, START_SECONDS)
@@ -187,8 +187,8 @@ class Search:
     def _next_case(self) -> Case | None:
         # Two heavy loads would take the CPU from each other, unless there is plenty.
         is_free = sum(
-            trial.case.is_heavy and not _is_torn_down(process.store)
-            for process, trial in self._running.items()
+            case_run.case.is_heavy and not _is_torn_down(process.store)
+            for process, case_run in self._running.items()
         ) < max(1, cores() // 2)
         return self._source.next_case(self._seconds_for_faults(), may_be_heavy=is_free)
 
@@ -212,8 +212,8 @@ class Search:
         patience = max(real_patience(system.recovery) / SECOND, getattr(system, "startup", 0.0))
         longest = plan.duration + plan.recovery + (len(case.episodes) + 3) * patience
         longest += self._space.usual[case.workload].spec.skip_idle / SECOND
-        longest += sum(trial.patience for trial in plan.trials or ())
-        self._running[Subcommand(words, folder, longest)] = Trial(
+        longest += sum(case_run.patience for case_run in plan.trials or ())
+        self._running[Subcommand(words, folder, longest)] = CaseRun(
             case, plan, result, monotonic() - self._began
         )
 
@@ -225,7 +225,7 @@ class Search:
                 shutil.rmtree(process.store, ignore_errors=True)
         self.progress.running = len(self._running)
 
-    def _add(self, begun: Trial, verdict: Mapping[str, Any], work: Path) -> None:
+    def _add(self, begun: CaseRun, verdict: Mapping[str, Any], work: Path) -> None:
         progress = self.progress
         self._raise_if_hopeless(verdict, work)
         verdict = self._with_news_first(verdict)
@@ -233,7 +233,7 @@ class Search:
         result = structs.replace(
             begun.result.with_verdict(verdict), findings=tuple(finding.id for finding in findings)
         )
-        trial = replace(
+        case_run = replace(
             begun,
             result=structs.replace(result, seconds=round(progress.seconds - begun.ended, 3)),
             ended=progress.seconds,
@@ -242,18 +242,18 @@ class Search:
             leader_changes=leader_changes(verdict),
             occurrences=(verdict.get("context") or {}).get("faults", ()),
         )
-        progress.trials.append(trial)
-        if self._source.keeps(trial):
-            trial = progress.trials[-1] = self._keep(trial, verdict, work)
+        progress.case_runs.append(case_run)
+        if self._source.keeps(case_run):
+            case_run = progress.case_runs[-1] = self._keep(case_run, verdict, work)
         run = None
         if verdict.get("run"):
-            run = trial.run or Path(verdict["run"])
-        self._source.learn(trial, verdict, run)
-        record_runs(self._store, [trial.result])
+            run = case_run.run or Path(verdict["run"])
+        self._source.learn(case_run, verdict, run)
+        record_runs(self._store, [case_run.result])
 
     def _with_news_first(self, verdict: Mapping[str, Any]) -> Mapping[str, Any]:
         """Let a run stand for a violation that no run has stood for. Else a frequent bug hides all others."""
-        known = {trial.finding.shape for trial in self.progress.trials if trial.finding}
+        known = {case_run.finding.shape for case_run in self.progress.case_runs if case_run.finding}
         if not verdict.get("violations") or (shape := hidden_shape(verdict["violations"], known)) is None:
             return verdict
         run = RunDirectory(Path(verdict["run"]))
@@ -263,9 +263,9 @@ class Search:
     def _raise_if_hopeless(self, verdict: Mapping[str, Any], work: Path) -> None:
         progress = self.progress
         # After a run has worked, a usage error is a slow start or the like.
-        if verdict.get("error") == "usage" and len(progress.undecided) == len(progress.trials):
+        if verdict.get("error") == "usage" and len(progress.undecided) == len(progress.case_runs):
             raise UsageError(self._keep_failed_start(verdict["reason"], work, FAILED_START)[0])
-        if verdict.get("error") == "undecided" and not progress.trials:  # the first cluster never served
+        if verdict.get("error") == "undecided" and not progress.case_runs:  # the first cluster never served
             raise UndecidedError(self._keep_failed_start(verdict["reason"], work, FAILED_START)[0])
         self._failures = self._failures + 1 if verdict.get("error") == "harness" else 0
         if self._failures >= MOST_FAILURES and not progress.findings:
@@ -273,14 +273,14 @@ class Search:
                 f"{self._failures} runs in a row could not be carried out: {verdict['reason']}"
             )
 
-    def _keep(self, trial: Trial, verdict: Mapping[str, Any], work: Path) -> Trial:
-        result = trial.result
+    def _keep(self, case_run: CaseRun, verdict: Mapping[str, Any], work: Path) -> CaseRun:
+        result = case_run.result
         if not verdict.get("run"):
             reason, kept = self._keep_failed_start(result.reason, work, f"{FAILED_START}-{result.seed}")
-            return replace(trial, result=structs.replace(result, reason=reason), run=kept)
+            return replace(case_run, result=structs.replace(result, reason=reason), run=kept)
         name = f"{datetime.fromisoformat(result.started):%Y-%m-%dT%H-%M-%S}-{result.seed}"
         run = move_run(RunDirectory(Path(verdict["run"])), self._store, name).path
-        return replace(trial, result=structs.replace(result, where=f"{run.parent.name}/{name}"), run=run)
+        return replace(case_run, result=structs.replace(result, where=f"{run.parent.name}/{name}"), run=run)
 
     def _keep_failed_start(self, reason: str, work: Path, name: str) -> tuple[str, Path | None]:
         """Move what a failed start left into the store. Return the updated reason, and the new path."""

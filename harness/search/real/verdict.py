@@ -17,14 +17,17 @@ from .coverage import ERROR, LOG_LINE, assertions_in
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .search import Progress, Trial
+    from .search import CaseRun, Progress
     from .space import Space
 
 
 def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
     """Return the verdict of a search."""
     valid, reason = _judge(space, progress)
-    undecided, kept = progress.undecided, {trial.case.seed: trial.run for trial in progress.trials}
+    undecided, kept = (
+        progress.undecided,
+        {case_run.case.seed: case_run.run for case_run in progress.case_runs},
+    )
 
     def run_of(seed: int) -> str | None:
         return str(kept[seed]) if kept[seed] else None
@@ -36,10 +39,10 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
         "on": space.fixed.on,
         "bugs": list(space.fixed.bugs),
         "first_seed": seed,
-        "runs": len(progress.trials),
+        "runs": len(progress.case_runs),
         "seconds": round(progress.seconds, 1),
         "jobs": progress.most_at_once,
-        "violations": [_violation(name, trials) for name, trials in progress.findings.items()],
+        "violations": [_violation(name, case_runs) for name, case_runs in progress.findings.items()],
         "undecided": {
             "runs": len(undecided),
             "seeds": [
@@ -62,9 +65,9 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
 
 
 def _judge(space: Space, progress: Progress) -> tuple[bool | str, str]:
-    count, undecided = len(progress.trials), progress.undecided
+    count, undecided = len(progress.case_runs), progress.undecided
     runs = f"{count:,} run{'' if count == 1 else 's'}"
-    if failed := sum(bool(trial.findings) for trial in progress.trials):
+    if failed := sum(bool(case_run.findings) for case_run in progress.case_runs):
         return False, f"{failed} of {runs} of {space.system.name} had a violation."
     doubts = doubts_about_runs(
         count, undecided, interrupted=progress.interrupted, missed_bugs=space.fixed.bugs
@@ -78,29 +81,29 @@ def _judge(space: Space, progress: Progress) -> tuple[bool | str, str]:
     return True, f"No violation in {runs} of {space.system.name}{unknown}."
 
 
-def _violation(name: str, trials: list[Trial]) -> dict[str, Any]:
+def _violation(name: str, case_runs: list[CaseRun]) -> dict[str, Any]:
     # A kept run that has it in its headline shows it best.
-    first = min(trials, key=lambda trial: (trial.run is None, trial.findings[0].id != name))
+    first = min(case_runs, key=lambda case_run: (case_run.run is None, case_run.findings[0].id != name))
     finding = next(finding for finding in first.findings if finding.id == name)
     return {
         "kind": finding.kind,
         "finding": finding.id,
         "summary": finding.sentence,
-        "runs": len(trials),
-        "seeds": [each.case.seed for each in trials],
-        "found_after": round(trials[0].ended, 1),
+        "runs": len(case_runs),
+        "seeds": [each.case.seed for each in case_runs],
+        "found_after": round(case_runs[0].ended, 1),
         "workload": first.case.workload,
         "settings": dict(first.case.settings),
         "run": str(first.run),
     }
 
 
-def _valid(progress: Progress) -> list[Trial]:
-    return [trial for trial in progress.trials if trial.result.verdict == "valid"]
+def _valid(progress: Progress) -> list[CaseRun]:
+    return [case_run for case_run in progress.case_runs if case_run.result.verdict == "valid"]
 
 
-def _fault_counts(space: Space, trials: Sequence[Trial]) -> dict[str, int]:
-    episodes = (episode for trial in trials for episode in trial.case.episodes)
+def _fault_counts(space: Space, case_runs: Sequence[CaseRun]) -> dict[str, int]:
+    episodes = (episode for case_run in case_runs for episode in case_run.case.episodes)
     counts = Counter(fault.fault for episode in episodes for fault in episode.faults)
     return {space.title(name): counts[name] for name in space.faults}
 
@@ -108,18 +111,20 @@ def _fault_counts(space: Space, trials: Sequence[Trial]) -> dict[str, int]:
 def _coverage(space: Space, progress: Progress) -> dict[str, Any]:
     """Count what the valid runs tried, and what all runs showed."""
     valid = _valid(progress)
-    episodes = [episode for trial in valid for episode in trial.case.episodes]
+    episodes = [episode for case_run in valid for episode in case_run.case.episodes]
     lengths = [episode.faults[0].lasts for episode in episodes]
     pairs = {frozenset(pair) for episode in episodes for pair in combinations(episode.names, 2)}
     sorts = Counter(feature.sort for feature in progress.seen)
     return {
-        "workloads": dict(Counter(trial.case.workload for trial in valid)),
-        "nodes": dict(Counter(str(len(space.rooms[trial.case.nodes][0].cluster.members)) for trial in valid)),
-        "settings": dict(Counter(name for trial in valid for name in trial.case.settings)),
-        "heavy_load": sum(trial.case.is_heavy for trial in valid),
+        "workloads": dict(Counter(case_run.case.workload for case_run in valid)),
+        "nodes": dict(
+            Counter(str(len(space.rooms[case_run.case.nodes][0].cluster.members)) for case_run in valid)
+        ),
+        "settings": dict(Counter(name for case_run in valid for name in case_run.case.settings)),
+        "heavy_load": sum(case_run.case.is_heavy for case_run in valid),
         "faults": _fault_counts(space, valid),
         "fault_seconds": [min(lengths), max(lengths)] if lengths else [],
-        "occurrences": sum(len(trial.occurrences) for trial in progress.trials),
+        "occurrences": sum(len(case_run.occurrences) for case_run in progress.case_runs),
         "pairs": len(space.pairs),
         "pairs_not_reached": [sorted(map(space.title, pair)) for pair in space.pairs if pair not in pairs],
         "workloads_not_reached": [
@@ -129,7 +134,7 @@ def _coverage(space: Space, progress: Progress) -> dict[str, Any]:
         "error_kinds": sorts[ERROR],
         "crash_points": len(progress.points),
         "crash_points_hit": sum(point.hit > 0 for point in progress.points.values()),
-        "leader_changes": sum(trial.leader_changes for trial in progress.trials),
+        "leader_changes": sum(case_run.leader_changes for case_run in progress.case_runs),
         "assertions": assertions_in(progress.seen),
         "last_new_run": progress.last_new,
     }

@@ -7,7 +7,7 @@ Starting a cluster takes far longer than an experiment, so experiments share a r
   For each finding, one broken experiment is then run alone on a fresh cluster.
 - Otherwise nothing is concluded. The likeliest experiment is run alone, or the run is split in two.
 
-An `Experiment` is what the manual calls a trial; the search loop's `Trial` is a whole run. A *lesson* is a
+An `Experiment` is what the manual calls a trial; the search loop's `CaseRun` is a whole run. A *lesson* is a
 run without faults, from which the steps are learned.
 """
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ...faults.plan import Plan
-    from ..real.search import Trial
+    from ..real.search import CaseRun
     from ..real.space import Space
     from .steps import Observed, Steps
 
@@ -132,58 +132,62 @@ class Sweep:
 
     # Reading their verdicts
 
-    def keeps(self, trial: Trial) -> bool:
+    def keeps(self, case_run: CaseRun) -> bool:
         """Keep each run that is the evidence for the steps, or for a cell of the grid."""
-        experiments, verdict = self._running[trial.case.seed], trial.result.verdict
+        experiments, verdict = self._running[case_run.case.seed], case_run.result.verdict
         if not experiments and self.steps.teaches_steps:
             return True
         return verdict == "invalid" or (len(experiments) <= 1 and verdict != "valid")
 
-    def learn(self, trial: Trial, verdict: Mapping[str, Any], run: Path | None) -> None:
+    def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
         """Take the verdict of a case. `run` is its directory, if it got as far as having one."""
-        experiments = self._running.pop(trial.case.seed)
+        experiments = self._running.pop(case_run.case.seed)
         if experiments and run is not None:
-            self._conclude(experiments, self.steps.observe(experiments, RunDirectory(run)), trial, verdict)
+            self._conclude(experiments, self.steps.observe(experiments, RunDirectory(run)), case_run, verdict)
         elif experiments:
-            self._leave_open(experiments, Result.NOT_JUDGED, verdict["reason"], trial)
+            self._leave_open(experiments, Result.NOT_JUDGED, verdict["reason"], case_run)
         elif run is not None:
             self._add(self.steps.learn(RunDirectory(run), verdict))
-            self._note_lesson(trial)
+            self._note_lesson(case_run)
         else:
             self.is_learning = False
-            self.steps.doubts.append(f"The steps could not be learned: {trial.result.reason}")
+            self.steps.doubts.append(f"The steps could not be learned: {case_run.result.reason}")
         self.grid.save(self._file)
 
-    def _note_lesson(self, trial: Trial) -> None:
-        if trial.run is not None and trial.result.verdict != "valid":
-            self.failed_lesson = str(trial.run)
+    def _note_lesson(self, case_run: CaseRun) -> None:
+        if case_run.run is not None and case_run.result.verdict != "valid":
+            self.failed_lesson = str(case_run.run)
         # Trials call operations in an order that the workload may never produce. So only a violation under
         # the workload's own load counts here.
-        if not trial.plan.trials:
-            self.grid.in_shared_runs += _found_in(trial, is_certain=True)
+        if not case_run.plan.trials:
+            self.grid.in_shared_runs += _found_in(case_run, is_certain=True)
 
     def _add(self, experiments: Sequence[Experiment]) -> None:
         known = {experiment.name for experiment in self.grid.experiments}
         self.grid.experiments += [experiment for experiment in experiments if experiment.name not in known]
 
     def _conclude(
-        self, planned: list[Experiment], observed: list[Observed], trial: Trial, verdict: Mapping[str, Any]
+        self,
+        planned: list[Experiment],
+        observed: list[Observed],
+        case_run: CaseRun,
+        verdict: Mapping[str, Any],
     ) -> None:
         begun = dict(zip(planned, observed, strict=False))
-        found = _found_in(trial, is_certain=all(seen.is_certain for seen in observed))
+        found = _found_in(case_run, is_certain=all(seen.is_certain for seen in observed))
         if len(planned) == 1 and found and observed and observed[0].is_reached:
             _break(planned[0], found, was_alone=True)
             return
         self.grid.in_shared_runs += found
         if begun and not found and self._is_decided(verdict):
             for experiment, seen in begun.items():
-                self._settle(experiment, seen, trial)
+                self._settle(experiment, seen, case_run)
         elif len(planned) == 1 and observed and observed[0].unjudged:
-            self._settle(planned[0], observed[0], trial)
+            self._settle(planned[0], observed[0], case_run)
         elif len(planned) == 1 or not begun:
-            self._leave_open(planned, Result.NOT_JUDGED, verdict["reason"], trial)
+            self._leave_open(planned, Result.NOT_JUDGED, verdict["reason"], case_run)
         else:
-            self._narrow_down(begun, found, trial, verdict)
+            self._narrow_down(begun, found, case_run, verdict)
 
     def _is_decided(self, verdict: Mapping[str, Any]) -> bool:
         """Return whether a run is decided. A missed step doesn't count: it concerns one experiment only."""
@@ -192,7 +196,7 @@ class Sweep:
             check["valid"] != "unknown" for check in verdict["checks"]
         )
 
-    def _settle(self, experiment: Experiment, seen: Observed, trial: Trial) -> None:
+    def _settle(self, experiment: Experiment, seen: Observed, case_run: CaseRun) -> None:
         """Conclude on an experiment after which no property was broken."""
         if seen.is_impossible:
             self.grid.experiments.remove(experiment)
@@ -202,10 +206,10 @@ class Sweep:
             self.grid.experiments.remove(experiment)
             self._add([other])
         elif not seen.is_reached:
-            self._leave_open([experiment], Result.NOT_REACHED, "", trial)
+            self._leave_open([experiment], Result.NOT_REACHED, "", case_run)
         elif seen.unjudged or experiment.found:
             experiment.attempts = ATTEMPTS  # a silence may be a bug that a luckier try would hide
-            self._leave_open([experiment], Result.NOT_JUDGED, seen.unjudged, trial)
+            self._leave_open([experiment], Result.NOT_JUDGED, seen.unjudged, case_run)
         else:
             experiment.result, experiment.why, experiment.run = Result.OK, "", None
             self._follow_up(seen.follow_ups)
@@ -224,7 +228,11 @@ class Sweep:
             self._other_ways.setdefault(same[cell], []).append(experiment)
 
     def _narrow_down(
-        self, begun: dict[Experiment, Observed], found: list[Found], trial: Trial, verdict: Mapping[str, Any]
+        self,
+        begun: dict[Experiment, Observed],
+        found: list[Found],
+        case_run: CaseRun,
+        verdict: Mapping[str, Any],
     ) -> None:
         """Conclude what can be from a shared run that was not valid, and plan runs to tell the rest."""
         seen_between = {kind for seen in begun.values() for kind in seen.broken}
@@ -235,14 +243,16 @@ class Sweep:
                 if own := [violation for violation in found if violation.kind in seen.broken]:
                     _break(experiment, own, was_alone=False)
                 else:
-                    self._settle(experiment, seen, trial)
+                    self._settle(experiment, seen, case_run)
         elif (suspect := _suspect(begun, verdict)) is not None:
             self._queued.appendleft([suspect])
         else:
             half = len(begun) // 2
             self._queued += [list(begun)[:half], list(begun)[half:]]
 
-    def _leave_open(self, experiments: Sequence[Experiment], result: Result, why: str, trial: Trial) -> None:
+    def _leave_open(
+        self, experiments: Sequence[Experiment], result: Result, why: str, case_run: CaseRun
+    ) -> None:
         """Let experiments be tried again, or give them up with this result."""
         for experiment in experiments:
             experiment.attempts += 1
@@ -253,14 +263,21 @@ class Sweep:
                 experiment.result, experiment.found = Result.NOT_JUDGED, []
             elif experiment.attempts >= ATTEMPTS:
                 experiment.result, experiment.why = result, why
-                if trial.run is not None:
-                    experiment.run = str(trial.run)
+                if case_run.run is not None:
+                    experiment.run = str(case_run.run)
 
 
-def _found_in(trial: Trial, *, is_certain: bool) -> list[Found]:
+def _found_in(case_run: CaseRun, *, is_certain: bool) -> list[Found]:
     return [
-        Found(finding.kind, finding.id, finding.sentence, str(trial.run), round(trial.ended, 1), is_certain)
-        for finding in trial.findings
+        Found(
+            finding.kind,
+            finding.id,
+            finding.sentence,
+            str(case_run.run),
+            round(case_run.ended, 1),
+            is_certain,
+        )
+        for finding in case_run.findings
     ]
 
 

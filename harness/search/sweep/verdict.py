@@ -49,7 +49,7 @@ def verdict_of_sweep(space: Space, sweep: Sweep, progress: Progress) -> dict[str
         "reason": reason,
         "system": space.system.name,
         "workload": space.workloads[0],
-        "runs": len(progress.trials),
+        "runs": len(progress.case_runs),
         "seconds": round(progress.seconds, 1),
         "violations": violations,
         "trials": {result.value: counts[result] for result in Result},
