@@ -32,6 +32,7 @@ MOVED = {
     "agent.strikes": "agent.network.strikes",
     "agent.traffic_control": "agent.network.traffic_control",
     "allowed_code": "plugins.allowed_code",
+    "analysis.unread": "compat.old_analysis analysis.other_readings",
     "backend": "backends.events backends.base agent.network.link_policy",
     "backends.abilities": "backends.capabilities",
     "backends.base:Aborted": "backends.events:Aborted",
@@ -115,6 +116,7 @@ MOVED = {
     "cli.shrink_real:MAX_POINTS_TRIED": "search.real.shrink_run:MAX_POINTS_TRIED",
     "cli.shrink_real:size_of": "search.real.shrink_run:size_of",
     "cli.waiting": "report.check_progress",
+    "diagnosis.bisect.trials:Trials": "diagnosis.bisect.trials:RevisionRuns",
     "diagnosis.cause.executed:Step": "diagnosis.cause.executed:HandledEvent",
     "diagnosis.cause.futures:Luck": "diagnosis.cause.futures:Continuation",
     "explore": "",
@@ -251,6 +253,7 @@ MOVED = {
     "running": "api",
     "search.generate.cases:draw_deviations": "search.generate.cases:draw_overrides",
     "search.generate.fault_sequences:Step": "search.generate.fault_sequences:FaultStep",
+    "search.real.search:Trial": "search.real.search:CaseRun",
     "search.reproduce_run:Found": "search.reproduce_run:Reproduction",
     "servers.adapter:Node": "servers.adapter:ServerNode",
     "servers.beside": "servers.local_files",
@@ -308,12 +311,14 @@ MEMBERS = {
     "splitbrain.backends.events": {"NodeExited": {"trouble": "error"}},
     "splitbrain.faults.base": {"Fault": {"abilities": "capabilities"}},
     "splitbrain.faults.targets": {"Cluster": {"speech": "message_samples"}},
+    "splitbrain.search.real.search": {"Progress": {"trials": "case_runs"}},
     "splitbrain.servers.adapter": {"ServerNode": {"first_life": "first_incarnation"}},
     "splitbrain.spec.run_spec": {"RunSpec": {"deviations": "overrides"}},
 }
 """By module and class: the old and the new name of each renamed field or method."""
 
 INSTEAD = {
+    "splitbrain.compat.old_analysis:account_for_unread": "splitbrain.check",
     "splitbrain.compat.old_names:LEADER": '"leader"',
     "splitbrain.compat.old_names:clients": "the generator itself",
     "splitbrain.compat.old_names:flag_parameter": "a field of the fault's dataclass",

@@ -35,8 +35,11 @@ def guess_outcomes(guess: Guess) -> None:
     for path in guess.reading.fields("event"):
         _read_statuses(guess, path)
     _read_results(guess)
+    _read_flags_of_comparisons(guess)
     flags = _flags(guess)
-    for path in guess.reading.fields("error") or _errors(guess, flags):
+    # The option names the one field of errors, but a file may leave a further one open.
+    errors = guess.reading.fields("error")
+    for path in errors if errors and "error" in guess.mapped else [*errors, *_errors(guess, flags)]:
         guess.assign([path], "error")
         _read_errors(guess, path)
     for path in _statuses(guess, flags):
@@ -269,6 +272,19 @@ def _read_results(guess: Guess) -> None:
                 guess.questions.append(Question(path, Choice(words=((spelling, "info"),)), (alternative,)))
 
 
+def _read_flags_of_comparisons(guess: Guess) -> None:
+    """Find the cas whose result says whether it matched: a flag in any spelling that is no written value."""
+    for function, calls in guess.calls.items():
+        for path in guess.reading.fields("result", function) if vocabulary.kind_of(function) == "cas" else ():
+            words = guess.words_of(path, calls).keys() - {""}
+            if not words <= {*NO, *YES}:
+                continue
+            spelled = {token(each) for each in guess.answered(path, calls) if type(each) in (str, int)}
+            if not spelled or spelled.isdisjoint(written_values(guess)):
+                for word in sorted(words):
+                    guess.mean(path, word, "mismatch" if word in NO else "ok", function)
+
+
 def _result_word(word: str) -> str | None:
     meaning = vocabulary.meaning_of_status(word) if not word.isdigit() else None
     return None if meaning in ("invoke", SKIP) else meaning
@@ -339,7 +355,8 @@ def _distrust(guess: Guess, path: str) -> None:
             word for word in reading.outcomes[path] if reading.meaning(path, word, function) in NO_OUTCOME
         }
         marked = [call for call in calls if call.answer is not None and words[call.answer] in failures]
-        for call, value in zip(marked, guess.answered(results[0], marked), strict=True):
+        for call in marked:
+            value = guess.value_of("result", call)
             if not is_empty(value) and call.answer is not None:
                 written = written_values(guess) if written is None else written
                 if token(value) in written and not guess.stated_meaning(path, words[call.answer], function):
