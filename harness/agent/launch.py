@@ -48,7 +48,7 @@ class Launch(TypedDict, total=False):
     address: str
     port: int
     """The port for clients, or 0 if it has none."""
-    up_when: Literal["listening", "running", "healthy", "finished"]
+    up_when: Literal["listening", "running", "healthy", "finished", "attached"]
     may_finish: bool
     """Whether exit status 0 means that its work is done."""
     folder: str

@@ -100,6 +100,11 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
         return self.protocol == OWN_PROTOCOL
 
     @property
+    def is_attached(self) -> bool:
+        """Whether it is only the endpoint of a system that runs already, whose processes we don't see."""
+        return self.up_when == "attached"
+
+    @property
     def writes_own_files(self) -> bool:
         """Whether it uses its disk without our runtime, so that only its exit tells of a failed call."""
         return self.protocol != STEPS_PROTOCOL

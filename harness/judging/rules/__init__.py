@@ -8,6 +8,7 @@ each fault's span. `judgement.judge_facts` applies these rules to them:
     exits.py                          every exit is judged, and a node has to stay up
     excuses.py                        an excuse belongs to one fault, and ends when the node has served again
     hits.py                           a fault counts only if it hit something that was working
+    commands.py                       and the user's command only if a probe or the clients saw its effect
     sanity_checks.py, availability.py the run could have found a violation, had there been one
 
 The runner asks the same rules whether to wait any longer (`waiting.py`), so it can't stop before the judge

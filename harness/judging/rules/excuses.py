@@ -150,6 +150,13 @@ def excuse_for_silence(facts: Facts, last_worked: int, nodes: Collection[str] = 
         return Excuse(Cause.HARNESS_ERROR, "the run itself had errors")
     if down := sorted(name for name, node in facts.nodes.items() if node.is_down and name not in nodes):
         return Excuse(Cause.DID_NOT_SERVE, f"{listed(down)} stayed down")
+    return _excuse_of_faults(facts, last_worked, nodes)
+
+
+def _excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
+    for fault in facts.faults if nodes else ():
+        if any(seen.get("outcome", {}).get("lasts") for seen in fault.evidence):
+            return Excuse(Cause.DID_NOT_SERVE, f"{fault.fault} has no ending command, so that may be meant")
     for harm in harms(facts):
         if harm.condition is Condition.REMOVED or harm.cleared < last_worked:
             continue

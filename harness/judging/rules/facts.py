@@ -78,6 +78,11 @@ class Facts:
         return self.system.workloads == (LOAD,)
 
     @property
+    def is_attached(self) -> bool:
+        """Whether the system was already running, so that its nodes are only endpoints."""
+        return any(node.is_attached for node in self.nodes.values())
+
+    @property
     def recovery(self) -> int:
         """The time within which it claims to serve after a fault."""
         return round(self.system.recovery * SECOND)

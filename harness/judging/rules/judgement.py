@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.result import CheckResult, Violation
 
 from ...verdict import Cause, Gate
+from .commands import NOT_SEEN, judge_endpoints, with_what_clients_saw
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits, judge_staying_up, stay_up_time
 from .hits import remarks_on_what_was_not_tested
@@ -49,6 +50,7 @@ def judge_facts(
     interrupted: bool = False,
 ) -> Judgement:
     """Judge a run. `checked` is what the checkers made of its history and its `notes`."""
+    facts = with_what_clients_saw(facts)
     checks = [_unless_excused(facts, check) for check in checked]
     exits = judge_exits(facts)
     has_crashed = any(isinstance(objection, Violation) for objection in exits.objections)
@@ -57,7 +59,8 @@ def judge_facts(
         if not interrupted and not has_crashed:
             objections = [*objections, *judge_staying_up(facts, stay_up_time(facts))]
         checks = [check for check in checks if check.checker != CRASH_CHECK]
-        if objections or not any(node.has_hidden_children for node in facts.nodes.values()):
+        is_blind = facts.is_attached or any(node.has_hidden_children for node in facts.nodes.values())
+        if objections or not is_blind:
             checks.append(_check(CRASH_CHECK, "exit status", objections, "No node exited unexpectedly."))
     has_crashed = any(check.checker == CRASH_CHECK and check.valid is False for check in checks)
 
@@ -71,6 +74,8 @@ def judge_facts(
     gates = [gate for gate in gates if gate.gate not in facts.system.skipped_gates]
 
     remarks = [*exits.remarks, *remarks_on_faults(gates)]
+    if facts.is_attached:
+        remarks.append(NOT_SEEN)
     if not any(check.valid is False for check in checks):
         remarks += remarks_on_what_was_not_tested(facts)
     if all(check.valid is True for check in checks) and all(gate.held for gate in gates):
@@ -80,7 +85,7 @@ def judge_facts(
 
 def _recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
     """Return the checks of what has to work after the faults, if they did not pass."""
-    service = judge_service(facts)
+    service = judge_service(facts) or [*judge_endpoints(facts)]
     if not service and all(check.checker != "workers-recover" for check in checked):
         service = judge_workers(facts)
     found = {"recovery": service}

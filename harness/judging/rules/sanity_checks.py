@@ -22,6 +22,7 @@ from ...faults.kinds.clock import too_small
 from ...verdict import Gate
 from .attempts import FOREVER, Track, unseen
 from .availability import Availability, gate_with
+from .commands import untested_commands, why_no_command_counts
 from .hits import misses
 from .thresholds import LONG_FAULT
 
@@ -100,6 +101,7 @@ def _took_effect(facts: Facts) -> Gate:
     missing = {} if can(facts.system, STEPS) else dict(too_small(facts.faults))
     # What an occurrence without effect would have tested, another of its kind has.
     tested = {fault.fault for fault in expected if fault.id not in failed and fault.id not in missing}
+    tested -= untested_commands(facts)
     excused = {}
     for fault in expected:
         if fault.id in failed and fault.fault in tested and not fault.lapsed:
@@ -130,6 +132,8 @@ def _why_not(record: FaultRecord) -> str:
         return record.error
     if record.began is None:
         return "it never began"
+    if why := why_no_command_counts(record):
+        return why
     if record.took_effect is False and record.fault == "partition" and record.nodes:
         return (
             f"it had no effect on {listed(record.nodes)}; if they are idle, aim it: --faults partition@ROLE"

@@ -59,6 +59,8 @@ LONG_FAULT = SECOND
 """A fault that lasts this long has to meet every kind of operation. A shorter one may be one message wide."""
 IN_FLIGHT = SECOND // 2
 """An operation that is sent less than this before a fault begins may be lost to it."""
+MIN_HANG, HANG_FACTOR = SECOND // 2, 10
+"""An operation has met a fault if it takes this long, and so many times as long as any without one."""
 
 # A starved machine.
 

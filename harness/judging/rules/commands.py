@@ -1,0 +1,204 @@
+"""A fault that is the user's command counts only on evidence: its probe's answer changed, or clients saw it.
+
+A *fault* has a name, and several *occurrences* in a run. An occurrence took effect if its command succeeded,
+and during it
+
+    its probe gave another answer than just before (`servers/attached/commands.py` asks it), or
+    operations failed that otherwise work, or
+    operations worked that had been refused, as on a standby that is promoted, or
+    operations hung, as on a server that is frozen.
+
+Each of these may happen once by chance, or be left over from another fault. So a fault was *tested* only if
+most of its occurrences took effect. The exception is one that can happen only once, such as a promotion: it
+has no ending command, and the change that its first occurrence made has lasted.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+from itertools import takewhile
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any
+
+from msgspec import structs
+
+from splitbrain.checkers.values import listed
+
+from ...verdict import Cause
+from .attempts import Track, commonest_errors
+from .facts import Span
+from .objections import Doubt
+from .shares import Share, chance_of_rise
+from .thresholds import CLEAR_RISE, HANG_FACTOR, MIN_HANG, MIN_REFUSALS, MIN_WINDOW, SETTLE
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ...faults.occurrence import FaultRecord
+    from .attempts import Attempt
+    from .facts import Facts
+
+NOT_SEEN = (
+    "Not seen, since the system was already running: its crashes, its logs, and the single nodes behind an "
+    "endpoint."
+)
+OUTPUT_SHOWN = 200
+
+
+def with_what_clients_saw(facts: Facts) -> Facts:
+    """Return the facts with `took_effect` decided for each command of a running system."""
+    if not facts.is_attached:
+        return facts
+    faults = [
+        fault if fault.began is None else structs.replace(fault, took_effect=_took_effect(facts, fault))
+        for fault in facts.faults
+    ]
+    return replace(facts, faults=faults)
+
+
+def untested_commands(facts: Facts) -> set[str]:
+    """Return the faults whose occurrences with an effect don't make up for those without."""
+    by_name = defaultdict(list)
+    for fault in facts.faults if facts.is_attached else ():
+        by_name[fault.fault].append(fault)
+    return {
+        name
+        for name, occurrences in by_name.items()
+        if not (_mostly_took_effect(occurrences) or _happened_once(facts, occurrences))
+    }
+
+
+def why_no_command_counts(fault: FaultRecord) -> str:
+    """Say why an occurrence did not take effect, or return "" if it is no command of a running system."""
+    begun = _outcome(fault, "begin")
+    if "code" not in begun:
+        return ""
+    if begun["code"] != 0:
+        return f"its command ended with {begun['status']}: {begun['output'][-OUTPUT_SHOWN:]}".rstrip(": ")
+    if begun.get("unsteady"):
+        return "clients noticed nothing, and its probe's answer changes without a fault"
+    if "answer" in begun:
+        return f"clients noticed nothing, and its probe's answer stayed `{begun['answer'][-OUTPUT_SHOWN:]}`"
+    return "clients noticed nothing, and it has no probe that could show its effect"
+
+
+def judge_endpoints(facts: Facts) -> Iterator[Doubt]:
+    """Object to endpoints that only gave errors. A standby serves nothing either, but it refuses."""
+    tracks = facts.attempts.by_node if facts.is_attached and facts.attempts.all.last_served() else {}
+    broken = {
+        node: track
+        for node, track in sorted(tracks.items())
+        if not track.last_served() and 2 * sum(attempt.status == "info" for attempt in track) > len(track)
+    }
+    if broken:
+        errors = commonest_errors(attempt.error for track in broken.values() for attempt in track)
+        usual = f" The commonest error: {errors[0][0]}." if errors else ""
+        yield Doubt(Cause.DID_NOT_SERVE, f"No operation was ever served by {listed(list(broken))}.{usual}")
+
+
+# One fault.
+
+
+def _mostly_took_effect(occurrences: Sequence[FaultRecord]) -> bool:
+    if any(_outcome(each, "begin").get("code", 0) != 0 for each in occurrences):
+        return False  # a command that fails on one member has left that member out
+    return 2 * sum(bool(each.took_effect) for each in occurrences) > len(occurrences)
+
+
+def _happened_once(facts: Facts, occurrences: Sequence[FaultRecord]) -> bool:
+    """Return whether the first occurrence at some endpoint made a change that was never undone."""
+    by_nodes = defaultdict(list)
+    for fault in occurrences:
+        if _outcome(fault, "end").get("lasts"):
+            by_nodes[fault.nodes].append(fault)
+    for first, *later in by_nodes.values():
+        answers = {_outcome(each, "begin").get("answer") for each in (first, *later)}
+        has_lasted = _outcome(first, "begin").get("changed") and len(answers) == 1
+        working = [track for track in _tracks(facts) if not _just_before(track, facts.now).failed]
+        if first.took_effect and (has_lasted or any(_began_to_work(facts, first, each) for each in working)):
+            return True
+    return False
+
+
+# One occurrence.
+
+
+def _outcome(fault: FaultRecord, step: str) -> Mapping[str, Any]:
+    outcomes = (seen.get("outcome", {}) for seen in fault.evidence if seen.get("step") == step)
+    return next(outcomes, {})
+
+
+def _took_effect(facts: Facts, fault: FaultRecord) -> bool:
+    begun = _outcome(fault, "begin")
+    if begun.get("code") != 0:
+        return False  # it may have stopped half way
+    if begun.get("changed"):
+        return True
+    if facts.has_load_command:
+        return _load_failed(facts, fault)
+    signs = (_began_to_fail, _began_to_work, _hung)
+    return any(sign(facts, fault, track) for track in _tracks(facts) for sign in signs)
+
+
+def _tracks(facts: Facts) -> list[Track]:
+    """Return the attempts of all clients, of each endpoint, and of each kind of operation at each."""
+    by_kind = [track for tracks in facts.tracks.values() for track in tracks.values()]
+    return [facts.attempts.all, *facts.attempts.by_node.values(), *by_kind]
+
+
+def _span(facts: Facts, fault: FaultRecord) -> Span:
+    return Span(facts.injection_of(fault) or 0, facts.now if fault.cleared is None else fault.cleared)
+
+
+def _undisturbed(facts: Facts, track: Track) -> list[Attempt]:
+    """Return the attempts before all faults, and at the end of each recovery."""
+    first, *later = facts.quiet
+    spans = [
+        Span(max(start, end - (SETTLE if end == facts.now else MIN_WINDOW)), end) for start, end in later
+    ]
+    return [attempt for span in (first, *spans) for attempt in track.within(*span)]
+
+
+def _just_before(track: Track, time: int, count: int = MIN_REFUSALS) -> Share:
+    return Share.among(track.within(0, time)[-count:])
+
+
+def _began_to_fail(facts: Facts, fault: FaultRecord, track: Track) -> bool:
+    span = _span(facts, fault)
+    if _just_before(track, span.start).failed:
+        return False  # an earlier fault may have left this behind
+    usual, during = Share.among(_undisturbed(facts, track)), Share.among(track.invoked_during(*span))
+    # A restart may cost each connection just one operation. That stands out only where nothing else fails.
+    never_fails = all(attempt.served for attempt in _undisturbed(facts, facts.attempts.all))
+    if usual.total and never_fails and during.failed >= MIN_REFUSALS:
+        return True
+    # Where a role moves, an endpoint usually refuses, but it has served since it got the role.
+    streak = Share.among(takewhile(attrgetter("served"), reversed(track.within(0, span.start))))
+    return min(chance_of_rise(usual, during), chance_of_rise(streak, during)) < CLEAR_RISE
+
+
+def _began_to_work(facts: Facts, fault: FaultRecord, track: Track) -> bool:
+    span = _span(facts, fault)
+    refused = track.within(0, span.start)
+    if any(attempt.served for attempt in refused):
+        return False  # then this is a recovery from an earlier fault
+    return chance_of_rise(Share.among(track.invoked_during(*span)), Share.among(refused)) < CLEAR_RISE
+
+
+def _hung(facts: Facts, fault: FaultRecord, track: Track) -> bool:
+    usual = [attempt.ended - attempt.invoked for attempt in _undisturbed(facts, track)]
+    if not usual or (facts.ending is not None and facts.ending.starved):
+        return False
+    span, long = _span(facts, fault), max(MIN_HANG, HANG_FACTOR * max(usual))
+    return any(min(each.ended, span.end) - each.invoked >= long for each in track.invoked_during(*span))
+
+
+def _load_failed(facts: Facts, fault: FaultRecord) -> bool:
+    """Return whether a run of `--load` failed under a fault, after one that passed. Few runs are made."""
+    span, runs = _span(facts, fault), facts.attempts.all
+    if _just_before(runs, span.start, 1).failed or not all(
+        run.served for run in runs.within(*facts.quiet[0])
+    ):
+        return False
+    return any(not run.served and run.ended >= span.start for run in runs.invoked_during(0, span.end))
