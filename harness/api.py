@@ -17,14 +17,16 @@ from .judging.judge import judge
 from .plugins.source_files import LOADING
 from .runner.prepare import Prepared, RunOptions, prepare, prepare_again
 from .runner.run import execute
+from .servers.attached.settings import as_words
 from .simulation.stored_run import execute_simulated
 from .spec.members import arguments_as_settings, as_typed
 from .store.directory import RunDirectory
 from .support.child_process import call_in_child
+from .support.guests import secrets_forgotten
 
 if TYPE_CHECKING:
     import os
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from .runner.loop import Watcher
     from .spec.run_spec import RunSpec
@@ -33,6 +35,7 @@ if TYPE_CHECKING:
 POSITIVE = ("time_limit", "operation_timeout", "concurrency")
 SERVER_OPTIONS = ("image", "program", "upgrade_to", "disk", "spare", "skip_idle", "load", "check", "without")
 """Options that are short for settings, as on the command line (`cli/builds.py`)."""
+OF_A_RUNNING_SYSTEM = ("at", "begin", "end", "probe", "commands")
 NOT_NEGATIVE = ("rate", "seed")
 
 
@@ -67,6 +70,13 @@ class RunKeywords(TypedDict, total=False):
     load: str | None
     check: str | None
     without: Sequence[str] | None
+    at: str | Sequence[str] | None
+    """The URLs of a system that is already running."""
+    begin: dict[str, str] | None
+    end: dict[str, str] | None
+    probe: dict[str, str] | None
+    """Its faults' shell commands, each by the fault's name."""
+    commands: str | os.PathLike[str] | dict[str, dict[str, Any]] | None
     allow: Sequence[str] | None
     """It changes nothing: whatever a program's own call names is allowed."""
 
@@ -91,15 +101,22 @@ def run(
         UsageError: an option is wrong, or the options do not fit together.
         HarnessError: the run could not be carried out, such as when the cluster never became ready.
     """
+    with secrets_forgotten():
+        verdict, _ = execute_run(prepare(run_options(system, options)), Path(store), fail_fast=fail_fast)
+    return verdict
+
+
+def run_options(system: str | type, options: Mapping[str, Any]) -> RunOptions:
+    """Check the keywords of `run`, and return them as the command would give them. Raises UsageError."""
     given = {name: _converted(name, value) for name, value in options.items() if value is not None}
+    if of_endpoints := {name: given.pop(name) for name in OF_A_RUNNING_SYSTEM if name in given}:
+        given["settings"] = (*given.get("settings", ()), *as_words(of_endpoints))
     for name in SERVER_OPTIONS:
         if name in given:
             given["settings"] = (*given.get("settings", ()), f"server.{name}={given.pop(name)}")
     given["settings"] = (*given.get("settings", ()), *arguments_as_settings(given.pop("arguments", ())))
     given.pop("allow", None)
-    prepared = prepare(RunOptions(system if isinstance(system, str) else _reference(system), **given))
-    verdict, _ = execute_run(prepared, Path(store), fail_fast=fail_fast)
-    return verdict
+    return RunOptions(system if isinstance(system, str) else _reference(system), **given)
 
 
 def _converted(name: str, value: Any) -> Any:
@@ -187,6 +204,5 @@ def describe(prepared: Prepared) -> str:
         load = f"the plan's trials ({len(spec.plan.trials)})"
     system = spec.system.replace(".toml:Servers", ".toml")
     nodes = "1 node" if len(spec.members) == 1 else f"{len(spec.members)} nodes"
-    return (
-        f"{system}{bugs}{settings}: {nodes} on {spec.on}, workload {spec.workload}, {load}, seed {spec.seed}"
-    )
+    place = f"at {' and '.join(spec.endpoints.values())}" if spec.endpoints else f"{nodes} on {spec.on}"
+    return f"{system}{bugs}{settings}: {place}, workload {spec.workload}, {load}, seed {spec.seed}"

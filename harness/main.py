@@ -15,6 +15,7 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from .errors import HARNESS, UNKNOWN, USAGE, VALID
+from .support.state import visits_folder
 from .support.terminal import filtered_output
 
 if TYPE_CHECKING:
@@ -35,18 +36,30 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if is_brief:
         gc.set_threshold(GC_THRESHOLD)
     elif arguments is None:
-        if words[:1] in (["sql"], ["replay"]):
-            from .support.guests import hide_passwords  # noqa: PLC0415  only these take URLs
+        if any("://" in word for word in words):
+            from .support.guests import hide_passwords  # noqa: PLC0415  few commands have a URL
 
             hide_passwords()
         from .support.hash_seed import allow_restart  # noqa: PLC0415  a check simulates nothing
 
         allow_restart()
     with filtered_output():
+        if words[:1] != ["clean"]:
+            _tell_of_leftovers()
         code = _main(words)
     if is_brief:
         gc.freeze()
     return code
+
+
+def _tell_of_leftovers() -> None:
+    """Say what a run against a running system has left when it was killed. That may be a fault."""
+    with contextlib.suppress(OSError, RuntimeError, ImportError):
+        if any(visits_folder().iterdir()):
+            from .support.visits import notices  # noqa: PLC0415  there are seldom any
+
+            for notice in notices():
+                print(f"splitbrain: {notice}", file=sys.stderr)  # noqa: T201  before any command
 
 
 def _main(words: Sequence[str]) -> int:

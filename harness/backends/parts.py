@@ -24,6 +24,8 @@ class Placement(ABC):
     cluster: ProcessCluster
     user_code: UserCode | None = None
     """What remote hosts need besides the shipment."""
+    left_behind: tuple[str, ...] = ()
+    """What `close` could not undo, in sentences."""
 
     def __init__(self, homes: Mapping[str, str]) -> None:
         self.homes = homes

@@ -38,7 +38,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 from msgspec import Meta, Struct
 from msgspec.structs import fields, replace
 
-from ..backends.capabilities import BACKENDS, NETNS, SIM, STEPS, can, is_simulated
+from ..backends.capabilities import BACKENDS, LOCAL, NETNS, SIM, STEPS, can, is_simulated
 from ..backends.hosts.inventory import NamedHost, read_host
 from ..errors import UsageError, meant
 from ..limits import DURATION, TESTS
@@ -46,8 +46,10 @@ from ..plugins import registry
 from ..plugins.source_files import is_path
 from ..runner.prepare import RunOptions, find_promises, named_bugs, prepare
 from ..search.generate.space import Limits, open_space
+from ..servers.attached.settings import as_words
 from ..servers.skip_idle import SKIP_IDLE
 from ..spec.members import as_typed
+from ..support.guests import refuse_secrets
 from ..support.typed_json import Count, MisfitError, Positive, check_values, from_json, load_text, parse_toml
 from .bounds import read_bound
 from .toml_places import locate
@@ -84,6 +86,10 @@ class Entry(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, renam
     runs: Positive | None = None
     settings: dict[str, Any] = {}
     skip_idle: str | Duration | None = None
+    at: Several = ()
+    commands: str | None = None
+    load: str | None = None
+    check: str | None = None
 
 
 class Known(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -340,9 +346,15 @@ class _Reader:
         with self._at("tests", number, "bounds"):
             for each in _several(entry.bounds):
                 read_bound(each)
+        with self._at("tests", number, "at" if entry.at else "system"):
+            refuse_secrets(_several(entry.at), "A plan")
+            commands = entry.commands and self._path.parent / entry.commands
+            settings = as_words({"at": entry.at, "commands": commands})
+        settings += [f"server.{name}={text}" for name in ("load", "check") if (text := getattr(entry, name))]
         return Test(
             system="",
-            on="" if entry.on is None else _several(entry.on)[0],
+            settings=tuple(settings),
+            on=(LOCAL if entry.at else "") if entry.on is None else _several(entry.on)[0],
             faults=(),
             nodes=None if entry.nodes is None else str(entry.nodes),
             promises=promises,

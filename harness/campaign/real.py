@@ -17,6 +17,7 @@ from ..runner.prepare import RunOptions, prepare
 from ..search.real.generate import case_of
 from ..search.real.runs import run_words, write_plan
 from ..search.real.space import open_space
+from ..servers.builds import is_attached
 from ..servers.skip_idle import skip_idle_seconds
 from ..store.run_journals import FAILED, Run
 from ..support.subcommand import Subcommand
@@ -53,7 +54,13 @@ def _options(test: Test, seed: int, store: Path) -> RunOptions:
     """
     options = test.options(seed)
     system = registry.find("systems", test.system).value
-    if test.faults is not None or test.plan or test.bounds or can(system, STEPS):
+    if (
+        is_attached(test.settings)
+        or test.faults is not None
+        or test.plan
+        or test.bounds
+        or can(system, STEPS)
+    ):
         return options
     space = open_space(dataclasses.replace(options, time_limit=None, workload=prepare(options).spec.workload))
     case = case_of(space, seed, test.time_limit or float("inf"))

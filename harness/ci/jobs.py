@@ -15,6 +15,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
 from ..errors import UsageError
+from ..plugins.allowed_code import allowing
+from ..support.guests import PASSWORD
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -121,6 +123,9 @@ class Job:
                 f"The wheel is for {tags['abi']} on {tags['platform']}, and the job has the usual Python on "
                 "Debian for x86-64; give --install a wheel for that, or a folder or git URL."
             )
+        if self.needs.endpoints:
+            urls = " and ".join(self.needs.endpoints)
+            yield f"The job has to reach {urls}; give it any password as the secret {PASSWORD}."
         if not self.setup:
             for each in self.needs.others:
                 yield f"The job needs {each}; install or build it with --setup COMMAND."
@@ -142,7 +147,7 @@ class CampaignJob(Job):
 
     def command(self) -> tuple[str, ...]:
         """Return the arguments that run the campaign. A fresh machine trusts no code without `--allow`."""
-        return ("campaign", self.system, "--allow", ".", *self.options)
+        return ("campaign", self.system, *allowing((".", *self.needs.endpoints)), *self.options)
 
     def tests(self) -> dict[str, str]:
         """Return the command that runs the campaign."""
@@ -174,6 +179,8 @@ def github(job: Job, _file: str) -> str:
             [],
             ["- uses: actions/setup-python@v7", "  with:", f'    python-version: "{job.python}"'],
         )
+    if job.needs.endpoints:
+        machine += ["env:", f"  {PASSWORD}: ${{{{ secrets.{PASSWORD} }}}}"]
     steps.append("- name: Install")
     if job.from_index:
         steps += ["  env:", f"    {INDEX}: ${{{{ secrets.{INDEX} }}}}"]

@@ -20,7 +20,7 @@ from ..plugins.allowed_code import code_files
 from ..plugins.libraries import imported_distributions
 from ..plugins.source_files import FILE_MODULE_PREFIX, roots_of
 from ..runner.prepare import RunOptions, named_plan, prepare
-from ..servers.builds import IMAGE, PROGRAM, asked_builds
+from ..servers.builds import AT, IMAGE, PROGRAM, asked_builds
 from ..servers.compose.project import TOOLS as PROJECT_TOOLS
 from ..servers.images import TOOLS, Image
 from ..servers.roles import compose_files
@@ -51,6 +51,8 @@ class Needs(NamedTuple):
     libraries: tuple[str, ...]
     packages: tuple[str, ...]
     others: tuple[str, ...]
+    endpoints: tuple[str, ...] = ()
+    """Those of systems that run already, which the job has to reach."""
 
 
 def needs_of(
@@ -65,6 +67,16 @@ def needs_of(
     `settings`, `faults` and `plan` are as the flags of `run` take them.
     """
     system = found.value
+    typed = dict(each.partition("=")[::2] for each in settings)
+    if AT in typed:
+        return Needs(
+            simulated=False,
+            privileged=False,
+            libraries=_libraries([system]),
+            packages=(),
+            others=(),
+            endpoints=tuple(typed[AT].split()),
+        )
     nodes = [role.node for role in system.roles.values()]
     programs = [node.command for node in programs_of(nodes)]
     is_server = not can(system, STEPS)
@@ -73,7 +85,7 @@ def needs_of(
     wanted = [*getattr(system, "packages", {}).values()]
     wanted += filter(None, (_package_for(command[0]) for command in programs if command))
     if can(system, BUILDS):
-        builds = asked_builds(system, dict(each.partition("=")[::2] for each in settings))
+        builds = asked_builds(system, typed)
         wanted = [] if IMAGE in builds or PROGRAM in builds else wanted
         for build in builds.values():
             wanted += TOOLS.values() if isinstance(build, Image) else [f"the program {build}"]
@@ -143,6 +155,7 @@ def needs_of_all(several: Sequence[Needs]) -> Needs:
         libraries=tuple(sorted({name for each in several for name in each.libraries})),
         packages=tuple(sorted({name for each in several for name in each.packages})),
         others=tuple(sorted({name for each in several for name in each.others})),
+        endpoints=tuple(sorted({url for each in several for url in each.endpoints})),
     )
 
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 VERBS_WITH_ALLOW = (
     *("run", "explore", "campaign", "check", "explain"),
-    *("report", "replay", "serve", "shrink", "findings", "bisect", "ci"),
+    *("report", "replay", "serve", "shrink", "findings", "bisect", "ci", "clean"),
 )
 """Verbs that read files which can name code."""
 

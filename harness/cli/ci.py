@@ -12,6 +12,7 @@ from ..ci.jobs import SERVICES, CampaignJob, Job, from_here
 from ..ci.needs import installed_from, needs_of, refusal, search_options
 from ..errors import UsageError
 from ..plugins import registry
+from ..support.guests import refuse_secrets
 from ..support.typed_json import replace_file
 from .builds import as_settings
 from .campaign import campaign
@@ -62,6 +63,7 @@ def ci(
     command, kind = (campaign, CampaignJob) if is_plan(system) else (run, Job)
     names = click.get_current_context().help_option_names  # click keeps the first that a command is given
     parsed = command.make_context(f"splitbrain {command.name}", [system, *options], help_option_names=names)
+    refuse_secrets(parsed.params.get("at", ()), "A job's file")
     asked = as_settings(parsed.params)
     searched = None
     if command is campaign:

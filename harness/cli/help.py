@@ -32,6 +32,7 @@ TASKS = {
         "maelstrom": Verb("Test a program with Maelstrom's own command line.", "test -w echo --bin ./node"),
         "mutate": Verb("List the small mistakes in a system that simulation misses.", "kv --sample 10"),
         "conformance": Verb("Check that a program follows the lockstep protocol.", "./system.py:Mine"),
+        "clean": Verb("Undo what a killed run has left on a running system."),
         "hosts": Verb("Check the hosts for a run, or clean up after one.", "check --host db1"),
     },
     "Check a history": {
@@ -102,6 +103,11 @@ TOPICS = {
         Topic("The cluster", "--on --host --hosts --nodes --setting --bug", "raft --on sim --nodes 3"),
         _BUILDS,
         _PROJECTS,
+        Topic(
+            "A system that is already running",
+            "--at --begin --end --probe --commands",
+            "etcd --at http://db1:2379 --commands faults.toml",
+        ),
         Topic(
             "The load",
             "--workload --time-limit --rate --concurrency --operation-timeout",

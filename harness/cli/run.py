@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .builds import build_options
+from .builds import attached_options, build_options
 from .help import OptionsByTopic
 from .options import (
     COUNT,
@@ -91,6 +91,7 @@ hosts_option = click.option(
     help="How many nodes to deploy; for a role with groups, per group [default: set by the system].",
 )
 @setting_option
+@attached_options
 @build_options
 @click.option(
     "--workload",
@@ -172,6 +173,7 @@ def run(
       etcd             a database with a built-in adapter, from the same list
       ./mydb.py:MyDb   your server's adapter, which `splitbrain init` starts
       ./mydb.toml      the same without Python
+      etcd --at URL    any of those three, if it is already running
       compose.yaml     a compose project, with its test commands
       ./node -- ARGS   a program that speaks Maelstrom's protocol
       ./mine.py:Mine   a System: nodes in Python, a Python library, or a

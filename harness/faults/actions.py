@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from splitbrain.systems.contract import SECOND
 
-from ..backends.base import Harass, LinkCounters, Maintain, Probe, Request, Restart, Terminate
+from ..backends.base import Harass, LinkCounters, Maintain, Probe, Request, Restart, RunCommand, Terminate
 
 if TYPE_CHECKING:
     from ..backends.base import Action, Backend
@@ -125,7 +125,7 @@ class Performer:
         self._open[ticket] = replace(ordered, give_up=now + self._timeout(ordered.action))
 
     def _timeout(self, action: Action) -> int:
-        restarts = isinstance(action, Restart | Terminate)
+        restarts = isinstance(action, Restart | Terminate | RunCommand)
         return ACTION_TIMEOUT_NS + (restart_allowance(self._backend) if restarts else 0)
 
     def _complete(self, ordered: _Ordered, outcome: Mapping[str, Any], error: str | None, now: int) -> None:

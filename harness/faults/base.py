@@ -98,6 +98,8 @@ class Fault(ABC):
     """Whether the nodes it hits don't answer while it lasts, so that no other fault is observed on them."""
     overlaps: ClassVar[bool] = True
     """Whether random schedules let other faults overlap it: one that stops its nodes may hide it."""
+    is_slow_to_begin: ClassVar[bool] = False
+    """Whether its injection may take long, so that its time counts from the end of that."""
     asks: ClassVar[tuple[str, ...]] = ()
     """The capabilities that it requires of a backend (`backends/capabilities.py`)."""
     needs: ClassVar[str | None] = None

@@ -6,14 +6,15 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ..agent.network.link_policy import LINK_CAPABILITIES
-from ..backends.capabilities import BUILDS, can
-from ..errors import UsageError
+from ..backends.capabilities import ATTACHED, BUILDS, can
+from ..errors import UsageError, meant
 from ..plugins import registry
 from ..servers.adapter import Servers
 from ..servers.roles import clients_role, command_faults, roles_of
 from .aimed import aimed, among
 from .base import CONNECTION_FAULTS, Fault
 from .kinds.administration import ServerMembership, command_fault, maintenance_fault
+from .kinds.commands import shell_fault
 from .kinds.process import PowerCut, Stop
 from .kinds.upgrade import Upgrade
 from .targets import split_aim
@@ -36,6 +37,9 @@ def own_faults(system: type[System]) -> dict[str, type[Fault]]:
     """
     if not issubclass(system, Servers):
         return {}
+    if can(system, ATTACHED):
+        role, commands = next(iter(system.roles)), getattr(system, "splitbrain_commands", {})
+        return {name: shell_fault(name, role, is_aimed=own.is_aimed) for name, own in commands.items()}
     reserved = {*registry.names("faults")} - {*CONNECTION_FAULTS}  # these came later
     for name in system.maintenance_tasks.keys() & reserved:
         raise UsageError(f"The maintenance task {name} of {system.name} has the name of a fault; rename it.")
@@ -55,6 +59,8 @@ def faults_of_servers(system: type[System] | None) -> dict[str, type[Fault]]:
     common: dict[str, type[Fault]] = {Stop.name: Stop, Upgrade.name: Upgrade}
     if system is None:
         return common
+    if can(system, ATTACHED):
+        return own_faults(system)
     return common | own_faults(system) if can(system, BUILDS) else {}
 
 
@@ -68,6 +74,11 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
     own = faults_of_servers(system)
     if plain in own:
         found = registry.Plugin(plain, plain, None, own[plain])
+    elif can(system, ATTACHED):
+        raise UsageError(
+            f"A running system has only the faults that you define, and {plain!r} is none"
+            f"{meant(plain, own)}; add --begin '{plain}=COMMAND'."
+        )
     else:
         found = registry.find("faults", plain, beside=beside, others=own)
     if aim is not None:

@@ -115,8 +115,10 @@ class Occurrence:
         return round(self.entry.lasts * SECOND)
 
     def ends(self, now: int) -> int:
-        """Return its planned end. A triggered fault begins now, so it ends `lasts` from now."""
-        return (now if self.entry.at is None else round(self.entry.at * SECOND)) + self.lasts
+        """Return its planned end. A triggered or slow fault begins now, so it ends `lasts` from now."""
+        return (
+            now if self.entry.at is None or self.fault.is_slow_to_begin else round(self.entry.at * SECOND)
+        ) + self.lasts
 
     @property
     def nodes(self) -> tuple[str, ...]:

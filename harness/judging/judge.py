@@ -30,6 +30,7 @@ from ..errors import UsageError
 from ..faults.base import not_promised
 from ..faults.lookup import beyond_roles
 from ..plugins import registry
+from ..plugins.allowed_code import allowing
 from ..spec.record import Outcome, RunRecord, altered, damage, read_record
 from ..spec.resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
 from ..spec.run_code import find_code
@@ -43,6 +44,7 @@ from .gather import history_of_workload, stored_facts
 from .measurements import measure, parse_requirements
 from .programs import measure_programs, replies
 from .remarks.disk_faults import last_strike, remarks_on_exits, remarks_on_strikes
+from .remarks.endpoints import remarks_on_what_is_left, with_endpoints
 from .remarks.hints import hints_for_the_author, remarks_on_errors
 from .remarks.idle_time import remarks_on_idle_time
 from .remarks.lost_replies import remarks_on_lost_replies
@@ -114,6 +116,8 @@ def judge(
     results = [_with_logs(result, directory, outcome) for result in judgement.checks]
     if outcome.ending is not None and can(resolved.system, FOREIGN):  # older runs keep their findings' IDs
         results = first_in_time([signed(result, history, outcome.faults, directory) for result in results])
+    if spec.endpoints:
+        results = [with_endpoints(result, history, spec.endpoints) for result in results]
     if edited:
         results = [_void(each, edited) for each in results]
     windows = [(each.began, each.ended) for each in outcome.faults if each.began is not None]
@@ -156,6 +160,7 @@ def judge(
         | ({"assertions": covered} if (covered := coverage_of(notes)) else {}),
         remarks=[
             *facts.errors,
+            *remarks_on_what_is_left(outcome),
             *remarks_on_idle_time(spec, outcome, results),
             *remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
             *(strike["lost"] if strike else ()),
@@ -168,7 +173,7 @@ def judge(
         ],
         context=context | context_of_trials(spec.plan, directory) | ({"strike": strike} if strike else {}),
         trace=outcome.trace,
-        replay=f"splitbrain replay {shlex.quote(str(directory.path))}",
+        replay=shlex.join(["splitbrain", "replay", str(directory.path), *allowing(spec.endpoints.values())]),
     )
 
 

@@ -29,6 +29,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Concatenate, ParamSpec
 
 from ..errors import UsageError
+from ..support.state import state_folder
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -226,6 +227,17 @@ def allowed_urls() -> list[str]:
     return [] if found is None else found.urls
 
 
+def allowing(places: Iterable[str]) -> list[str]:
+    """Return the options that allow some paths or URLs."""
+    return [word for place in places for word in (OPTION, place)]
+
+
+def is_named_by_user() -> bool:
+    """Return whether what is run comes from the command line or a program's own call, and not from a file."""
+    found = _GUARD.get()
+    return found is None or found.names_system
+
+
 def systems_come_from_a_file() -> None:
     """Require executables to be allowed from now on, whatever the subcommand."""
     found = _GUARD.get()
@@ -299,8 +311,7 @@ def _builds(arguments: Sequence[str]) -> Iterator[str]:
 
 
 def _state() -> Path:
-    home = os.environ.get("XDG_STATE_HOME")
-    return (Path(home) if home else Path.home() / ".local" / "state") / "splitbrain" / REMEMBERED
+    return state_folder() / REMEMBERED
 
 
 def _remembered() -> set[str]:

@@ -1,7 +1,7 @@
 """Turns the system of a real run into launches, and those into a cluster.
 
-There are three sources of launches: nodes that our runtime steps, Maelstrom programs, and the roles of an
-adapter. `source_of_launches` is the one place that tells them apart.
+There are four sources of launches: nodes that our runtime steps, Maelstrom programs, the roles of an adapter,
+and the endpoints of a system that runs already. `source_of_launches` is the one place that tells them apart.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from splitbrain.systems.external import OWN_SOCKETS
 from splitbrain.systems.program import Program
 
 from ..backends.capabilities import (
+    ATTACHED,
     LOCAL,
     NAMESPACES,
     OWN_CLIENT,
@@ -38,7 +39,7 @@ from ..plugins import registry
 from ..plugins.allowed_code import admit_beside, admit_program
 from ..plugins.siblings import siblings_of
 from ..servers import Servers
-from ..servers.builds import UPGRADE_TO, fetch_builds
+from ..servers.builds import AT, UPGRADE_TO, fetch_builds
 from ..servers.checks import check_backend
 from ..servers.disk_model import disk_model
 from ..servers.launch import TIMEOUT_SHARE, Deployment, describe
@@ -47,6 +48,7 @@ from ..servers.role_sources import role_source
 from ..servers.roles import roles_of
 from ..servers.skip_idle import TRUE_TIME
 from ..spec.members import read_settings
+from ..support.guests import Endpoint, new_guest_name
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -76,6 +78,10 @@ class SteppedNodes:
     def addresses(self) -> dict[str, str] | None:
         """Return the fixed addresses of some nodes if each needs one of its own, and None if they don't."""
         return None
+
+    def placement(self, run: str) -> Placement:
+        """Return where the nodes of the run with this name are."""
+        return _placement(self.spec, run, self.addresses())
 
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
         """Return the run with its builds named exactly, and the files beside the system that it runs.
@@ -217,15 +223,70 @@ class Roles(SteppedNodes):
         return replace(deployment, nodes=[(name, role, *places[name]) for name, role, _ in spec.members])
 
 
+class Attached(Roles):
+    """The endpoints of a system that runs already. Nothing is launched."""
+
+    def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
+        from ..servers.attached.settings import admit, endpoints_of  # noqa: PLC0415  few runs need it
+
+        system, spec, workload = self.system, self.spec, self.resolved.workload
+        admit(spec.settings)
+        if spec.plan.trials or len(spec.members) != sum(role.count for role in roles_of(system).values()):
+            raise UsageError("A running system has a node for each --at, and can't have --nodes or trials.")
+        for endpoint in endpoints_of(spec.settings) if workload.name != "load" else ():
+            if system.schemes and endpoint.scheme not in system.schemes:
+                raise UsageError(
+                    f"{endpoint} is no URL of {system.name}, which begins with {'://, '.join(system.schemes)}://."
+                )
+        role_source(system).check_clients(workload.name, (*workload.functions, *workload.other_functions))
+        return spec, ()
+
+    def placement(self, run: str) -> Placement:
+        from ..servers.attached.placement import Endpoints  # noqa: PLC0415  as above
+        from ..support.visits import Visit  # noqa: PLC0415  as above
+
+        del run
+        spec = self.spec
+        settings = {**self.system.settings, **spec.settings}
+        visit = Visit(new_guest_name(), spec.system, [*spec.endpoints.values()], settings)
+        return Endpoints(spec.names, visit, {entry.fault for entry in spec.plan.faults})
+
+    def setup(self, placement: Placement) -> Setup:
+        from ..backends.parts import Setup  # noqa: PLC0415  as above
+        from ..servers.attached.placement import Endpoints  # noqa: PLC0415  as above
+
+        assert isinstance(placement, Endpoints)
+        hosts = {node: Endpoint.parse(url).host for node, url in self.spec.endpoints.items()}
+        deployment = self._deployment({node: (hosts.get(node, ""), "") for node in self.spec.names})
+        deployment = replace(deployment, guest=placement.visit.guest)
+        launches: dict[str, Launch] = {
+            node.name: {
+                "name": node.name,
+                "role": node.role,
+                "protocol": "own",
+                "startup": self.system.startup,
+                "up_when": "attached",
+                "port": node.port,
+            }
+            for node in deployment.cluster(self.system)
+        }
+        clients = role_source(self.system).clients(self.spec.workload_options, deployment)
+        return Setup(launches, clients, registry.Shipment("", None), {})
+
+
 def with_roles(system: Any, settings: Sequence[str], on: str | None) -> tuple[type[System], dict[str, Any]]:
     """Return a system with all its roles, and the settings that fix them. `settings` are as typed.
 
-    Only those of a compose project are not known yet. Raises UsageError if it can't be read or built.
+    Only those of a compose project or a running system are not known yet. Raises UsageError if it can't be
+    read or built.
     """
-    source = role_source(system)
-    pinned = source.pin({name: text for name, _, text in (word.partition("=") for word in settings)}, on)
+    typed = {name: text for name, _, text in (word.partition("=") for word in settings)}
+    source = role_source(system, typed)
+    pinned = source.pin(typed, on)
     if not pinned:
         return system, {}
+    if AT in pinned:  # the settings are read once the system is known to be a guest
+        return source.complete({**typed, **pinned}), pinned
     return source.complete({**read_settings(system, settings, ""), **pinned}), pinned
 
 
@@ -250,7 +311,7 @@ def source_of_launches(resolved: Resolved, spec: RunSpec) -> SteppedNodes:
     """
     system = resolved.system
     if issubclass(system, Servers):
-        return Roles(resolved, spec, system)
+        return (Attached if can(system, ATTACHED) else Roles)(resolved, spec, system)
     why_not, needy = _why_not_direct(resolved, spec), _needs_the_supervisor(resolved, spec)
     if why_not and needy:
         raise UsageError(f"{needy} {why_not}.")
@@ -272,7 +333,7 @@ def cluster_for(
     if any_can(resolved.classes.values(), OWN_SOCKETS):
         needs.add(OWN_SOCKETS)
     source = source_of_launches(resolved, spec)
-    placement = _placement(spec, directory.parent.name, source.addresses())
+    placement = source.placement(directory.parent.name)
     setup = source.setup(placement)
     if spec.hosts:
         from ..backends.hosts.user_code import user_code  # noqa: PLC0415  as above

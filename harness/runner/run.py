@@ -188,6 +188,7 @@ def _perform(
         skips=tuple(backend.skips),
         not_skipped=backend.skipper.obstacle if backend.skipper else "",
         ending=ending,
+        left_behind=backend.placement.left_behind,
         crash_points=with_hits(backend.crash_points, nemesis.records),
         remarks=(*(remark for remark in course.remarks if remark not in of_exits), *interpreter.remarks),
         clock=backend.origin,
@@ -202,7 +203,7 @@ def first_crash(exits: Sequence[NodeExited]) -> str | None:
 
 @contextlib.contextmanager
 def interrupts() -> Iterator[Callable[[], bool]]:
-    """Yield a predicate for whether SIGINT or SIGTERM arrived; restore the handlers afterwards.
+    """Yield a predicate for whether SIGINT, SIGTERM or SIGHUP arrived; restore the handlers afterwards.
 
     The first asks a run to end in order, and the second interrupts whatever is under way.
     An ignored signal stays ignored, so that a script's background job survives Ctrl-C in the foreground.
@@ -214,9 +215,8 @@ def interrupts() -> Iterator[Callable[[], bool]]:
         if len(seen) > 1:
             raise KeyboardInterrupt
 
-    heard = [
-        number for number in (signal.SIGINT, signal.SIGTERM) if signal.getsignal(number) is not signal.SIG_IGN
-    ]
+    ending = [getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP") if hasattr(signal, name)]
+    heard = [number for number in ending if signal.getsignal(number) is not signal.SIG_IGN]
     before = {number: signal.signal(number, handle) for number in heard}
     try:
         yield lambda: bool(seen)

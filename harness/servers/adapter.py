@@ -10,7 +10,7 @@ from splitbrain.systems.system import Leader, System
 from splitbrain.systems.topology import Role
 
 from ..agent.network.link_policy import LINK_CAPABILITIES
-from ..backends.capabilities import BUILDS, FOREIGN, OWN_CLIENT, OWN_FILES, SEPARATE_HOSTS, has
+from ..backends.capabilities import ATTACHED, BUILDS, FOREIGN, OWN_CLIENT, OWN_FILES, SEPARATE_HOSTS, can, has
 from .roles import (
     Method,
     ServerRole,
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import ClientEffect, ClientEvent, Member
 
+    from ..support.guests import Endpoint
     from .node_path import NodePath
 
 LEADS = "leads"
@@ -70,6 +71,8 @@ class ServerNode:
     """All nodes, this one included."""
     upgraded: bool = field(default=False, compare=False)
     """True when it is started on the build that the fault `upgrade` moves it to."""
+    endpoint: Endpoint | None = field(default=None, compare=False)
+    """With `--at`, its URL taken apart: `scheme`, `user`, `password`, `database` and `options`."""
 
 
 class MaintenanceTask(NamedTuple):
@@ -157,6 +160,10 @@ class Servers(System):
     """The name of the run's workload. On an instance `settings` are those of the run, too."""
     timeout: float = 1.0
     """Seconds that a call may take: a little less than the run's operation timeout."""
+    guest_prefix: str = ""
+    """With `--at`, the random beginning of every key. Let the names of tables begin with it too."""
+    schemes: ClassVar[tuple[str, ...]] = ()
+    """How the URLs of `--at` may begin, if that matters."""
 
     def __init_subclass__(cls) -> None:
         """Derive what the rest of the harness reads of a `System`."""
@@ -218,7 +225,11 @@ class Servers(System):
     def ready(self, db: Any) -> Any:
         """Raise, or return False, until this node serves. By default a key is read, if the workload can."""
         read = {"register": "read", "read-write": "read", "kv": "get"}.get(self.workload)
-        return None if read is None else getattr(self, self.method_for(self.workload, read))(db, "ready")
+        return (
+            None
+            if read is None
+            else getattr(self, self.method_for(self.workload, read))(db, f"{self.guest_prefix}ready")
+        )
 
     def leads(self, db: Any) -> Any:
         """Return the term, or True, if this node believes that it leads. Faults can then aim at it."""
@@ -228,6 +239,12 @@ class Servers(System):
 
     def add_node(self, db: Any, node: ServerNode) -> Any:
         """Add a node again, before it is started with an empty folder. It may be repeated as well."""
+
+    def remove_guest(self, db: Any) -> Any:
+        """With `--at`, remove all that begins with `self.guest_prefix`. Raise `Failed` on a replica."""
+
+    def guest_names(self, db: Any) -> Any:
+        """Return the keys or tables that begin with "splitbrain_", for `splitbrain clean`."""
 
     if TYPE_CHECKING:  # an adapter has only those that it defines. A bank's `read` also gets its accounts
 
@@ -248,6 +265,8 @@ class Servers(System):
     @classmethod
     def obstacle(cls, fault: str, abilities: Collection[str], on: str) -> str:
         """Return why a fault would not affect a server, or "" if it would."""
+        if can(cls, ATTACHED):  # its faults are commands, whatever their names
+            return ""
         if fault == "membership" and not cls.membership:
             return "its adapter has no methods remove_node(self, db, node) and add_node(self, db, node)"
         if fault == "hostile-clients":

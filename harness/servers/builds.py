@@ -21,7 +21,7 @@ from .images import TOOLS, Image, check_tools
 from .roles import compose_files, roles_of
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
 
     from .adapter import ServerNode, Servers
 
@@ -29,11 +29,28 @@ IMAGE, PROGRAM, UPGRADE_TO = BUILD_SETTINGS = "server.image", "server.program", 
 COMPOSE = "server.compose"
 """The ID of a resolved compose project, which has the images of its services."""
 LOAD, CHECK, WITHOUT = PROJECT_OPTIONS = "server.load", "server.check", "server.without"
+AT, COMMANDS = "server.at", "server.commands"
+"""The endpoints of a system that runs already, with blanks between them, and its faults."""
+STEPS_OF_A_FAULT = ("begin", "end", "probe")
+"""`server.STEP.NAME` is one command of the fault NAME, as it was typed."""
+
+
+def is_attached(settings: Iterable[str]) -> bool:
+    """Return whether some settings, as they are typed, name a system that runs already."""
+    return any(word.partition("=")[0] == AT for word in settings)
+
+
+def is_attached_setting(name: str) -> bool:
+    """Return whether a setting is about a system that runs already (`attached/settings.py`)."""
+    return name in (AT, COMMANDS) or name.startswith(tuple(f"server.{step}." for step in STEPS_OF_A_FAULT))
 
 
 def only_for_projects(setting: str, system: str) -> UsageError:
     """Return the error for one of the `PROJECT_OPTIONS` with another kind of system."""
-    return UsageError(f"{setting.replace('server.', '--')} is for a compose file, and {system} is none.")
+    with_at = "" if setting == WITHOUT else "; a running system takes it with --at"
+    return UsageError(
+        f"{setting.replace('server.', '--')} is for a compose file, and {system} is none{with_at}."
+    )
 
 
 def is_build_setting(name: str) -> bool:

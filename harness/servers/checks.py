@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..backends.capabilities import NAMESPACES, STEPS, can, has, is_simulated
 from ..errors import UsageError, meant
-from ..plugins.source_files import source_of
+from ..plugins.source_files import is_ours, source_of
 from .adapter import Servers
 from .roles import (
     ServerRole,
@@ -26,7 +26,7 @@ from .roles import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Sequence
 
     from splitbrain.systems.system import System
 
@@ -197,7 +197,12 @@ def _check_extras(system: type[Servers], where: str) -> None:
             raise UsageError(f"{where}: the variations of {name} must be a list of values, not {values!r}.")
 
 
-def check_methods(system: type[Servers], workload: str, functions: Iterable[str]) -> None:
+def check_methods(
+    system: type[Servers],
+    workload: str,
+    functions: Iterable[str],
+    needed: Sequence[str] = ("start", "connect"),
+) -> None:
     """Check that an adapter has the methods that a run of a workload needs.
 
     Raises:
@@ -207,11 +212,14 @@ def check_methods(system: type[Servers], workload: str, functions: Iterable[str]
     functions = list(functions)
     if {"watch", "poll"} <= set(functions):
         functions.remove("poll")  # the session polls what `watch` yields
-    for f in ("start", "connect", *functions):
+    for f in (*needed, *functions):
         name = f if f in ("start", "connect") else system.method_for(workload, f)
         method = getattr(system, name, None)
         if not callable(method) or method is getattr(Servers, name, None):
+            if f == "start" and is_ours(system):
+                raise UsageError(f"{system.name} starts no server; add --at URL for one that is running.")
             why = "" if f in ("start", "connect") else f", which the workload {workload} needs"
+            why += "; to test a server that is already running, add --at URL" * (f == "start")
             raise UsageError(f"{where} has no method {name}(self, {SIGNATURES.get(f, 'db, ...')}){why}.")
         if (
             inspect.isfunction(method)

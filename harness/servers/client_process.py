@@ -6,6 +6,8 @@ hangs, or holds the interpreter lock, can't delay the controller. JSON lines on 
     {"deployment": {...}, "served": [node], "path": sys.path, "sessions": descriptor}     first
     {"form": [role]}                                -> {"formed": [role]} or {"unformed": {sentence, mistake}}
     and once a role is formed, from time to time: {"leads": node, "term": number or null}
+    a guest says {"connected": true} while it forms, and waits for {"set_up": true} before it creates
+    anything. It says {"refused": true} if it may not.
     {"ticket": n, "action": name, ...}              -> {"done": {ticket, outcome, error}}
 
 Each session has a socket of its own, so that an operation wakes one thread and no other. The controller
@@ -25,15 +27,17 @@ import sys
 import time
 from collections import Counter
 from contextlib import suppress
-from threading import Lock, Thread
+from threading import Event, Lock, Thread
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import Complete
 
 from ..agent.time_limits import stretched
 from ..plugins import registry
-from .adapter import ADAPTERS_MISTAKE, Servers
+from ..support.guests import PASSWORD, scrubber
+from .adapter import ADAPTERS_MISTAKE, Failed, Servers
 from .administration import Administrator, NotDoneError
+from .attached.confinement import confine_to_endpoints
 from .connections import watch_connections
 from .launch import TIMEOUT_SHARE, Deployment, blame, error_text
 from .role_sources import role_source
@@ -63,7 +67,7 @@ class SessionPool:
     """All sessions of a run. `output` is the descriptor on which the controller listens."""
 
     def __init__(self, deployment: Deployment, served: Sequence[str], output: int) -> None:
-        source = role_source(registry.find("systems", deployment.reference).value)
+        source = role_source(registry.find("systems", deployment.reference).value, deployment.settings)
         system: Any = source.complete(deployment.settings)
         self._adapter = deployment.adapter(system)
         self._model = deployment.model
@@ -72,6 +76,10 @@ class SessionPool:
         self._administrator = Administrator(self._adapter, self._nodes, self._served)
         self._output = os.fdopen(output, "wb")
         self._lock = Lock()
+        self._may_set_up = Event()
+        self._scrub = scrubber(node.endpoint for node in self._served if node.endpoint is not None)
+        if deployment.guest:
+            confine_to_endpoints(self._served)
 
     def accept(self, listener: socket.socket) -> None:
         """Start a thread for each session that the controller opens."""
@@ -85,6 +93,9 @@ class SessionPool:
     def administer(self, orders: Iterable[bytes]) -> None:
         """Form each role, and carry out each administrative action, on a thread of its own."""
         for order in map(json.loads, orders):
+            if "set_up" in order:
+                self._may_set_up.set()
+                continue
             work, what = (self._form, order["form"]) if "form" in order else (self._administer, order)
             Thread(target=work, args=(what,), daemon=True).start()
 
@@ -110,7 +121,7 @@ class SessionPool:
                 operation = json.loads(line)
                 session.allow(TIMEOUT_SHARE * operation.get("seconds", 0.0))
                 if route(preferred) == session.node:
-                    result = session.perform(operation["f"], operation["key"], operation["value"])
+                    result = self._perform(session, operation)
                 else:  # a process keeps its connection until an unknown outcome ends it
                     result = Complete("info", error="the session was closed to follow a membership change")
                 try:
@@ -121,6 +132,15 @@ class SessionPool:
                 link.sendall(f"{reply}\n".encode())
         session.disconnect()
         call.close()
+
+    def _perform(self, session: Session, operation: dict[str, Any]) -> Complete:
+        endpoint, key = session.node.endpoint, operation["key"]
+        if endpoint is None:
+            return session.perform(operation["f"], key, operation["value"])
+        key = self._adapter.guest_prefix + key if isinstance(key, str) else key
+        result = session.perform(operation["f"], key, operation["value"])
+        error = self._scrub(result.error) if isinstance(result.error, str) else result.error
+        return result._replace(error=error, fields={**result.fields, "endpoint": endpoint.url})
 
     # Before the run.
 
@@ -135,9 +155,11 @@ class SessionPool:
             leads = None
 
         try:
+            if adapter.guest_prefix:
+                self._enter_as_guest(sessions, form, ready, call)
             for session in sessions:
                 self._repeat("connect", [session], deadline, session.db)
-            if form:
+            if form and not adapter.guest_prefix:
                 step = getattr(adapter, form)
                 self._repeat(form, sessions, deadline, lambda: call(step, [s.db() for s in sessions]))
             for session in sessions if ready else ():
@@ -153,6 +175,54 @@ class SessionPool:
         for session in sessions:
             session.disconnect()
         call.close()
+
+    def _enter_as_guest(
+        self, sessions: Sequence[Session], form: str | None, ready: str | None, call: Caller
+    ) -> None:
+        """Connect to each endpoint, and set up through the first that takes it.
+
+        Nothing is tried twice, since a series of wrong passwords may lock the account.
+
+        Raises:
+            NotFormedError: an endpoint is down, the password is wrong, or a right is missing.
+        """
+        advice = f"Check the URL, and the password in it or in ${PASSWORD}."
+
+        def connect(session: Session) -> None:
+            session.db()
+            # A library may connect only for its first request.
+            socket.create_connection((session.node.address, session.node.port), call.timeout).close()
+
+        def set_up(first: Session) -> None:
+            others = [each for each in sessions if each is not first]
+            call(getattr(self._adapter, str(form)), [each.db() for each in (first, *others)])
+
+        for session in sessions:
+            self._on_any([session], connect, "Connecting to {} failed", advice)
+        self._say({"connected": True})
+        self._may_set_up.wait()
+        if form:
+            rights = "Name an endpoint that takes writes, and a user who may create tables or keys."
+            self._on_any(sessions, set_up, "Our data can't be created at {}", rights)
+        if ready:  # the others may be replicas that have yet to catch up
+            self._on_any(
+                sessions, lambda each: self._ask_ready(ready, each, call), "{} does not serve", advice
+            )
+
+    def _on_any(
+        self, sessions: Sequence[Session], step: Callable[[Session], None], failure: str, advice: str
+    ) -> None:
+        """Take a step on one endpoint after the other, until it passes. Raises NotFormedError otherwise."""
+        errors = []
+        for session in sessions:
+            try:
+                return step(session)
+            except Exception as error:  # noqa: BLE001  of any client library
+                errors.append((session.node.endpoint, error))
+        endpoint, cause = min(errors, key=lambda each: isinstance(each[1], Failed))  # rather than a replica's
+        self._say({"refused": True})
+        reason = error_text(cause, self._scrub).rstrip(".?")
+        raise NotFormedError(f"{failure.format(endpoint)}: {reason}. {advice}", mistake=True)
 
     def _repeat(
         self, method: str, sessions: Sequence[Session], deadline: float, step: Callable[..., Any], *args: Any
@@ -172,12 +242,13 @@ class SessionPool:
                 if isinstance(error, PROGRAMMING_ERRORS) or (
                     late and method == method_of(system, "form", role)
                 ):
-                    raise NotFormedError(blame(system, method, error), mistake=True) from None
-                errors[error_text(error)] += 1
+                    raise NotFormedError(self._scrub(blame(system, method, error)), mistake=True) from None
+                errors[error_text(error, self._scrub)] += 1
                 if late:
                     text, count = errors.most_common(1)[0]
+                    names = (str(each.node.endpoint or each.node.name) for each in sessions)
                     raise NotFormedError(
-                        f"{' and '.join(each.node.name for each in sessions)} did not serve within "
+                        f"{' and '.join(names)} did not serve within "
                         f"{stretched(roles_of(system)[role].startup or system.startup):g} s, so nothing was "
                         "tested. The most frequent "
                         f"error of `{method}`, {count:,} times: {text.removesuffix('.')}.",
@@ -263,7 +334,8 @@ def main() -> None:
         sys.path[:] = first["path"]
         deployment = Deployment(**first["deployment"])
         listener = socket.socket(fileno=first["sessions"])
-        confine({address for _, _, address, _ in deployment.nodes})
+        if not deployment.guest:
+            confine({address for _, _, address, _ in deployment.nodes})
         watch_connections()
         sessions = SessionPool(deployment, first["served"], output)
         Thread(target=sessions.administer, args=(orders,), daemon=True).start()

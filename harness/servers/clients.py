@@ -36,6 +36,11 @@ HUNG_SECONDS = 10.0
 """How long after its deadline the client process may take to say that a role did not form."""
 
 
+def without_proxies() -> dict[str, str]:
+    """Return the environment for a client library, which has to talk to the nodes themselves."""
+    return {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
+
+
 def check_none_exited(cluster: ProcessCluster) -> None:
     """Raise `UsageError` if a server has exited while the cluster starts."""
     for event in cluster.events:
@@ -83,9 +88,7 @@ class AdapterClients(Clients):
         deployment = self._deployment
         served = [name for name, role, _, _ in deployment.nodes if role in clients_roles(self._system)]
         self._log.parent.mkdir(parents=True, exist_ok=True)
-        environment = {
-            name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")
-        }
+        environment = without_proxies()
         if cluster.skipper is not None:
             environment |= cluster.skipper.environment_of_clients(sys.executable)
         (its_input, write), (read, its_output) = os.pipe(), os.pipe()

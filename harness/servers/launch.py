@@ -10,19 +10,22 @@ from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
 from ..plugins.source_files import line_of, source_of
+from ..support.guests import Endpoint
 from .adapter import ServerNode, Servers
-from .builds import describe_builds, is_build_setting, plain_container, signal_name
+from .builds import AT, describe_builds, is_attached_setting, is_build_setting, plain_container, signal_name
 from .disk_model import DISK_SETTINGS
 from .node_path import NodePath
 from .roles import command_faults, roles_of
 from .skip_idle import SKIP_IDLE, TRUE_TIME
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from ..agent.launch import Launch
 
 RESTART: Mapping[object, Any] = {False: "no", True: "always", "on-failure": "on-failure"}
+
+WEB_PORTS = {"http": 80, "https": 443}
 
 TIMEOUT_SHARE = 0.9
 """A client library gets this share of the operation timeout, so that its own error is what is recorded."""
@@ -42,6 +45,8 @@ class Deployment:
     timeout: float
     nodes: Sequence[tuple[str, str, str, str]] = ()
     model: str = ""
+    guest: str = ""
+    """The name of our data on a system that runs already."""
 
     def adapter(self, system: type[Servers]) -> Servers:
         """Return an instance that knows the run's workload and settings."""
@@ -50,9 +55,12 @@ class Deployment:
         settings = {
             name: value
             for name, value in self.settings.items()
-            if not is_build_setting(name) and name not in (*DISK_SETTINGS, SKIP_IDLE, TRUE_TIME)
+            if not (is_build_setting(name) or is_attached_setting(name))
+            and name not in (*DISK_SETTINGS, SKIP_IDLE, TRUE_TIME)
         }
         vars(adapter).update(settings=settings, workload=self.workload, timeout=self.timeout)
+        if self.guest:
+            adapter.guest_prefix = f"{self.guest}_"
         return adapter
 
     def cluster(self, system: type[Servers], *, first_incarnation: bool = True) -> list[ServerNode]:
@@ -60,12 +68,19 @@ class Deployment:
         cluster: list[ServerNode] = []
         numbers: Counter[str] = Counter()
         roles = roles_of(system)
+        urls = str(self.settings.get(AT, "")).split()
         for name, role, address, place in self.nodes:
             numbers[role] += 1
             port, folder, home = roles[role].port or 0, NodePath(place) / "data", NodePath(place) / "home"
-            cluster.append(
-                ServerNode(name, role, numbers[role], address, port, folder, home, first_incarnation, cluster)
+            node = ServerNode(
+                name, role, numbers[role], address, port, folder, home, first_incarnation, cluster
             )
+            if urls:
+                endpoint = Endpoint.parse(urls.pop(0))
+                node = replace(
+                    node, endpoint=endpoint, port=endpoint.port or WEB_PORTS.get(endpoint.scheme) or port
+                )
+            cluster.append(node)
         return cluster
 
 
@@ -197,7 +212,7 @@ def blame(system: type[Servers], method: str, error: BaseException) -> str:
     return f"{system.__name__}.{method} ({place}) failed: {error_text(error).removesuffix('.')}."
 
 
-def error_text(error: BaseException) -> str:
-    """Name an exception on one line of limited length."""
-    message = " ".join(str(error).split())[:300]
+def error_text(error: BaseException, scrub: Callable[[object], str] = str) -> str:
+    """Name an exception on one line of limited length. `scrub` takes passwords out before the cut."""
+    message = " ".join(scrub(error).split())[:300]
     return f"{type(error).__name__}: {message}" if message else type(error).__name__

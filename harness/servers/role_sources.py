@@ -1,18 +1,20 @@
-"""Where the roles and clients of a system come from: its own class, or a compose project."""
+"""Where the roles and clients of a system come from: its own class, a compose project, or endpoints."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from ..backends.capabilities import NETNS
-from .builds import COMPOSE
+from ..backends.capabilities import ATTACHED, LOCAL, NETNS, can
+from ..errors import UsageError
+from .adapter import Servers
+from .builds import AT, CHECK, COMPOSE, LOAD
 from .checks import check_backend, check_methods
 from .local_files import adapter_files
 from .roles import compose_files
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
     from pathlib import Path
 
     from splitbrain.systems.system import System
@@ -99,8 +101,45 @@ class ProjectWithoutAdapter(ProjectRoles):
         return load_options(self.system, workload, members, {**self.system.settings, **settings}, seed)
 
 
-def role_source(system: type) -> RoleSource:
-    """Return the source of a system's roles."""
+class EndpointRoles(RoleSource):
+    """The endpoints of a system that runs already, as the nodes of one role."""
+
+    may_mount_unasked = False
+
+    def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:
+        from .attached.settings import pinned  # noqa: PLC0415  few runs need it
+
+        if not issubclass(self.system, Servers) or compose_files(self.system):
+            raise UsageError(
+                f"--at needs an adapter, such as postgresql or your own, and {self.system.name} is none."
+            )
+        if on not in (None, LOCAL):
+            raise UsageError("A running system is tested from this machine, so leave out --on and --host.")
+        return pinned(settings)
+
+    def complete(self, settings: Mapping[str, Any], roles: Sequence[str] = ()) -> type[System]:
+        from .attached.system import attached  # noqa: PLC0415  as above
+
+        del roles
+        return attached(self.system, settings)
+
+    def check_clients(self, workload: str, functions: Sequence[str]) -> None:
+        if workload != "load":
+            check_methods(self.system, workload, functions, needed=("connect",))
+
+    def clients(self, options: Mapping[str, Any], deployment: Deployment) -> Clients:
+        from .attached.clients import GuestClients, GuestLoad  # noqa: PLC0415  as above
+
+        if deployment.workload != "load":
+            return GuestClients(self.system, deployment)
+        load, check = deployment.settings[LOAD], deployment.settings.get(CHECK, "")
+        return GuestLoad(options["node"], load, check, deployment.timeout, awaits_setup=False)
+
+
+def role_source(system: type, settings: Collection[str] = ()) -> RoleSource:
+    """Return the source of a system's roles. `settings` has the names of those of the run."""
+    if AT in settings or can(system, ATTACHED):
+        return EndpointRoles(system)
     if not compose_files(system):
         return RoleSource(system)
     from .compose.system import Project  # noqa: PLC0415  as above

@@ -28,6 +28,7 @@ class S3Servers(Servers):
 
     access_key: ClassVar[str] = "splitbrain"
     secret_key: ClassVar[str] = "splitbrain"  # noqa: S105  of the run's own servers
+    bucket = BUCKET
     workloads: ClassVar[tuple[str, ...]] = ("objects", "plain-objects", "register")
     defaults: ClassVar[Any] = {
         "rate": 40,
@@ -47,7 +48,11 @@ class S3Servers(Servers):
         self._session.set_credentials(self.access_key, self.secret_key)
 
     def connect(self, node: ServerNode, timeout: float) -> Any:
-        config = Config(
+        url = f"http://{node.address}:{node.port}"
+        return self._session.create_client("s3", "us-east-1", endpoint_url=url, config=self._config(timeout))
+
+    def _config(self, timeout: float) -> Any:
+        return Config(
             connect_timeout=timeout,
             read_timeout=timeout,
             retries={"total_max_attempts": 1, "mode": "standard"},
@@ -57,21 +62,22 @@ class S3Servers(Servers):
             request_checksum_calculation="when_required",
             response_checksum_validation="when_required",
         )
-        url = f"http://{node.address}:{node.port}"
-        return self._session.create_client("s3", "us-east-1", endpoint_url=url, config=config)
 
     def form(self, dbs: Sequence[Any]) -> None:
         if not dbs[0].list_buckets()["Buckets"]:
-            dbs[0].create_bucket(Bucket=BUCKET)
+            dbs[0].create_bucket(Bucket=self.bucket)
 
     def ready(self, db: Any) -> None:
-        if _etag_of(db.put_object(Bucket=BUCKET, Key="ready", Body=self._body(0))) != self._etags[0]:
+        if (
+            _etag_of(db.put_object(Bucket=self.bucket, Key=f"{self.guest_prefix}ready", Body=self._body(0)))
+            != self._etags[0]
+        ):
             raise TypeError("the store's ETags are not MD5 sums; switch its encryption off")
 
     def get(self, db: Any, key: str) -> Any:
         """Return an object's value, or what is wrong with its bytes or its ETag."""
         try:
-            answer = db.get_object(Bucket=BUCKET, Key=key)
+            answer = db.get_object(Bucket=self.bucket, Key=key)
             body = answer["Body"].read()
         except ClientError as error:
             if _code(error) == "NoSuchKey":
@@ -88,7 +94,7 @@ class S3Servers(Servers):
         """List the key's folder. Return the value that the key has there, or what is wrong with the list."""
         self._keys.add(key)  # whether this one may be there is for the checker to say
         folder = key.partition("/")[0]
-        pages = db.get_paginator("list_objects_v2").paginate(Bucket=BUCKET, Prefix=folder)
+        pages = db.get_paginator("list_objects_v2").paginate(Bucket=self.bucket, Prefix=folder)
         try:
             entries = [entry for page in pages for entry in page.get("Contents", ())]
         except ClientError as error:
@@ -124,7 +130,7 @@ class S3Servers(Servers):
 
     def put(self, db: Any, key: str, value: Any, **condition: str) -> None:
         self._keys.add(key)
-        body, where = self._body(value), {"Bucket": BUCKET, "Key": key}
+        body, where = self._body(value), {"Bucket": self.bucket, "Key": key}
         if len(body) <= PART_BYTES:
             db.put_object(**where, Body=body, **condition)
             return
@@ -148,7 +154,7 @@ class S3Servers(Servers):
         return True
 
     def delete(self, db: Any, key: str) -> None:
-        db.delete_object(Bucket=BUCKET, Key=key)
+        db.delete_object(Bucket=self.bucket, Key=key)
 
     read, write = get, put
 
@@ -161,6 +167,13 @@ class S3Servers(Servers):
         # Some stores list an object that was uploaded in parts with the plain sum of its bytes.
         self._values[etag] = self._values[f'"{_md5(body).hex()}"'] = value
         return body
+
+
+class S3(S3Servers):
+    """Any store that speaks S3 and is already running: `--at https://KEY_ID@HOST/BUCKET`."""
+
+    port = 443
+    nodes = 1
 
 
 def _parts(body: bytes) -> Sequence[bytes]:

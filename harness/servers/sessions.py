@@ -188,7 +188,9 @@ class Session:
         if isinstance(error, PROGRAMMING_ERRORS):
             told = blame(type(self._adapter), method, error)
             return Complete(outcome, error=told, fields={ADAPTERS_MISTAKE: True})
-        return Complete(outcome, error=error_text(error))
+        return Complete(
+            outcome, error=error_text(error, self.node.endpoint.scrub if self.node.endpoint else str)
+        )
 
 
 def _check_decoded(result: Any) -> None:

@@ -9,10 +9,17 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.json_text import parse
 from splitbrain.systems.topology import Up
 
-from ..backends.capabilities import BUILDS, STEPS, can
+from ..backends.capabilities import ATTACHED, BUILDS, STEPS, can
 from ..errors import UsageError, check_limit, meant
 from ..limits import NODES
-from ..servers.builds import PROJECT_OPTIONS, is_build_setting, only_for_projects
+from ..servers.builds import (
+    CHECK,
+    LOAD,
+    PROJECT_OPTIONS,
+    is_attached_setting,
+    is_build_setting,
+    only_for_projects,
+)
 from ..servers.disk_model import DISK_SETTINGS
 from ..servers.skip_idle import SKIP_IDLE, skip_idle_seconds
 
@@ -81,26 +88,20 @@ def read_settings(system: type[System], words: Iterable[str], sizes: str) -> dic
     Raises:
         UsageError: the setting is unknown, has the wrong type, or is rejected by the system.
     """
-    defaults, settings = system.settings, {}
+    defaults = system.settings
+    settings: dict[str, Any] = {}
     for word in words:
         name, equals, text = word.partition("=")
         if not equals:
             raise UsageError(f"--setting takes NAME=VALUE, not {word!r}.")
+        if _is_of_endpoints(system, name):
+            settings |= {name: text} if name in (LOAD, CHECK) else {}  # the others are pinned
+            continue
         if name in PROJECT_OPTIONS and not can(system, BUILDS):
             raise only_for_projects(name, system.name)
-        if is_build_setting(name) or name in DISK_SETTINGS:
-            if not can(system, BUILDS):
-                lacks = "choice of disk" if name in DISK_SETTINGS else "image or other build"
-                raise UsageError(f"{system.name} is not a real server, so it has no {lacks}.")
+        if is_build_setting(name) or name in (*DISK_SETTINGS, SKIP_IDLE):
+            _check_for_servers(system, name, text)
             settings[name] = text
-            continue
-        if name == SKIP_IDLE:
-            if not can(system, BUILDS):
-                raise UsageError(
-                    f"--skip-idle is for real servers; {system.name} skips idle time with --on sim."
-                )
-            settings[name] = text
-            skip_idle_seconds(settings)
             continue
         if name not in defaults:
             known = ", ".join(sorted(defaults)) or "none"
@@ -109,6 +110,29 @@ def read_settings(system: type[System], words: Iterable[str], sizes: str) -> dic
     if settings:
         _validate_settings(system, settings, read_members(system, sizes))
     return settings
+
+
+def _check_for_servers(system: type[System], setting: str, text: str) -> None:
+    """Raise `UsageError` if a setting that only real servers have doesn't fit."""
+    if setting == SKIP_IDLE:
+        if not can(system, BUILDS):
+            raise UsageError(f"--skip-idle is for real servers; {system.name} skips idle time with --on sim.")
+        skip_idle_seconds({setting: text})
+    elif not can(system, BUILDS):
+        lacks = "choice of disk" if setting in DISK_SETTINGS else "image or other build"
+        raise UsageError(f"{system.name} is not a real server, so it has no {lacks}.")
+
+
+def _is_of_endpoints(system: type[System], setting: str) -> bool:
+    """Return whether a setting is one of a running system. Raises UsageError if it doesn't fit the system."""
+    if not can(system, ATTACHED):
+        if is_attached_setting(setting):
+            raise UsageError("--begin, --end, --probe and --commands are for a running system; add --at URL.")
+        return False
+    if setting.startswith("server.") and not (is_attached_setting(setting) or setting in (LOAD, CHECK)):
+        option = setting.replace("server.", "--").replace("_", "-")
+        raise UsageError(f"{option} is for servers that splitbrain starts, so it can't be used with --at.")
+    return setting.startswith("server.")
 
 
 def arguments_as_settings(arguments: tuple[str, ...]) -> tuple[str, ...]:

@@ -87,6 +87,8 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """What real servers ran. A node that was upgraded has two."""
     reach: tuple[Reach, ...] | None = None
     """Reachability over time. Only simulation knows it for certain."""
+    left_behind: tuple[str, ...] = ()
+    """What could not be undone on a system that runs already, in sentences."""
     waits: tuple[str, ...] = ()
     trace: str | None = None
     divergence: str | None = None

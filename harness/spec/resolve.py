@@ -81,7 +81,7 @@ class Resolved:
 
 def resolve(spec: RunSpec) -> Resolved:
     """Resolve the names in a run. Raises UsageError if one does not exist or can't be built."""
-    source = role_source(registry.find("systems", spec.system).value)
+    source = role_source(registry.find("systems", spec.system).value, spec.settings)
     system = source.complete(spec.settings, [member.role for member in spec.members])
     # A run may name any workload; only the system's own come with it.
     own = spec.workload in registry.references(system, system.workloads)

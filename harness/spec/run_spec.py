@@ -120,8 +120,14 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
     @property
     def chosen_settings(self) -> dict[str, Any]:
-        """The settings to show: all but the ID under which a compose project was built."""
-        return {name: value for name, value in self.settings.items() if name != "server.compose"}
+        """The settings to show: all but the ID of a compose project, and a running system's long ones."""
+        hidden = ("server.compose", "server.at", "server.commands")
+        return {name: value for name, value in self.settings.items() if name not in hidden}
+
+    @property
+    def endpoints(self) -> dict[str, str]:
+        """The URL of each node, if the system runs already. None has a password."""
+        return dict(zip(self.names, str(self.settings.get("server.at", "")).split(), strict=False))
 
     @property
     def skip_idle(self) -> int:

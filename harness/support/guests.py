@@ -12,10 +12,15 @@ import os
 import re
 import secrets
 import sys
+from contextlib import contextmanager
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
 
 from ..errors import UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
 
 PASSWORD = "SPLITBRAIN_PASSWORD"  # noqa: S105  the name of a variable
 """The environment variable with the password of each endpoint whose URL has none."""
@@ -87,6 +92,44 @@ class Endpoint:
         for form in sorted(forms, key=len, reverse=True):
             scrubbed = scrubbed.replace(form, MASK)
         return scrubbed
+
+
+def remember_secrets(text: str) -> Endpoint:
+    """Read a URL, and let this process and its children find its secrets by the URL without them."""
+    endpoint = Endpoint.parse(text)
+    if endpoint.url != text:
+        os.environ[HIDDEN] = json.dumps({**json.loads(os.environ.get(HIDDEN, "{}")), endpoint.url: text})
+    return endpoint
+
+
+@contextmanager
+def secrets_forgotten() -> Iterator[None]:
+    """Forget at the end of the block what `remember_secrets` was told in it."""
+    before = os.environ.get(HIDDEN)
+    try:
+        yield
+    finally:
+        os.environ.pop(HIDDEN, None)
+        os.environ.update({} if before is None else {HIDDEN: before})
+
+
+def refuse_secrets(urls: Iterable[str], file: str) -> None:
+    """Raise `UsageError` if a URL has a password, which a `file` that others read would hold."""
+    for url in urls:
+        if (endpoint := Endpoint.parse(url)).url != url:
+            raise UsageError(f"{file} must hold no password; write {endpoint}, and set ${PASSWORD}.")
+
+
+def scrubber(endpoints: Iterable[Endpoint]) -> Callable[[object], str]:
+    """Return a function that takes the secrets of all these endpoints out of a text."""
+    endpoints = tuple(endpoints)
+
+    def scrub(text: object) -> str:
+        for endpoint in endpoints:
+            text = endpoint.scrub(text)
+        return str(text)
+
+    return scrub
 
 
 def hide_passwords() -> None:

@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.system import System
 
-from ..api import execute_run
+from ..api import execute_run, run_options
 from ..backends.capabilities import LOCAL, NETNS, usual_backend
 from ..errors import UsageError
 from ..plugins import registry
 from ..report.verdict import render_verdict
-from ..runner.prepare import RunOptions, prepare
-from ..spec.members import as_typed
+from ..runner.prepare import prepare
+from ..support.guests import secrets_forgotten
 from .failures import Inconclusive, ViolationFound
 from .simulating import reference
 
@@ -53,6 +53,7 @@ def deploy(
     directory: Path | str | None = None,
     settings: Mapping[str, Any] | None = None,
     on: str | None = None,
+    **more: Any,
 ) -> Deployment:
     """Run a system on real processes under faults and load, and fail if it violated a property.
 
@@ -68,6 +69,7 @@ def deploy(
         directory: the store in which the run is kept; by default a new temporary directory.
         settings: changes to the system's settings.
         on: "local" or "netns"; by default the first for nodes, and the second for servers.
+        **more: any other option of `splitbrain.run`, such as `concurrency`, `plan` or `at`.
 
     Raises:
         ViolationFound: a property was violated; the text is that of `splitbrain run`.
@@ -78,20 +80,20 @@ def deploy(
     system = tested if isinstance(tested, str) else _findable(tested)
     if on not in (None, LOCAL, NETNS):
         raise UsageError(f'`on` must be "{LOCAL}" or "{NETNS}", not {on!r}.')
-    options = RunOptions(
-        system=system,
-        on=on or usual_backend(registry.find("systems", system).value),
-        settings=tuple(as_typed({name: value}) for name, value in (settings or {}).items()),
-        workload=workload,
-        nodes=None if nodes is None else str(nodes),
-        faults=None if faults is None else tuple(faults),
-        bugs=tuple(bugs),
-        time_limit=seconds,
-        rate=rate,
-        seed=seed,
-    )
+    given: dict[str, Any] = {
+        "workload": workload,
+        "nodes": nodes,
+        "faults": faults,
+        "bugs": bugs,
+        "rate": rate,
+        "seed": seed,
+    }
+    given |= {"settings": dict(settings or {}), "time_limit": None if more.get("plan") else seconds, "on": on}
+    if on is None and not (more.get("at") or more.get("hosts")):  # a bug's default may be simulation
+        given["on"] = usual_backend(registry.find("systems", system).value)
     store = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))
-    verdict, run = execute_run(prepare(options), store)
+    with secrets_forgotten():
+        verdict, run = execute_run(prepare(run_options(system, given | more)), store)
     if verdict.valid is True:
         return Deployment(verdict, run.path)
     text = render_verdict(verdict.to_json(), width=WIDTH, colour=False)

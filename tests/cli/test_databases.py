@@ -65,7 +65,8 @@ def cases():
 
 
 def test_the_page_has_every_adapter_and_the_rows_that_ci_runs():
-    assert {arguments.split()[0] for arguments, _ in ROWS} == set(registry.names("servers"))
+    that_start_servers = set(registry.names("servers")) - {"running", "s3"}
+    assert {arguments.split()[0] for arguments, _ in ROWS} == that_start_servers
     in_ci = [bool(words) for arguments, words in ROWS if arguments.startswith(IN_CI)]
     assert in_ci == [False, True, True, False, True]
 

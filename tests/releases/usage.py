@@ -102,6 +102,7 @@ USING = (
     "replay levels/sql-duckdb/latest --store again --json",
     "findings show {finding} --store store --json",
     "serve --store store --export site",
+    "clean --json",
     "init starter.toml",
     "maelstrom test -w broadcast --bin examples/broadcast_node.py --time-limit 2 --setting settle=1 --json",
     "ci github raft --install .",

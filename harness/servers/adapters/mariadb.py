@@ -3,16 +3,16 @@
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, ClassVar
 
 import pymysql
 
 from splitbrain.servers import Aborted, ServerNode, Servers, maintenance, sql_rows
 
 STATEMENTS = {
-    "r": "SELECT value FROM test.cells WHERE name = %(name)s",
-    "w": "INSERT INTO test.cells VALUES (%(name)s, %(value)s) ON DUPLICATE KEY UPDATE value = %(value)s",
-    "append": """INSERT INTO test.cells VALUES (%(name)s, JSON_ARRAY(%(value)s))
+    "r": "SELECT value FROM {cells} WHERE name = %(name)s",
+    "w": "INSERT INTO {cells} VALUES (%(name)s, %(value)s) ON DUPLICATE KEY UPDATE value = %(value)s",
+    "append": """INSERT INTO {cells} VALUES (%(name)s, JSON_ARRAY(%(value)s))
                  ON DUPLICATE KEY UPDATE value = JSON_ARRAY_APPEND(value, '$', %(value)s)""",
 }
 UPSERT = "ON DUPLICATE KEY UPDATE value = %s"
@@ -26,7 +26,7 @@ class MariaDB(Servers):
     port = 3306
     user = "mysql"
     packages = {"mariadbd": "mariadb-server", "mariadb-install-db": "mariadb-server"}
-    workloads = ("rw-register", "list-append", "predicates")
+    workloads: ClassVar[tuple[str, ...]] = ("rw-register", "list-append", "predicates")
     settings = {
         "isolation": "repeatable-read",
         "expect": "snapshot-isolation",
@@ -65,21 +65,32 @@ class MariaDB(Servers):
     def form(self, dbs: Sequence[Any]) -> None:
         with dbs[0].cursor() as cursor:
             cursor.execute("CREATE DATABASE IF NOT EXISTS test")
-            cursor.execute("CREATE TABLE IF NOT EXISTS test.cells (name varchar(64) PRIMARY KEY, value text)")
-            cursor.execute(f"CREATE TABLE IF NOT EXISTS test.items {sql_rows.COLUMNS}")
+            self._create_tables(cursor)
+
+    def _create_tables(self, cursor: Any) -> None:
+        cursor.execute(
+            self._on_tables("CREATE TABLE IF NOT EXISTS {cells} (name varchar(64) PRIMARY KEY, value text)")
+        )
+        cursor.execute(self._on_tables("CREATE TABLE IF NOT EXISTS {items} ") + sql_rows.COLUMNS)
+
+    def _on_tables(self, statement: str) -> str:
+        """Put the names of our tables into a statement. With `--at`, they have a prefix."""
+        return statement.format(
+            **{name: (self.guest_prefix or "test.") + name for name in ("cells", "items")}
+        )
 
     def txn(self, db: Any, key: str, steps: list[list[Any]]) -> list[list[Any]]:
         done = []
         with self._transaction(db) as cursor:
             for f, name, value in steps:
-                cursor.execute(STATEMENTS[f], {"name": f"{key}/{name}", "value": value})
+                cursor.execute(self._on_tables(STATEMENTS[f]), {"name": f"{key}/{name}", "value": value})
                 row = cursor.fetchone()
                 done.append([f, name, json.loads(row[0]) if row else value])
         return done
 
     def predicates_txn(self, db: Any, key: str, steps: list[list[Any]]) -> list[list[Any]]:
         with self._transaction(db) as cursor:
-            return sql_rows.run_steps(cursor, "test.items", key, steps, UPSERT)
+            return sql_rows.run_steps(cursor, self._on_tables("{items}"), key, steps, UPSERT)
 
     @contextmanager
     def _transaction(self, db: Any) -> Iterator[Any]:

@@ -1,7 +1,7 @@
 """Adapter for PostgreSQL: `splitbrain run postgresql [--setting isolation=repeatable-read]`."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any, ClassVar, TypeAlias
 
 import psycopg
 
@@ -9,10 +9,10 @@ from splitbrain.servers import Aborted, ServerNode, Servers, maintenance, sql_ro
 
 Db: TypeAlias = psycopg.Connection[Any]
 STATEMENTS = {
-    "r": "SELECT value FROM cells WHERE name = %(name)s",
-    "w": """INSERT INTO cells VALUES (%(name)s, to_jsonb(%(value)s::bigint))
+    "r": "SELECT value FROM {cells} WHERE name = %(name)s",
+    "w": """INSERT INTO {cells} AS cells VALUES (%(name)s, to_jsonb(%(value)s::bigint))
             ON CONFLICT (name) DO UPDATE SET value = excluded.value""",
-    "append": """INSERT INTO cells VALUES (%(name)s, jsonb_build_array(%(value)s::bigint))
+    "append": """INSERT INTO {cells} AS cells VALUES (%(name)s, jsonb_build_array(%(value)s::bigint))
                  ON CONFLICT (name) DO UPDATE SET value = cells.value || excluded.value""",
 }
 UPSERT = "ON CONFLICT (name, id) DO UPDATE SET value = %s"
@@ -27,7 +27,7 @@ class PostgreSQL(Servers):
     user = "postgres"
     path = ("$PATH", "/usr/lib/postgresql/*/bin")
     packages = {"postgres": "postgresql", "initdb": "postgresql"}
-    workloads = ("rw-register", "list-append", "predicates", "set", "set-full")
+    workloads: ClassVar[tuple[str, ...]] = ("rw-register", "list-append", "predicates", "set", "set-full")
     settings = {"isolation": "serializable", "expect": "serializable", "synchronous_commit": "on"}
     promises = ("serializable",)
     tolerates = ("kill", "pause", "power-cut")
@@ -61,17 +61,15 @@ class PostgreSQL(Servers):
         )
 
     def form(self, dbs: Sequence[Db]) -> None:
-        dbs[0].execute("CREATE TABLE IF NOT EXISTS cells (name text PRIMARY KEY, value jsonb)")
-        dbs[0].execute("CREATE TABLE IF NOT EXISTS sets (name text, value bigint)")
-        dbs[0].execute(f"CREATE TABLE IF NOT EXISTS items {sql_rows.COLUMNS}")
+        self._create_tables(dbs[0])
         dbs[0].execute("CHECKPOINT")  # the tables must survive a power cut at any setting
 
     def txn(self, db: Db, key: str, steps: list[list[Any]]) -> list[list[Any]]:
         done = []
         try:
-            with db.transaction():
+            with self._transaction(db):
                 for f, name, value in steps:
-                    cursor = db.execute(STATEMENTS[f], {"name": f"{key}/{name}", "value": value})
+                    cursor = self._execute(db, STATEMENTS[f], {"name": f"{key}/{name}", "value": value})
                     row = cursor.fetchone() if f == "r" else None
                     done.append([f, name, row[0] if row else value])
         except CONFLICTS as error:
@@ -80,16 +78,16 @@ class PostgreSQL(Servers):
 
     def predicates_txn(self, db: Db, key: str, steps: list[list[Any]]) -> list[list[Any]]:
         try:
-            with db.transaction():
-                return sql_rows.run_steps(db.cursor(), "items", key, steps, UPSERT)
+            with self._transaction(db):
+                return sql_rows.run_steps(db.cursor(), f"{self.guest_prefix}items", key, steps, UPSERT)
         except CONFLICTS as error:
             raise Aborted(type(error).__name__) from error
 
     def add(self, db: Db, key: str, value: int) -> None:
-        db.execute("INSERT INTO sets VALUES (%s, %s)", (key, value))
+        self._execute(db, "INSERT INTO {sets} VALUES (%s, %s)", (key, value))
 
     def final_read(self, db: Db, key: str) -> list[int]:
-        return [value for (value,) in db.execute("SELECT value FROM sets WHERE name = %s", (key,))]
+        return [value for (value,) in self._execute(db, "SELECT value FROM {sets} WHERE name = %s", (key,))]
 
     @maintenance
     def checkpoint(self, db: Db) -> Any:
@@ -98,3 +96,16 @@ class PostgreSQL(Servers):
     @maintenance
     def vacuum(self, db: Db) -> Any:
         return db.execute("VACUUM (FULL, FREEZE) cells, items, sets").statusmessage
+
+    def _create_tables(self, db: Db) -> None:
+        self._execute(db, "CREATE TABLE IF NOT EXISTS {cells} (name text PRIMARY KEY, value jsonb)")
+        self._execute(db, "CREATE TABLE IF NOT EXISTS {sets} (name text, value bigint)")
+        self._execute(db, "CREATE TABLE IF NOT EXISTS {items} " + sql_rows.COLUMNS)
+
+    def _transaction(self, db: Db) -> Any:
+        return db.transaction()
+
+    def _execute(self, db: Db, statement: str, parameters: Any = None) -> Any:
+        """Execute a statement on our tables. With `--at`, their names have a prefix."""
+        tables = {name: self.guest_prefix + name for name in ("cells", "items", "sets")}
+        return db.execute(statement.format(**tables), parameters)

@@ -1,4 +1,4 @@
-"""Adapters for Valkey: `splitbrain run valkey`, and `splitbrain run valkey-cluster`."""
+"""Adapters for Valkey and Redis: `splitbrain run valkey`, `valkey-cluster` and `redis`."""
 
 import random
 from collections.abc import Sequence
@@ -56,6 +56,7 @@ class Valkey(Servers):
     """One Valkey server, which syncs each write before it replies."""
 
     port = 6379
+    tag = TAG
     nodes = 1
     packages = {"valkey-server": "valkey-server from conda-forge, and put it on the PATH"}
     workloads = ("register", "kv", "set", "set-full")
@@ -79,35 +80,46 @@ class Valkey(Servers):
         self.get(db, "ready")
 
     def get(self, db: Db, key: str) -> Any:
-        return db.call("GET", TAG + key)
+        return db.call("GET", self.tag + key)
 
     def read(self, db: Db, key: str) -> int | None:
         return None if (found := self.get(db, key)) is None else int(found)
 
     def put(self, db: Db, key: str, value: Any) -> None:
-        db.call("SET", TAG + key, value)
+        db.call("SET", self.tag + key, value)
 
     write = put
 
     def append(self, db: Db, key: str, value: str) -> None:
-        db.call("APPEND", TAG + key, value)
+        db.call("APPEND", self.tag + key, value)
 
     def delete(self, db: Db, key: str) -> None:
-        db.call("DEL", TAG + key)
+        db.call("DEL", self.tag + key)
 
     def cas(self, db: Db, key: str, old: Any, new: Any) -> bool:
-        command = ("SETNX", TAG + key, new) if old is None else ("EVAL", CAS, 1, TAG + key, old, new)
+        command = (
+            ("SETNX", self.tag + key, new) if old is None else ("EVAL", CAS, 1, self.tag + key, old, new)
+        )
         return bool(db.call(*command))
 
     def add(self, db: Db, key: str, value: int) -> None:
-        db.call("RPUSH", TAG + key, value)  # a list, so that a write that is replayed twice shows
+        db.call("RPUSH", self.tag + key, value)  # a list, so that a write that is replayed twice shows
 
     def final_read(self, db: Db, key: str) -> list[int]:
-        return [int(value) for value in db.call("LRANGE", TAG + key, 0, -1)]
+        return [int(value) for value in db.call("LRANGE", self.tag + key, 0, -1)]
 
     @maintenance
     def rewrite_aof(self, db: Db) -> Any:
         return db.at().bgrewriteaof()
+
+
+class Redis(Valkey):
+    """One Redis server, which syncs each write before it replies."""
+
+    packages = {"redis-server": "redis-server"}
+
+    def start(self, node: ServerNode) -> list[Any]:
+        return ["redis-server", *super().start(node)[1:]]
 
 
 class ValkeyCluster(Valkey):

@@ -104,13 +104,16 @@ class LoadClients(CommandClients):
         if self._failure and (now > self._trial_deadline or self._failure.startswith(NOT_STARTED)):
             raise self._unfit(f"it never passed. Its last run ended with {self._failure}")
         if self._passes >= TRIAL_PASSES:
-            if not Path(launch["home"], ports.USED).exists():
-                raise self._unfit("it passed without connecting to any of the project's `ports:`.")
+            self._check_use()
             return True
         if self._passes or now >= self._next_trial:
             self._next_trial = now + TRIAL_PAUSE
             self._run_load(lambda _result: None)
         return False
+
+    def _check_use(self) -> None:
+        if not Path(self._cluster.launches[self._node]["home"], ports.USED).exists():
+            raise self._unfit("it passed without connecting to any of the project's `ports:`.")
 
     def _unfit(self, why: str) -> UsageError:
         return UsageError(

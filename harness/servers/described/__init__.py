@@ -59,11 +59,11 @@ class Described(Servers):
 
     def connect(self, node: ServerNode, timeout: float) -> Session:
         """Return a session; it connects with its first request."""
-        return Session(self._variables(node), timeout)
+        return Session(self._variables(node), timeout, node.endpoint)
 
     def client_words(self, node: ServerNode) -> list[str]:
         """Return the arguments and input of the operations that are commands, without keys and values."""
-        given = (*DATA, *OPERATIONS["add-node"].arguments)
+        given = (*DATA, "prefix", *OPERATIONS["add-node"].arguments)
         variables = {**self._variables(node), **dict.fromkeys(given, "")}
         calls = (*self.calls.values(), *self.server.maintenance.values())
         commands = [[*arguments(each.run), each.stdin] for each in calls if each.run]
@@ -94,6 +94,8 @@ class Described(Servers):
             "first": (seen_from or node).cluster[0].address,
             **{f"first.{other.role}": other.address for other in node.cluster if other.number == 1},
             "here": str(self.here),
+            "user": node.endpoint.user if node.endpoint else "",
+            "password": node.endpoint.password if node.endpoint else "",
         }
 
 
@@ -142,8 +144,17 @@ def load_module(path: Path) -> ModuleType:
         "here": path.parent,
         **methods,
     }
+    if server.start is None and not server.roles and server.compose is None:
+        attributes |= {"start": _needs_a_start(path), "port": server.port or 80}
     vars(module)["Servers"] = type("Servers", (Described,), attributes)
     return module
+
+
+def _needs_a_start(path: Path) -> Callable[..., Any]:
+    def start(_self: Described, _node: ServerNode) -> Any:
+        raise UsageError(f"{path} needs `start`. To test a server that is already running, add --at URL.")
+
+    return start
 
 
 def _role(role: Role) -> ServerRole:
@@ -157,7 +168,7 @@ def _method_name(path: Path, table: str, name: str, taken: Collection[str]) -> s
     method = name.replace("-", "_")
     if (
         not re.fullmatch(r"[a-z][a-z0-9-]*", name)
-        or name in OPERATIONS
+        or (name in OPERATIONS and name != "delete")  # which became an operation later
         or method in (*dir(Described), *taken)
     ):
         raise UsageError(f"{path}: [{table}.{name}] needs another name, such as flush-log.")
@@ -173,8 +184,10 @@ def _commanding(name: str, command: Command) -> Callable[..., Any]:
 
 
 def _method(name: str, call: Call) -> Callable[..., Any]:
-    def perform(_self: Described, db: Session, *data: Any) -> Any:
+    def perform(self: Described, db: Session, *data: Any) -> Any:
         names = OPERATIONS.get(name, MAINTENANCE).arguments
+        if name == "remove-guest":
+            data = (self.guest_prefix,)
         if name in ("remove-node", "add-node"):
             data = tuple(getattr(data[0], each.removeprefix("node.")) for each in names)
         try:

@@ -6,8 +6,9 @@ import base64
 import contextlib
 import json
 import re
+import ssl
 import subprocess
-from http.client import HTTPConnection
+from http.client import HTTPConnection, HTTPSConnection
 from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import urlsplit
 
@@ -18,6 +19,7 @@ from .templates import arguments, fill
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from ...support.guests import Endpoint
     from .form import Answer, Call
 
 MAX_QUOTED_CHARS = 200
@@ -47,8 +49,10 @@ class Reply(NamedTuple):
 class Session:
     """One client of one node. Its HTTP connections stay open between operations."""
 
-    def __init__(self, variables: Mapping[str, Any], timeout: float) -> None:
-        self._variables, self._timeout = variables, timeout
+    def __init__(
+        self, variables: Mapping[str, Any], timeout: float, endpoint: Endpoint | None = None
+    ) -> None:
+        self._variables, self._timeout, self._endpoint = variables, timeout, endpoint
         self._connections: dict[str, HTTPConnection] = {}
 
     def perform(self, call: Call, **data: Any) -> Any:
@@ -91,7 +95,10 @@ class Session:
         encoding = "escaped" if "json" in kind else "url" if "urlencoded" in kind else "text"
         body = fill(call.body, variables, encoding).encode()
         if url.netloc not in self._connections:
-            self._connections[url.netloc] = HTTPConnection(url.netloc, timeout=self._timeout)
+            self._connections[url.netloc] = self._connection(url.netloc)
+        if self._endpoint is not None and self._endpoint.user:
+            login = f"{self._endpoint.user}:{self._endpoint.password}".encode()
+            headers.setdefault("Authorization", f"Basic {base64.b64encode(login).decode()}")
         connection = self._connections[url.netloc]
         if connection.sock is None:
             try:
@@ -102,6 +109,15 @@ class Session:
         with connection.getresponse() as response:
             text = response.read().decode(errors="replace").strip()
             return Reply(response.status, 200 <= response.status < 300, text)
+
+    def _connection(self, place: str) -> HTTPConnection:
+        if self._endpoint is None or self._endpoint.scheme != "https":
+            return HTTPConnection(place, timeout=self._timeout)
+        files = self._endpoint.options
+        context = ssl.create_default_context(cafile=files.get("cacert"))
+        if "cert" in files:
+            context.load_cert_chain(files["cert"], files.get("key"))
+        return HTTPSConnection(place, timeout=self._timeout, context=context)
 
 
 def interpret(call: Call, reply: Reply) -> Any:

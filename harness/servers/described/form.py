@@ -145,6 +145,8 @@ OPERATIONS = {
     "final-read": Operation(("key",), ("ok", "values")),
     "enqueue": _WRITE,
     "dequeue": _READ,
+    "delete": Operation(("key",), ("ok",)),
+    "remove-guest": Operation(("prefix",), ("ok",)),
     "ready": Operation((), ("ok",)),
     "restarted": Operation((), ("ok",)),
     "leads": Operation((), ("value",)),
@@ -243,9 +245,8 @@ def _check_required(path: Path, server: Server) -> None:
             )
         return
     if not server.roles:
-        for name in ("port", "start"):
-            if getattr(server, name) is None:
-                raise UsageError(f"{path} needs `{name}`.")
+        if server.start is not None and server.port is None:  # with neither, it is for --at
+            raise UsageError(f"{path} needs `port`.")
         return
     for name in filter(lambda name: getattr(server, name), ("nodes", "start", "prepare")):
         raise UsageError(f"{path} has roles, so `{name}` belongs into their tables.")
@@ -271,7 +272,7 @@ def _check_request(path: Path, name: str, call: Call, known: list[str]) -> None:
             raise ValueError("must begin with http://${address}")
     for field, template in (("body", call.body), ("stdin", call.stdin), *call.headers.items()):
         with _at(path, f"`{field}` of [{name}]"):
-            check(template, known)
+            check(template, [*known, "user", "password"])  # not in arguments, which `ps` shows
 
 
 def _check_outcomes(path: Path, name: str, call: Call, needs: tuple[str, ...]) -> None:

@@ -1,0 +1,53 @@
+"""The faults of a system that is already running: the user's own commands (`servers/attached/`)."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import TYPE_CHECKING, ClassVar
+
+from ...backends.base import RunCommand
+from ..base import Draw, Fault, Injection, Room
+from ..evidence import Evidence, Observation
+from ..targets import ClusterView, resolve
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from random import Random
+
+    from ..plan import PlannedFault
+
+
+class ShellFault(Fault):
+    """Run one command to begin the fault, and any other to end it.
+
+    That a command succeeded shows nothing. The fault took effect if its probe's answer changed. Otherwise
+    that is left open, for the judge to see whether clients noticed it (`judging/rules/commands.py`).
+    """
+
+    overlaps = False  # nobody knows what two of them do to each other
+    is_slow_to_begin = True
+    role: ClassVar[str]
+    """That of the endpoints."""
+    is_aimed: ClassVar[bool]
+    """Whether it hits one endpoint. If not, it may hit any."""
+
+    def draw(self, random: Random, room: Room) -> Draw:
+        del random
+        return Draw(f"one of {self.role}" if room.aim else "one", {})
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        node, *_ = resolve(entry, view, random, default=1)
+        begin, end = (RunCommand(node, entry.id, self.name, step) for step in ("begin", "end"))
+        nodes = (node,) if self.is_aimed else tuple(view.cluster.sets.get(self.role, view.nodes))
+        return Injection(nodes, (begin,), (end,), took_effect=Evidence(_probe_changed), lost=nodes)
+
+
+def _probe_changed(observations: Sequence[Observation]) -> bool | None:
+    return any(seen.outcome.get("changed") for seen in observations) or None
+
+
+@cache
+def shell_fault(name: str, role: str, *, is_aimed: bool) -> type[ShellFault]:
+    """Return the fault of one name."""
+    attributes = {"name": name, "summary": "your own commands", "role": role, "is_aimed": is_aimed}
+    return type(ShellFault.__name__, (ShellFault,), {**attributes, "__module__": __name__})

@@ -1,0 +1,127 @@
+"""What a run against a running system still has to undo, in a file that outlives a SIGKILL.
+
+A *visit* is written before the run changes anything, and deleted when nothing of it is left. Its process
+holds a lock on it, so a file without a lock is that of a run which has died.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+from contextlib import suppress
+from dataclasses import asdict, dataclass, field
+from typing import IO, TYPE_CHECKING, Any
+
+from ..errors import UsageError
+from .state import visits_folder
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+VERSION = 1
+CLEAN = "Run `splitbrain clean`, or see to it yourself and run `splitbrain clean --forget`."
+
+
+@dataclass
+class Visit:
+    """One run's traces. It holds no password.
+
+    `guest` names its data, `system` the adapter that can remove that, and `settings` are the run's.
+    `undo` has the ending command of each fault that may be on, by the fault's ID.
+    """
+
+    guest: str
+    system: str
+    endpoints: list[str]
+    settings: dict[str, Any]
+    has_data: bool = False
+    undo: dict[str, dict[str, Any]] = field(default_factory=dict)
+    version: int = VERSION
+
+    def __post_init__(self) -> None:
+        self._lock: IO[bytes] | None = None
+
+    @property
+    def _path(self) -> Path:
+        return visits_folder() / f"{self.guest}.json"
+
+    def claim(self) -> bool:
+        """Take the lock, and return whether it was free. Raises OSError if the folder can't be written."""
+        visits_folder().mkdir(0o700, parents=True, exist_ok=True)
+        lock = self._path.with_suffix(".lock").open("ab")
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            lock.close()
+            return False
+        self._lock = lock
+        return True
+
+    def save(self) -> None:
+        """Write it durably. Raises OSError."""
+        new = self._path.with_suffix(".new")
+        with new.open("w", encoding="utf-8") as file:
+            json.dump(asdict(self), file)
+            file.flush()
+            os.fsync(file.fileno())
+        new.replace(self._path)
+
+    def release(self) -> None:
+        """Give up the lock. The file stays if anything is left to undo."""
+        if self._lock is None:
+            return
+        if not (self.has_data or self.undo):
+            self._path.unlink(missing_ok=True)
+            self._path.with_suffix(".lock").unlink(missing_ok=True)
+        self._lock.close()
+        self._lock = None
+
+    def faults_left(self) -> list[str]:
+        """Return a sentence for each fault that has still to be ended."""
+        return [
+            f"The fault {fault} may still be on at {order['environment']['SPLITBRAIN_URL']}: "
+            f"`{order['command']}` has yet to end it."
+            for fault, order in self.undo.items()
+        ]
+
+    def data_left(self) -> list[str]:
+        """Return a sentence on the data that has still to be removed, if there is any."""
+        where = " and ".join(self.endpoints)
+        return [f"Our data, named {self.guest}_*, may still be at {where}."] if self.has_data else []
+
+    def what_is_left(self) -> list[str]:
+        """Return the sentences on both."""
+        return [*self.faults_left(), *self.data_left()]
+
+
+def all_visits() -> Iterator[Visit]:
+    """Yield the visits of this user, of runs that go on too.
+
+    Raises:
+        UsageError: a file is damaged, or of a later version.
+    """
+    for path in sorted(visits_folder().glob("*.json")):
+        with suppress(FileNotFoundError):  # its run has just ended
+            try:
+                document = json.loads(path.read_bytes())
+                if document["version"] > VERSION:
+                    raise UsageError(f"{path} has version {document['version']}; upgrade splitbrain.")
+                yield Visit(**document)
+            except (ValueError, KeyError, TypeError):
+                raise UsageError(
+                    f"{path} is damaged. It lists what a run has left; undo that, and delete it."
+                ) from None
+
+
+def notices() -> Iterator[str]:
+    """Yield what runs that have died have left, and how to undo it."""
+    try:
+        for visit in all_visits():
+            if visit.claim():
+                visit.release()
+                if left := visit.what_is_left():
+                    yield f"An earlier run did not clean up. {' '.join(left)} {CLEAN}"
+    except (UsageError, OSError) as error:
+        yield str(error)

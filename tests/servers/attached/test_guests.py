@@ -1,0 +1,78 @@
+"""Each built-in adapter as the guest of a server that has a password, TLS and data of its own."""
+
+import json
+from functools import partial
+
+import pytest
+
+from splitbrain.plugins import registry
+from splitbrain.servers.attached.system import attached
+from splitbrain.servers.builds import AT
+
+from ..own_servers import PASSWORD, servers
+from . import hosts
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+
+def case(system, user, program, *marks):
+    return pytest.param((system, user, program), id=system, marks=marks)
+
+
+@pytest.fixture(
+    scope="module",
+    params=[
+        case("postgresql", "postgres", "psql"),
+        case("etcd", None, "etcd", pytest.mark.nightly),
+        case("redis", None, "redis-server", pytest.mark.nightly),
+        case("mariadb", "mysql", "mariadbd", pytest.mark.nightly),
+        case("valkey", None, "valkey-server", pytest.mark.nightly),
+        case("mongodb", None, "mongod", pytest.mark.nightly),
+        case("s3", None, "minio", pytest.mark.nightly),
+    ],
+)
+def visited(request, require):
+    system, user, program = request.param
+    require(program, "openssl")
+    with servers(user) as own:
+        yield system, getattr(hosts, system)(own)
+
+
+def test_a_guest_leaves_neither_data_nor_its_password(visited, splitbrain, conclusive):
+    system, host = visited
+    before = host.contents()
+    ended = conclusive(
+        lambda: splitbrain("run", system, "--at", host.url, "--time-limit", 2, "--json"),
+        lambda each: each.json,
+    )
+    assert ended.code == 0, ended
+    assert host.contents() == before
+    assert "crash" not in [check["checker"] for check in ended.json["checks"]]
+    assert sum("Not seen" in remark for remark in ended.json["remarks"]) == 1
+    [history, *_] = splitbrain.folder.rglob("history.jsonl")
+    answers = [event for event in map(json.loads, history.read_text().splitlines()) if event["type"] == "ok"]
+    assert {event["endpoint"] for event in answers} == {host.public}
+    assert PASSWORD not in ended.out + ended.err
+    assert not splitbrain.files_with(PASSWORD)
+
+
+def test_a_wrong_password_is_one_sentence(visited, splitbrain):
+    system, host = visited
+    ended = splitbrain("run", system, "--at", host.public, SPLITBRAIN_PASSWORD="not-this-one")
+    assert ended.code == 64, ended
+    assert f"Connecting to {host.public} failed" in ended.said
+    assert "not-this-one" not in ended.out + ended.err
+    assert splitbrain("clean").out == "Nothing of ours was left.\n"
+
+
+@pytest.mark.nightly
+def test_every_workload_of_a_guest_passes_and_leaves_nothing(visited, splitbrain, conclusive):
+    system, host = visited
+    before = host.contents()
+    for workload in attached(registry.find("systems", system).value, {AT: host.public}).workloads[1:]:
+        options = ["run", system, "--at", host.url, "--workload", workload, "--time-limit", 4, "--json"]
+        if system == "mariadb":  # whose default level loses updates
+            options += ["--setting", "isolation=serializable"]
+        ended = conclusive(partial(splitbrain, *options), lambda each: each.json)
+        assert ended.code == 0, (workload, ended.json["reason"])
+        assert host.contents() == before, workload
