@@ -10,6 +10,8 @@ import shlex
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from splitbrain.checkers.protocols.notes import load_notes
 from splitbrain.checkers.result import Violation
 from splitbrain.histories import History, HistoryError, read_history
@@ -20,6 +22,7 @@ from ..compat.versions import NewerVersionError
 from ..errors import HarnessError, UsageError
 from ..judging.context import context_of, injection_times
 from ..judging.judge import judge, judge_and_keep
+from ..plugins.allowed_code import allowing
 from ..servers.adapter import LEADERS
 from ..spec.members import as_typed
 from ..spec.record import Outcome, RunRecord, damage, read_record
@@ -160,7 +163,13 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         if failed
         else f"All {plural(len(gates), 'sanity check')} passed",
         remarks=[printable(str(each)) for each in verdict["remarks"]],
-        faults=list(_faults(faults, history, verdict["measurements"].get("recoveries", ()))),
+        faults=list(
+            _faults(
+                _as_judged(faults, verdict) if spec.endpoints else faults,
+                history,
+                verdict["measurements"].get("recoveries", ()),
+            )
+        ),
         measured=measured_rows(verdict["measurements"]),
         sensitivity=[
             line.strip().removeprefix("- ")
@@ -212,7 +221,10 @@ def _facts(record: RunRecord) -> Iterator[tuple[str, str]]:
     yield "system", f"{spec.system}{' with the seeded bug ' + ' and '.join(spec.bugs) if spec.bugs else ''}"
     if spec.chosen_settings:
         yield "settings", as_typed(spec.chosen_settings)
-    yield "where", f"{plural(len(spec.members), 'node')} on {spec.on}"
+    if spec.endpoints:
+        yield from spec.endpoints.items()
+    else:
+        yield "where", f"{plural(len(spec.members), 'node')} on {spec.on}"
     programs = record.outcome.programs if record.outcome else ()
     for path, version, image in dict.fromkeys((each.path, each.version, each.image) for each in programs):
         yield "server", path + (f" ({version})" if version else "") + (f" in {image}" if image else "")
@@ -225,16 +237,17 @@ def _commands(
     directory: RunDirectory, spec: RunSpec, verdict: Mapping[str, Any], *, real_only: bool
 ) -> Iterator[tuple[str, str]]:
     path = shlex.quote(str(directory.path))
+    allowed = shlex.join([str(directory.path), *allowing(spec.endpoints.values())])
     repeats = is_simulated(spec.on)
     exactly = "step by step" if repeats else "with the same faults; messages may interleave differently"
-    yield f"Repeat the run, {exactly}", f"splitbrain replay {path}"
+    yield f"Repeat the run, {exactly}", f"splitbrain replay {allowed}"
     if any(check["valid"] == "unknown" for check in verdict["checks"]):
         yield "Check it again with more time", f"splitbrain check {path} --timeout 600"
     if verdict["valid"] is False:
         if repeats:
             yield "Find the smallest run that still fails", f"splitbrain shrink {path}"
         elif real_only:
-            yield "Find the smallest fault plan that still fails", f"splitbrain shrink {path}"
+            yield "Find the smallest fault plan that still fails", f"splitbrain shrink {allowed}"
             yield "Write a report for the maintainers", f"splitbrain report {path} --issue issue"
         else:
             yield (
@@ -248,6 +261,15 @@ def _commands(
                 f"Check the {check['checker']} certificate with the independent verifier",
                 f"splitbrain verify {proof} {path}",
             )
+
+
+def _as_judged(records: Sequence[FaultRecord], verdict: Mapping[str, Any]) -> list[FaultRecord]:
+    """Return the faults of a running system as the judge saw them: clients may have noticed one."""
+    seen = {each["gate"]: each["observed"] for each in verdict["gates"]}.get("faults-took-effect", {})
+    unseen = {*seen.get("missing", ()), *seen.get("without effect", ())}
+    return (
+        [replace(record, took_effect=record.id not in unseen) for record in records] if seen else [*records]
+    )
 
 
 def _faults(

@@ -166,11 +166,12 @@ def _command(record: RunRecord, run: RunDirectory) -> str:
     if COMPOSE in spec.settings and not record.code:
         files = system.split(",")
         system = ",".join(os.path.relpath(file, Path(files[0]).parent) for file in files)
+    settings = spec.settings if spec.endpoints else spec.chosen_settings
     options = RunOptions(
         system=system,
         on="netns" if spec.hosts else spec.on,
         nodes=as_typed(sizes).replace(" ", "") if len(sizes) > 1 else str(len(roles)),
-        settings=tuple(as_typed({name: value}) for name, value in spec.chosen_settings.items()),
+        settings=tuple(as_typed({name: value}) for name, value in settings.items()),
         workload=spec.workload,
         plan="plan.json",
         bugs=spec.bugs,

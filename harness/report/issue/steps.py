@@ -135,5 +135,7 @@ def _phrases(record: FaultRecord, nodes: str, effect: str) -> tuple[str, str]:
     method = f"`{record.fault.replace('-', '_')}`"
     if any(seen["action"] == "Maintain" for seen in record.evidence):
         return f"do on {nodes} what the adapter's method {method} does", ""
+    if any("code" in seen.get("outcome", ()) and seen["action"] == "RunCommand" for seen in record.evidence):
+        return f"run the command that begins the fault `{record.fault}`, for {nodes}", "run any that ends it"
     begin, end = PHRASES.get(record.fault, (f"inject the adapter's fault {method} on {{nodes}}", "undo it"))
     return begin.format(nodes=nodes, effect=effect.replace(" cut off", " is cut off")), end

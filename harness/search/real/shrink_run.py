@@ -28,6 +28,7 @@ from ...judging.remarks.disk_faults import point_of, suspects
 from ...judging.remarks.lost_files import by_pattern, lost_files
 from ...judging.remarks.lost_replies import Strike, aimed_strikes, suspect_strikes
 from ...judging.signatures import HEADLINE, SHRUNK, read_shrunk
+from ...plugins.allowed_code import allowing
 from ...runner.prepare import prepare_again
 from ...runner.run import execute
 from ...runner.saved_folders import START
@@ -184,7 +185,9 @@ def shrink_run(
         "interrupted": reruns.interrupted,
         "faults": to_json(shrunk.plan)["faults"],
         "files": [str(each) for each in (output, example) if each is not None],
-        "replay": f"splitbrain replay {shlex.quote(str(example or folder))}",
+        "replay": shlex.join(
+            ["splitbrain", "replay", str(example or folder), *allowing(spec.endpoints.values())]
+        ),
     }
     if shrunk.is_minimal:
         result["needs"] = sorted({fault.fault.rpartition(":")[2] for fault in shrunk.plan.faults})
