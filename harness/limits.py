@@ -52,6 +52,18 @@ DOCUMENT = Limit("the size of a JSON document", 256 * MEGABYTE, "MB")
 SETTINGS = Limit("the size of a campaign file or hosts file", MEGABYTE, "MB")
 
 
+class Bounds(NamedTuple):
+    """The numbers that an option takes: from 0, or above it if they have to be `positive`, up to `most`."""
+
+    kind: type[int | float]
+    positive: bool
+    most: float | None = None
+
+
+TIME = Bounds(float, positive=True, most=DURATION.most)
+"""A longer time is a typing error, and would overflow a poll's timeout."""
+
+
 def resident_megabytes() -> float:
     """Return the resident memory of this process, or its peak where the current value is unavailable."""
     try:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
 
-from ..search.real.runs import run_words
+from ..spec.options import run_words
 from ..support.typed_json import from_json, load_json, replace_file
 from .bounds import ALLOWED_MISS_SHARE, Bound, evidence_of_change, evidence_of_misses, misses, read_bound
 from .journal import read_runs

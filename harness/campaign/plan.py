@@ -35,20 +35,20 @@ import os
 import re
 from typing import TYPE_CHECKING, Annotated, Any
 
-from msgspec import Meta, Struct
+from msgspec import Meta, Struct, defstruct, field
 from msgspec.structs import fields, replace
 
 from ..backends.capabilities import BACKENDS, LOCAL, NETNS, SIM, STEPS, can, is_simulated
 from ..backends.hosts.inventory import NamedHost, read_host
 from ..errors import UsageError, meant
-from ..limits import DURATION, TESTS
+from ..limits import TESTS, TIME, Bounds
 from ..plugins import registry
 from ..plugins.source_files import is_path
 from ..runner.prepare import RunOptions, find_promises, named_bugs, prepare
 from ..search.generate.space import Limits, open_space
-from ..servers.attached.settings import as_words
 from ..servers.skip_idle import SKIP_IDLE
 from ..spec.members import as_typed
+from ..spec.options import OPTIONS, flag_of, with_settings
 from ..support.guests import refuse_secrets
 from ..support.typed_json import Count, MisfitError, Positive, check_values, from_json, load_text, parse_toml
 from .bounds import read_bound
@@ -59,14 +59,40 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 More = Annotated[float, Meta(gt=0)]
-Duration = Annotated[float, Meta(gt=0, le=DURATION.most)]
 Several = str | tuple[str, ...]
 Choices = str | Annotated[tuple[str, ...], Meta(min_length=1)]
 """An empty choice would yield no test, and the campaign would pass without running the entry."""
 
 
-class Entry(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, rename="kebab"):
-    """A `[[tests]]` entry, which yields all combinations of its values. None means the default."""
+NUMBERS = {
+    name: option.takes
+    for name, option in OPTIONS.items()
+    if isinstance(option.takes, Bounds) and name != "seed"
+}
+"""The options of a real run that an entry takes as they are. The seed is the campaign's."""
+
+
+def _within(bounds: Bounds) -> Any:
+    least: dict[str, Any] = {"ge": 1 if bounds.positive else 0}
+    if bounds.positive and bounds.kind is float:
+        least = {"gt": 0}
+    return Annotated[bounds.kind, Meta(**least, le=bounds.most)]
+
+
+if TYPE_CHECKING:
+    _Numbers = Struct
+else:
+    _Numbers = defstruct(
+        "_Numbers",
+        [(name, _within(bounds) | None, None) for name, bounds in NUMBERS.items()],
+        frozen=True,
+        kw_only=True,
+        rename="kebab",
+    )
+
+
+class Entry(_Numbers, frozen=True, kw_only=True, forbid_unknown_fields=True, rename="kebab"):
+    """A `[[tests]]` entry, which yields all combinations of its values. It also has the `NUMBERS`."""
 
     system: Choices
     on: Choices | None = None
@@ -77,15 +103,11 @@ class Entry(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, renam
     nodes: Positive | str | None = None
     promise: Several = ()
     hosts: Several = ()
-    time_limit: Duration | None = None
-    rate: Annotated[float, Meta(ge=0)] | None = None
-    concurrency: Positive | None = None
-    operation_timeout: Duration | None = None
     bounds: Several = ()
     weight: More = 1.0
     runs: Positive | None = None
-    settings: dict[str, Any] = {}
-    skip_idle: str | Duration | None = None
+    settings: dict[str, Any] = field(default_factory=dict)
+    skip_idle: str | Annotated[float, Meta(gt=0, le=TIME.most)] | None = None
     at: Several = ()
     commands: str | None = None
     load: str | None = None
@@ -140,10 +162,8 @@ class Test(Struct, frozen=True, kw_only=True):
     nodes: str | None = None
     promises: tuple[str, ...] = ()
     hosts: tuple[NamedHost, ...] = ()
-    time_limit: float | None = None
-    rate: float | None = None
-    concurrency: int | None = None
-    operation_timeout: float | None = None
+    numbers: tuple[tuple[str, int | float], ...] = ()
+    """Those of the `NUMBERS` that it has, by name."""
     bounds: tuple[str, ...] = ()
     weight: float = 1.0
     runs: int | None = None
@@ -152,6 +172,11 @@ class Test(Struct, frozen=True, kw_only=True):
     """As after --setting."""
     plan: str | None = None
     """The path of a fault plan."""
+
+    @property
+    def time_limit(self) -> float | None:
+        """The seconds of each real run, if the plan names them."""
+        return dict(self.numbers).get("time_limit")
 
     @property
     def limits(self) -> Limits:
@@ -166,7 +191,8 @@ class Test(Struct, frozen=True, kw_only=True):
     def options(self, seed: int | None) -> RunOptions:
         """Return the options of a real run."""
         shared = {*self.__struct_fields__}.intersection(RunOptions.__dataclass_fields__)
-        return RunOptions(seed=seed, **{name: getattr(self, name) for name in shared})
+        given: dict[str, Any] = {name: getattr(self, name) for name in shared} | dict(self.numbers)
+        return RunOptions(seed=seed, **given)
 
     def check(self) -> None:
         """Raise `UsageError` if the test names something that does not exist or does not fit the rest."""
@@ -175,13 +201,13 @@ class Test(Struct, frozen=True, kw_only=True):
             open_space(self.system, self.bugs, self.limits)
 
 
-WORDS = [field.encode_name for field in fields(Entry)]
+WORDS = [each.encode_name for each in fields(Entry)]
 OPTION = re.compile(r"--([a-z][a-z-]+)")
 
 COMBINED = ("system", "on", "bug", "workload", "faults")
 """The keys of an entry that may have several values, in the order in which they are validated."""
 
-REAL_ONLY = ("plan", "bounds", "hosts", "time-limit", "rate", "concurrency", "operation-timeout")
+REAL_ONLY = ("plan", "bounds", "hosts", *(flag_of(name).removeprefix("--") for name in NUMBERS))
 """The keys of an entry that apply only to real runs."""
 
 USUAL_CANARY = ("kv", "ack-before-sync")
@@ -225,7 +251,7 @@ class _Reader:
             return self.mistake(error.sentence if "tests" in self._document else missing, ())
         tables: dict[Any, type[Struct]] = {"tests": Entry, "known": Known, "canary": Canary}
         table = tables.get(error.path[0], Plan)
-        known = [field.encode_name for field in fields(table)]
+        known = [each.encode_name for each in fields(table)]
         word = str(error.path[-1])
         if word == "until":
             return self.mistake("`until` must be a date, such as 2027-01-31.", error.path)
@@ -349,20 +375,17 @@ class _Reader:
         with self._at("tests", number, "at" if entry.at else "system"):
             refuse_secrets(_several(entry.at), "A plan")
             commands = entry.commands and self._path.parent / entry.commands
-            settings = as_words({"at": entry.at, "commands": commands})
-        settings += [f"server.{name}={text}" for name in ("load", "check") if (text := getattr(entry, name))]
+            short = {"at": entry.at, "commands": commands or None, "load": entry.load, "check": entry.check}
+            settings = with_settings(short)["settings"]
         return Test(
             system="",
-            settings=tuple(settings),
+            settings=settings,
             on=(LOCAL if entry.at else "") if entry.on is None else _several(entry.on)[0],
             faults=(),
             nodes=None if entry.nodes is None else str(entry.nodes),
             promises=promises,
             hosts=hosts,
-            time_limit=entry.time_limit,
-            rate=entry.rate,
-            concurrency=entry.concurrency,
-            operation_timeout=entry.operation_timeout,
+            numbers=tuple((name, value) for name in NUMBERS if (value := getattr(entry, name)) is not None),
             bounds=_several(entry.bounds),
             runs=entry.runs,
         )

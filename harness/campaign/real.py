@@ -15,10 +15,11 @@ from ..findings.fingerprint import fingerprint
 from ..plugins import registry
 from ..runner.prepare import RunOptions, prepare
 from ..search.real.generate import case_of
-from ..search.real.runs import run_words, write_plan
+from ..search.real.runs import write_plan
 from ..search.real.space import open_space
 from ..servers.builds import is_attached
 from ..servers.skip_idle import skip_idle_seconds
+from ..spec.options import run_words
 from ..store.run_journals import FAILED, Run
 from ..support.subcommand import Subcommand
 from .bounds import read_bound

@@ -162,7 +162,7 @@ def needs_of_all(several: Sequence[Needs]) -> Needs:
 def refusal(asked: Mapping[str, Any], seconds: float, needs: Needs) -> str | None:
     """Return why `run` would refuse these parameters of its command line, such as too short a time."""
     given = {field.name: asked[field.name] for field in fields(RunOptions) if field.name in asked}
-    if asked["named"] or asked["listed"] or "skopeo" in needs.packages:  # only the job may reach those
+    if asked["hosts"] or asked["listed"] or "skopeo" in needs.packages:  # only the job may reach those
         return None
     if given["plan"] is None and given["time_limit"] is None:
         given["time_limit"] = seconds

@@ -36,7 +36,7 @@ from .options import (
     time_option,
     verbose_option,
 )
-from .run import fault_names
+from .run_flags import fault_names
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -12,9 +12,9 @@ from ..ci.jobs import SERVICES, CampaignJob, Job, from_here
 from ..ci.needs import installed_from, needs_of, refusal, search_options
 from ..errors import UsageError
 from ..plugins import registry
+from ..spec.options import with_settings
 from ..support.guests import refuse_secrets
 from ..support.typed_json import replace_file
-from .builds import as_settings
 from .campaign import campaign
 from .options import FILE, emit, time_option
 from .run import run
@@ -64,7 +64,7 @@ def ci(
     names = click.get_current_context().help_option_names  # click keeps the first that a command is given
     parsed = command.make_context(f"splitbrain {command.name}", [system, *options], help_option_names=names)
     refuse_secrets(parsed.params.get("at", ()), "A job's file")
-    asked = as_settings(parsed.params)
+    asked = with_settings(parsed.params)
     searched = None
     if command is campaign:
         needs, seconds = needs_of_plan(Path(system))

@@ -32,7 +32,6 @@ from ..store.directory import RunDirectory
 from ..store.run_journals import Run, record_runs
 from ..support.workers import cores
 from ..verdict import exit_code
-from .builds import build_options
 from .explore_real import explore_real, usual_backend
 from .explore_sweep import DISK, MESSAGES, SWEEP_ONLY, explore_sweep
 from .help import OptionsByTopic
@@ -42,12 +41,11 @@ from .options import (
     emit,
     is_verbose,
     json_option,
-    names_option,
     store_option,
     time_option,
     verbose_option,
 )
-from .run import fault_names, promise_option, setting_option
+from .run_flags import build_options, run_flag
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
@@ -62,7 +60,7 @@ MAX_UNDECIDED_KEPT = 3
 
 @click.command(cls=OptionsByTopic)
 @click.argument("system", shell_complete=completing("systems"))
-@names_option("--bug", "bugs", "Seed a bug into the system (see `bugs`).")
+@run_flag("bugs")
 @click.option(
     "--on",
     type=click.Choice(["sim", "local", "netns"]),
@@ -77,18 +75,12 @@ MAX_UNDECIDED_KEPT = 3
     metavar="J",
     help="Runs at a time [default: one per core; on processes, as the load allows].",
 )
-@click.option("--nodes", metavar="N|ROLE=N,...", help="How many nodes [default: random].")
-@setting_option
+@run_flag("nodes", "How many nodes [default: random].")
+@run_flag("settings")
 @build_options
-@click.option("--workload", help="The workload [default: any of the system's].")
-@click.option(
-    "--faults",
-    callback=fault_names,
-    shell_complete=completing("faults"),
-    metavar="NAME,...|none",
-    help="Faults to choose from [default: those that the system claims to tolerate].",
-)
-@promise_option
+@run_flag("workload", "The workload [default: any of the system's].")
+@run_flag("faults", "Faults to choose from [default: those that the system claims to tolerate].")
+@run_flag("promises")
 @click.option("--sweep", is_flag=True, help="Learn the steps of servers, and try each fault at each step.")
 @click.option(
     "--steps",

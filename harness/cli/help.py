@@ -98,6 +98,7 @@ _BUILDS = Topic(
     "A server's version", "--program --image --upgrade-to", "etcd --program old/bin --upgrade-to /usr/bin"
 )
 _PROJECTS = Topic("A compose project", "--load --check --without", 'compose.yaml --load "pytest tests/e2e"')
+_IDLE_TIME = Topic("Long timers", "--skip-idle", "./myapp.py:MyApp --skip-idle 2h")
 TOPICS = {
     "run": (
         Topic("The cluster", "--on --host --hosts --nodes --setting --bug", "raft --on sim --nodes 3"),
@@ -115,18 +116,20 @@ TOPICS = {
         ),
         Topic(
             "Faults",
-            "--faults --plan --seed --disk --spare --skip-idle",
+            "--faults --plan --fault-interval --seed --disk --spare",
             "etcd --faults partition,kill --seed 7",
         ),
+        _IDLE_TIME,
         Topic("Checks", "--promise --require --fail-fast", 'raft --require "p99<=50ms"'),
         Topic("Output", "--store --verbose --json", "raft --store /tmp/runs --json"),
     ),
     "explore": (
         Topic(
             "What is tested",
-            "--on --nodes --setting --workload --faults --promise --bug --disk --spare --skip-idle",
+            "--on --nodes --setting --workload --faults --promise --bug --disk --spare",
             "raft --faults partition",
         ),
+        _IDLE_TIME,
         _BUILDS,
         _PROJECTS,
         Topic(

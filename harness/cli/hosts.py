@@ -14,8 +14,9 @@ from ..backends.hosts.admin import clean as clean_hosts
 from ..backends.hosts.failures import refuse
 from ..errors import VALID, UsageError
 from ..report.hosts import hosts_document, render_hosts
-from .options import emit, json_option
-from .run import find_hosts, host_option, hosts_option
+from .options import emit, json_option, names_option
+from .run import find_hosts
+from .run_flags import hosts_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -28,6 +29,8 @@ CHECK_SECONDS = 20.0
 """Timeout of each step of connecting to a host, for `check`."""
 CLEAN_SECONDS = 20.0
 """The same timeout for `clean`."""
+
+host_option = names_option("--host", "named", "A host that ssh reaches without a password. Repeatable.")
 
 
 @click.group(no_args_is_help=False)

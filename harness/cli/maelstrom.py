@@ -10,7 +10,8 @@ import click
 from ..runner.prepare import RunOptions, prepare
 from ..spec.members import arguments_as_settings
 from .options import COUNT, POSITIVE, SECONDS, json_option, store_option
-from .run import fault_names, show_run
+from .run import show_run
+from .run_flags import fault_names
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -14,7 +14,7 @@ from ..report.progress import LiveLine
 from ..search.generate.space import Limits
 from ..support.workers import cores
 from .options import WholeNumber, emit, jobs_option, json_option, time_option
-from .run import fault_names, setting_option
+from .run_flags import run_flag
 
 
 @click.command()
@@ -29,8 +29,8 @@ from .run import fault_names, setting_option
 @jobs_option
 @click.option("--nodes", metavar="N|ROLE=N,...", help="How many nodes [default: varied].")
 @click.option("--workload", help="The workload [default: all of the system's].")
-@click.option("--faults", callback=fault_names, metavar="NAME,...|none", help="As for `explore`.")
-@setting_option
+@run_flag("faults", "As for `explore`.")
+@run_flag("settings")
 @json_option
 def mutate(system: str, *, listing: bool, json_output: bool, **options: Any) -> int:
     """Make small mistakes in the code of SYSTEM, one at a time, and list those that simulation misses.

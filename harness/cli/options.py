@@ -65,12 +65,15 @@ class WholeNumber(click.IntRange):
         return ""
 
 
-MAX_DURATION_SECONDS = float(limits.DURATION.most)
-"""A longer time is a typing error, and would overflow a poll's timeout."""
+def number_within(bounds: limits.Bounds) -> FiniteRange | WholeNumber:
+    """Return the type of a flag that takes such numbers."""
+    if bounds.kind is int:
+        return WholeNumber(min=int(bounds.positive), max=None if bounds.most is None else int(bounds.most))
+    return FiniteRange(min=0, max=bounds.most, min_open=bounds.positive)
 
-SECONDS = FiniteRange(min=0, max=MAX_DURATION_SECONDS, min_open=True)
-BUDGET = FiniteRange(min=0, max=MAX_DURATION_SECONDS)
-RATE = FiniteRange(min=0, max=1e9)
+
+SECONDS = number_within(limits.TIME)
+BUDGET = number_within(limits.TIME._replace(positive=False))
 COUNT = WholeNumber(min=0)
 POSITIVE = WholeNumber(min=1)
 JOBS = WholeNumber(min=1, max=limits.JOBS.most)

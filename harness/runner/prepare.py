@@ -45,6 +45,7 @@ from ..servers.builds import UPGRADE_TO
 from ..servers.checks import check_attributes
 from ..servers.skip_idle import SKIP_IDLE
 from ..spec.members import read_members, read_settings
+from ..spec.options import RunOptions as RunOptions  # noqa: PLC0414, TC001  callers take both from here
 from ..spec.record import read_record
 from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
 from ..spec.run_spec import RunSpec, check_limits, places
@@ -54,8 +55,6 @@ from .trials.prepare import fit_for_trials
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
-
-    from ..backends.hosts.inventory import NamedHost
 
 USUAL_FAULTS = ("move-shards", "partition", "kill", "pause")
 """The default faults, as far as the system tolerates them and has enough nodes."""
@@ -72,30 +71,6 @@ DEFAULT_RATE = 300.0
 It is high enough to hit a window of a few milliseconds, and low enough that five nodes, their clients and the
 checker can share two cores without missing heartbeats.
 """
-
-
-@dataclass(frozen=True)
-class RunOptions:
-    """What the caller asked for; None means the default."""
-
-    system: str
-    on: str | None = None
-    nodes: str | None = None
-    settings: tuple[str, ...] = ()
-    workload: str | None = None
-    faults: tuple[str, ...] | None = None
-    time_limit: float | None = None
-    rate: float | None = None
-    concurrency: int | None = None
-    operation_timeout: float | None = None
-    seed: int | None = None
-    bugs: tuple[str, ...] = ()
-    promises: tuple[str, ...] = ()
-    plan: str | None = None
-    require: str | None = None
-    hosts: tuple[NamedHost, ...] = ()
-    fault_interval: float | None = None
-    """About how many seconds each fault and each gap lasts; by default what the system needs to recover."""
 
 
 @dataclass(frozen=True)

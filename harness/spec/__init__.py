@@ -1,5 +1,6 @@
 """A run as data: what was asked for, and what happened. The runner writes it, and the judge reads it.
 
+options.py           the options of a run, each declared once; keywords.py checks those from Python
 run_spec.py          `RunSpec`, the full description of a run
 members.py           the cluster's sizes and settings, as users write them
 resolve.py           from the names in a specification to their classes

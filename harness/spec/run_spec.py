@@ -82,7 +82,7 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     workload: str
     workload_options: Mapping[str, Any] = {}
     concurrency: Positive = 5
-    rate: Seconds = 10.0
+    rate: Annotated[float, Meta(ge=0)] = 10.0
     bursts: tuple[Burst, ...] | UnsetType = UNSET
     """Periods with another rate. Left out of files if unset."""
     operation_timeout: Annotated[float, Meta(gt=0)] = 1.0

@@ -9,24 +9,26 @@ own, not the test's module, and import no part of splitbrain but `splitbrain.sys
 from __future__ import annotations
 
 import tempfile
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
 from splitbrain.systems.system import System
 
-from ..api import execute_run, run_options
+from ..api import execute_run
 from ..backends.capabilities import LOCAL, NETNS, usual_backend
 from ..errors import UsageError
 from ..plugins import registry
 from ..report.verdict import render_verdict
 from ..runner.prepare import prepare
+from ..spec.keywords import run_options
+from ..spec.record import read_record
 from ..support.guests import secrets_forgotten
 from .failures import Inconclusive, ViolationFound
 from .simulating import reference
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
+    from ..spec.options import RunKeywords
     from ..verdict import Verdict
 
 DEFAULT_SECONDS = 10.0
@@ -43,33 +45,19 @@ class Deployment(NamedTuple):
 def deploy(
     tested: type[System] | str,
     *,
-    workload: str | None = None,
-    nodes: int | str | None = None,
-    faults: Sequence[str] | None = None,
-    bugs: Sequence[str] = (),
     seconds: float = DEFAULT_SECONDS,
-    rate: float | None = None,
-    seed: int = 0,
     directory: Path | str | None = None,
-    settings: Mapping[str, Any] | None = None,
-    on: str | None = None,
-    **more: Any,
+    **options: Unpack[RunKeywords],
 ) -> Deployment:
     """Run a system on real processes under faults and load, and fail if it violated a property.
 
     Args:
         tested: a system as a class, by name ("raft"), or as "./file.py:Class".
-        workload: what clients do; by default the system's first.
-        nodes: how many; by default the system's usual number.
-        faults: which are injected; by default partitions, kills and pauses, if the system tolerates them.
-        bugs: seeded bugs, to see that the test finds them.
-        seconds: how long it is under load and faults.
-        rate: operations a second.
-        seed: of operations and faults. It does not fix how messages interleave.
+        seconds: how long it is under load and faults, unless a `plan` or `time_limit` says that.
         directory: the store in which the run is kept; by default a new temporary directory.
-        settings: changes to the system's settings.
-        on: "local" or "netns"; by default the first for nodes, and the second for servers.
-        **more: any other option of `splitbrain.run`, such as `concurrency`, `plan` or `at`.
+        **options: those of `splitbrain.run`, such as `workload`, `nodes`, `faults`, `bugs`, `settings`,
+            `concurrency` or `at`. The default `seed` is 0. `on` is "local" or "netns"; by default the first
+            for nodes, and the second for servers.
 
     Raises:
         ViolationFound: a property was violated; the text is that of `splitbrain run`.
@@ -78,28 +66,24 @@ def deploy(
     """
     __tracebackhide__ = True
     system = tested if isinstance(tested, str) else _findable(tested)
-    if on not in (None, LOCAL, NETNS):
+    if (on := options.get("on")) not in (None, LOCAL, NETNS):
         raise UsageError(f'`on` must be "{LOCAL}" or "{NETNS}", not {on!r}.')
-    given: dict[str, Any] = {
-        "workload": workload,
-        "nodes": nodes,
-        "faults": faults,
-        "bugs": bugs,
-        "rate": rate,
-        "seed": seed,
-    }
-    given |= {"settings": dict(settings or {}), "time_limit": None if more.get("plan") else seconds, "on": on}
-    if on is None and not (more.get("at") or more.get("hosts")):  # a bug's default may be simulation
-        given["on"] = usual_backend(registry.find("systems", system).value)
+    asked = run_options(system, {"seed": 0, **options}, others=("seconds", "directory"))
+    if asked.on is None and not (asked.hosts or options.get("at")):  # a bug's default may be simulation
+        asked = replace(asked, on=usual_backend(registry.find("systems", system).value))
+    if asked.plan is None and asked.time_limit is None:
+        asked = replace(asked, time_limit=seconds)
     store = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))
     with secrets_forgotten():
-        verdict, run = execute_run(prepare(run_options(system, given | more)), store)
+        verdict, run = execute_run(prepare(asked), store)
     if verdict.valid is True:
         return Deployment(verdict, run.path)
     text = render_verdict(verdict.to_json(), width=WIDTH, colour=False)
     if verdict.valid is False:
         kinds = tuple(dict.fromkeys(each.kind for each in verdict.violations))
-        raise ViolationFound(text, kinds=kinds, seed=seed, narrative=text, path=run.path)
+        raise ViolationFound(
+            text, kinds=kinds, seed=read_record(run).spec.seed, narrative=text, path=run.path
+        )
     raise Inconclusive(text)
 
 

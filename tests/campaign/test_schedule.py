@@ -11,7 +11,7 @@ from splitbrain.errors import UsageError
 from splitbrain.store.run_journals import Run
 
 SIMULATED = plan.Test(system="raft", on="sim")
-REAL = plan.Test(system="raft", on="local", time_limit=10)
+REAL = plan.Test(system="raft", on="local", numbers=(("time_limit", 10),))
 CANARY = plan.Test(system="kv", on="sim", bugs=("ack-before-sync",), canary=True, runs=100)
 
 

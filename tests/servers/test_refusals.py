@@ -10,8 +10,8 @@ from splitbrain.campaign.plan import read_plan
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.generate.space import Limits, open_space
-from splitbrain.search.real.runs import run_words
 from splitbrain.servers.launch import Deployment, describe
+from splitbrain.spec.options import run_words
 
 TOY = Path(__file__).with_name("toy.py")
 

@@ -21,7 +21,7 @@ from msgspec.structs import replace
 from ...backends.capabilities import is_simulated
 from ...runner.prepare import RunOptions
 from ...search.passing import Undecided, doubts_about_runs
-from ...search.real.runs import run_words
+from ...spec.options import run_words
 from ...store.run_journals import FAILED, Run
 from ...support.subcommand import Subcommand
 

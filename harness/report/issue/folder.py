@@ -23,9 +23,10 @@ from ...findings.fingerprint import nearest
 from ...judging.signatures import read_shrunk
 from ...runner.prepare import RunOptions
 from ...runner.saved_folders import START
-from ...search.real.runs import run_words, write_plan
+from ...search.real.runs import write_plan
 from ...servers.builds import COMPOSE
 from ...spec.members import as_typed
+from ...spec.options import run_words
 from ...spec.record import RunRecord, read_record
 from ...spec.run_code import CODE
 from ...store.directory import RunDirectory, is_run

@@ -1,4 +1,4 @@
-"""The command line of a real run, and the decision of how many may run in parallel."""
+"""The plan file of a real run, and the decision of how many may run in parallel."""
 
 from __future__ import annotations
 
@@ -13,41 +13,11 @@ from ...support.typed_json import to_json
 from ...support.workers import cores
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from ...faults.plan import Plan
-    from ...runner.prepare import RunOptions
 
 SAMPLE_SECONDS = 3.0
 SPARE_CORES = 0.6
 """One more cluster is started only if this much CPU was idle over the last `SAMPLE_SECONDS`."""
-
-
-def run_words(options: RunOptions) -> Iterator[str]:
-    """Yield the arguments of the `splitbrain` command that carries out a run with these options."""
-    yield from ("run", options.system)
-    for flag, value in (
-        ("--on", options.on),
-        ("--workload", options.workload),
-        ("--faults", None if options.faults is None else ",".join(options.faults) or "none"),
-        ("--plan", options.plan),
-        ("--nodes", options.nodes),
-        ("--time-limit", options.time_limit),
-        ("--rate", options.rate),
-        ("--concurrency", options.concurrency),
-        ("--operation-timeout", options.operation_timeout),
-        ("--seed", options.seed),
-    ):
-        if value is not None:
-            yield from (flag, str(value))
-    for flag, values in (
-        ("--bug", options.bugs),
-        ("--promise", options.promises),
-        ("--setting", options.settings),
-        ("--host", [each.line() for each in options.hosts]),
-    ):
-        for each in values:
-            yield from (flag, each)
 
 
 def write_plan(path: Path, plan: Plan) -> str:

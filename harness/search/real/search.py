@@ -22,6 +22,7 @@ from ...judging.rules.thresholds import real_patience
 from ...judging.signatures import HEADLINE, hidden_shape
 from ...plugins.revisions import revision_of
 from ...runner.run import FAILED_START
+from ...spec.options import run_words
 from ...store.directory import RunDirectory, move_run
 from ...store.run_journals import Run, record_runs
 from ...support.subcommand import Subcommand
@@ -31,7 +32,7 @@ from ..passing import Undecided
 from .coverage import Feature, leader_changes
 from .points import Points
 from .random_cases import RandomCases
-from .runs import Capacity, run_words, write_plan
+from .runs import Capacity, write_plan
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

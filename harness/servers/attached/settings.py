@@ -51,30 +51,6 @@ class _File(Struct, forbid_unknown_fields=True):
     version: Annotated[int, Meta(ge=1, le=1)] = 1
 
 
-def as_words(options: Mapping[str, Any]) -> list[str]:
-    """Return the options `at`, `commands`, `begin`, `end` and `probe` as `--setting` takes them.
-
-    Each of the last three is a list of NAME=COMMAND, or a dictionary. `commands` is a file, or its `faults`.
-    """
-    words = []
-    if at := options.get("at"):
-        urls = [at] if isinstance(at, str) else at
-        if any(len(url.split()) != 1 for url in urls):
-            raise UsageError("--at takes one URL, in which a blank is written %20.")
-        words.append(f"{AT}={' '.join(urls)}")
-    if commands := options.get("commands"):
-        words.append(
-            f"{COMMANDS}={json.dumps(commands) if isinstance(commands, dict) else Path(commands).absolute()}"
-        )
-    for step in STEPS_OF_A_FAULT:
-        given = options.get(step) or ()
-        for pair in map("=".join, given.items()) if isinstance(given, dict) else given:
-            if not re.match(r"[^\s=]+=", pair):
-                raise UsageError(f"--{step} takes NAME=COMMAND, such as --{step} 'restart=./restart.sh'.")
-            words.append(f"server.{step}.{pair}")
-    return words
-
-
 def endpoints_of(settings: Mapping[str, Any]) -> list[Endpoint]:
     """Return the endpoints of a run, with the passwords that this process knows. Raises UsageError."""
     return [Endpoint.parse(url) for url in str(settings[AT]).split()]

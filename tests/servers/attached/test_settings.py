@@ -2,10 +2,10 @@
 
 import pytest
 
-from splitbrain.api import run_options
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import prepare
 from splitbrain.servers.attached.settings import commands_of
+from splitbrain.spec.keywords import run_options
 from splitbrain.support.guests import secrets_forgotten
 
 URL = "http://ann:hunter-2@127.0.0.1:1"

@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 
 import splitbrain as api
-from splitbrain.api import execute_run, run_options
+from splitbrain.api import execute_run
 from splitbrain.runner.prepare import prepare
+from splitbrain.spec.keywords import run_options
 from splitbrain.support.guests import secrets_forgotten
 from splitbrain.testing import deploy
 

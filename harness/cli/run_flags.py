@@ -1,0 +1,75 @@
+"""The flags of `run`, made of the options that `spec/options.py` declares. Other subcommands share some."""
+
+from __future__ import annotations
+
+from functools import wraps
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from ..limits import Bounds
+from ..spec.options import OF_A_RUNNING_SYSTEM, OPTIONS, flag_of, with_settings
+from .options import PATH, all_of, completing, number_within
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from .options import F
+
+
+def fault_names(
+    _context: click.Context, _parameter: click.Parameter, text: str | None
+) -> tuple[str, ...] | None:
+    """Read a list of faults, for click; None if the option was not given."""
+    if text is None:
+        return None
+    if text == "none":
+        return ()
+    names = tuple(name.strip() for name in text.split(",") if name.strip())
+    if not names:
+        # An unset variable in a CI script must not pass for a run under faults.
+        raise click.BadParameter("the list is empty; use none for a run without faults")
+    return names
+
+
+def run_flag(name: str, text: str = "") -> Callable[[F], F]:
+    """Return the flag of an option. `text` is its help, where it means something else than for `run`."""
+    option = OPTIONS[name]
+    kind: Any = None
+    if isinstance(option.takes, Bounds):
+        kind = number_within(option.takes)
+    elif option.takes:
+        kind = click.Choice(option.takes)
+    return click.option(
+        flag_of(name),
+        name,
+        type=kind,
+        metavar=option.metavar or None,
+        multiple=bool(option.repeated),
+        callback=fault_names if name == "faults" else None,
+        shell_complete=completing(option.names) if option.names else None,
+        help=f"{text or option.help}{' Repeatable.' if option.repeated else ''}",
+    )
+
+
+def _flags(names: list[str]) -> Callable[[Callable[..., int]], Callable[..., int]]:
+    """Return a decorator for some flags. A command gets those that are short for settings as `settings`."""
+
+    def decorate(command: Callable[..., int]) -> Callable[..., int]:
+        @wraps(command)
+        def taking_settings(**options: Any) -> int:
+            return command(**with_settings(options))
+
+        return all_of(*map(run_flag, names))(taking_settings)
+
+    return decorate
+
+
+all_run_flags = _flags(list(OPTIONS))
+build_options = _flags(
+    [name for name, option in OPTIONS.items() if option.is_setting and name not in OF_A_RUNNING_SYSTEM]
+)
+"""The flags for the servers that splitbrain starts."""
+hosts_option = click.option(
+    "--hosts", "listed", type=PATH, metavar="FILE", help="A file with one host per line."
+)

@@ -1,0 +1,65 @@
+"""Checks the options of a run that come from Python, and converts them to `RunOptions`."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from ..backends.hosts.inventory import read_host, read_hosts
+from ..errors import UsageError, meant
+from ..limits import Bounds
+from .members import arguments_as_settings, as_typed
+from .options import OPTIONS, RunKeywords, RunOptions, with_settings
+
+LISTS_OF_NAMES = ("faults", "bugs", "promises", "hosts")
+"""These may also be one text, with commas."""
+
+
+def run_options(system: str, keywords: Mapping[str, Any], others: tuple[str, ...] = ()) -> RunOptions:
+    """Return the options that some of the `RunKeywords` ask for. `others` are the caller's own keywords.
+
+    Raises:
+        UsageError: a keyword is unknown, or its value is out of bounds.
+    """
+    given = {name: value for name, value in keywords.items() if value is not None and name != "allow"}
+    known = [*RunKeywords.__annotations__, *others]
+    for name, value in given.items():
+        if name not in known:
+            raise UsageError(
+                f"There is no option {name!r}{meant(name, known)}; the options are {', '.join(known)}."
+            )
+        _check(name, value)
+    given = with_settings({name: _converted(name, value) for name, value in given.items()})
+    given["settings"] += arguments_as_settings(given.pop("arguments", ()))
+    return RunOptions(system, **given)
+
+
+def _check(name: str, value: Any) -> None:
+    takes = OPTIONS[name].takes if name in OPTIONS else None
+    if not isinstance(takes, Bounds):
+        if takes and value not in takes:
+            raise UsageError(f"`{name}` must be one of {', '.join(takes)}, not {value!r}.")
+        return
+    # Not `takes.most`: released programs may pass more, and `prepare` checks the size of the run.
+    is_number = isinstance(value, int | takes.kind) and 0 <= value < math.inf
+    if not is_number or (takes.positive and not value):
+        whole = "whole " if takes.kind is int else ""
+        least = "above 0" if takes.positive else "of at least 0"
+        raise UsageError(f"`{name}` must be a {whole}number {least}, not {value!r}.")
+
+
+def _converted(name: str, value: Any) -> Any:
+    """Return a value as the command line would give it."""
+    if name == "hosts" and isinstance(value, Path):
+        return tuple(read_hosts(value))
+    if name in LISTS_OF_NAMES:
+        names = [each.strip() for each in value.split(",")] if isinstance(value, str) else value
+        return tuple(map(read_host, names) if name == "hosts" else (each for each in names if each != "none"))
+    if name in ("nodes", "settings") and isinstance(value, Mapping):
+        pairs = tuple(as_typed({key: each}) for key, each in value.items())
+        return ",".join(pairs) if name == "nodes" else pairs
+    if name in ("nodes", "plan"):
+        return str(value)
+    return tuple(value) if isinstance(value, list) else value
