@@ -164,6 +164,11 @@ def test_a_cluster_that_goes_on_failing_in_part_is_never_valid(many):
             gateways=1, workload="load", portless=1, faults=(("pause", "worker1", 12),), seed=3,
             defect=Defect("api1", PARTIAL, share=0.5),
         ),
+        # The same, but its first failures pass for its recovery.
+        Cluster(
+            gateways=1, workload="load", portless=1, faults=(("disk-error", "worker1", 4),), seed=5669,
+            defect=Defect("db", PARTIAL, share=0.3),
+        ),
     ],
 )  # fmt: skip
 def test_a_run_waits_until_a_few_failures_are_lived_down_or_clear(cluster):

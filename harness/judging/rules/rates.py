@@ -33,7 +33,7 @@ from .objections import Doubt, Excuse, Objection, seconds, unless
 from .service import calm_spans, most_at_once, owes_service
 from .shares import Share, chance_of_rise
 from .thresholds import (
-    ATTEMPTS_AFTER_A_LATE_RETURN,
+    ATTEMPTS_AFTER_A_RETURN,
     CLEAR_RISE,
     MIN_REFUSALS,
     MIN_RISE,
@@ -174,14 +174,15 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
 
 
 def _has_just_come_back(facts: Facts, span: OwedSpan) -> bool:
-    """Return whether a node refused for longer than it may, and has been asked too seldom since to tell."""
+    """Return whether a node refused often or late, and has been asked too seldom since then to tell."""
     for node in span.nodes & facts.attempts.by_node.keys():
         track = facts.attempts.by_node[node]
         first = track.first_served(span.changed)
-        if first is None or first.invoked <= span.start:
+        if first is None:
             continue
-        was_late = bool(track.within(span.start, first.invoked))
-        if was_late and len(track.within(first.invoked, span.end)) < ATTEMPTS_AFTER_A_LATE_RETURN:
+        refusals = track.within(span.changed, first.invoked)
+        is_suspect = len(refusals) >= MIN_REFUSALS or any(each.invoked >= span.start for each in refusals)
+        if is_suspect and len(track.within(first.invoked, span.end)) < ATTEMPTS_AFTER_A_RETURN:
             return True
     return False
 

@@ -31,7 +31,7 @@ USUAL_REFUSALS = 0.2
 """Nodes that refuse more than this before the faults may each own only some keys."""
 RECENT_ATTEMPTS = 30
 """A node has to serve so many in a row to live down a failure. One in six failing does that once in 200."""
-ATTEMPTS_AFTER_A_LATE_RETURN = 10
+ATTEMPTS_AFTER_A_RETURN = 10
 """A node's first successes may be luck. One that refuses half of all has so many in a row once in 1,000."""
 SUSPICION_FACTOR = 2
 """Failures that recur, but are too few to judge, are watched for this many times the patience."""
