@@ -25,7 +25,7 @@ from ..errors import check_limit
 from ..faults.plan import Plan
 from ..servers.skip_idle import skip_idle_seconds
 from ..support.adversary_actions import FAULTS_OF_ACTION
-from ..support.typed_json import Count, Positive, Seconds
+from ..support.typed_json import Count, Positive
 
 if TYPE_CHECKING:
     from splitbrain.systems.system import System
