@@ -69,18 +69,18 @@ def first_place(placements: Placements) -> int:
 @part
 def put(placements: Placements, gap: int, phase: int, place: int, does: int, value: int, call: int) -> None:  # noqa: PLR0917 - a kernel takes positional arguments
     """Give a call its moment. Calls with the same moment keep the order in which they are put."""
-    at, placed = placements.used[0], placements.placed
-    placed.gaps[at], placed.does[at] = gap, does
-    placed.values[at], placed.calls[at] = value, call
-    placements.sort_keys[at] = _sort_key(placements, phase, place, does)
+    at = placements.used[0]
+    placements.placed.gaps[at], placements.placed.does[at] = gap, does
+    placements.placed.values[at], placements.placed.calls[at] = value, call
+    placements.sort_keys[at] = _sort_key(placements.max_place, phase, place, does)
     placements.used[0] = at + 1
 
 
 @part
-def _sort_key(placements: Placements, phase: int, place: int, does: int) -> int:
+def _sort_key(max_place: int, phase: int, place: int, does: int) -> int:
     """Return a number that sorts as (phase, place, does) would. Each of the three is one of its digits."""
-    places_in_phase = 2 * placements.max_place + 1
-    place_in_gap = phase * places_in_phase + place - first_place(placements)
+    places_in_phase = 2 * max_place + 1
+    place_in_gap = phase * places_in_phase + (place + max_place)
     return place_in_gap * _ACTIONS + does
 
 
