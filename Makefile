@@ -76,6 +76,7 @@ nightly: $(VENV)/installed
 	. .ci/environment && $(BIN)/pytest -m nightly --timeout 3600 $(TESTS)
 	@# Exit code 5 means that TESTS has none of these.
 	. .ci/environment && $(BIN)/pytest -m 'hypothesis and not nightly' --hypothesis-profile fresh $(TESTS) || test $$? -eq 5
+	$(if $(TESTS),,$(BIN)/python benchmarks/mutants.py)
 
 lint: $(VENV)/installed
 	$(BIN)/ruff check .

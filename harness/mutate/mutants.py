@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from .operators import Change, changes_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Collection, Iterable, Iterator
 
 
 @dataclass(frozen=True)
@@ -58,7 +58,11 @@ class Mutant:
 
 def mutants_of(classes: Iterable[type]) -> list[Mutant]:
     """Return the mutants of the methods that these classes define or inherit, by file and line."""
-    functions = {each for node in classes for base in node.__mro__ for each in _methods(base)}
+    return mutants_in({each for node in classes for base in node.__mro__ for each in _methods(base)})
+
+
+def mutants_in(functions: Collection[FunctionType]) -> list[Mutant]:
+    """Return the mutants of some functions or methods, by file and line."""
     trees = {file: ast.parse(_source(file)) for file in {each.__code__.co_filename for each in functions}}
     mutants = [
         Mutant(function, number, change.old.lineno, change.operator, change.description)

@@ -25,6 +25,7 @@ AT_NIGHT = {
     "compare": "--rounds 1 --only queue",
     "durability": "etcd --seeds 1",
     "install": "--against HEAD",
+    "mutants": "fast --sample 2 --seed 1",
     "predicates": "300",
     "published_bugs": "celery --tries 1 --seconds 5 --jobs 1",
     "real_runs": f"{shlex.quote(sys.executable)} --rounds 1 -- kv --faults none --time-limit 1",

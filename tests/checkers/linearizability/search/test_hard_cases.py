@@ -67,6 +67,9 @@ def test_each_algorithm_that_decides_is_right(small, case):
         search.decide(calls, kinds, model, None, Budget(configurations=50_000))
         for search in (configuration_graph, depth_first, run)
     ]
+    # A built-in model has tables that are made for it. A subclass gets those that any model gets.
+    own_model = type("Own", (type(model),), {})()
+    outcomes.append(run.decide(calls, kinds, own_model, None, Budget(configurations=50_000)))
     assert any(isinstance(each, Linearization | Refutation) for each in outcomes)
     for outcome in outcomes:
         assert not isinstance(outcome, Refutation if case["valid"] else Linearization)
