@@ -220,7 +220,7 @@ def show_run(
                 ok=interpreter.ok,
                 fail=interpreter.fail,
                 info=interpreter.info,
-                faults=nemesis.active,
+                faults=nemesis.status.active,
                 phase="" if phase == "main" else phase,
             )
 

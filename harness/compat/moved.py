@@ -338,6 +338,7 @@ INSTEAD = {
 AMENDED = {
     "splitbrain.checkers.models.base": "models",
     "splitbrain.faults.base": "faults",
+    "splitbrain.faults.nemesis": "nemesis",
     "splitbrain.faults.targets": "targets",
     "splitbrain.histories.history": "history",
     "splitbrain.systems.client": "client",
@@ -345,7 +346,7 @@ AMENDED = {
     "splitbrain.systems.kv.system": "reference_system",
     "splitbrain.systems.raft.system": "reference_system",
 }
-"""Modules whose classes took other arguments, and the function of `signatures` that restores those."""
+"""Modules whose classes had other arguments or members, and the function of `signatures` that adds those."""
 
 REGISTERED = {("promises", "raft-invariants"): "raft"}
 """Old names on the command line, by kind."""

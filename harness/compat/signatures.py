@@ -1,4 +1,4 @@
-"""Lets classes that kept their name also take the arguments of the first release.
+"""Lets classes that kept their name also take the arguments, and have the members, of earlier releases.
 
 The import hook calls each function with its module (`moved.AMENDED`). The classes themselves, and so their
 types and their documentation, know only today's form.
@@ -83,6 +83,46 @@ def history(module: Any) -> None:
         return (*arguments[:VERSIONS], {}, *arguments[VERSIONS:]), named
 
     _also_takes(module.History, "__init__", is_old, old_form, "keywords from `functions` on")
+
+
+def nemesis(module: Any) -> None:
+    """Give `Nemesis` the members that became orders, or went to its `status` or to its callers."""
+
+    def old(name: str, instead: str, member: Any) -> Any:
+        def warning(*arguments: Any, **named: Any) -> Any:
+            deprecated(f"Nemesis.{name}", instead)
+            return member(*arguments, **named)
+
+        return warning
+
+    def idle_time() -> Any:
+        return import_module("splitbrain.runner.idle_time")
+
+    methods = {
+        "add": ("deliver(AddFault(entry), now)", lambda self, entry: self.deliver(module.AddFault(entry), 0)),
+        "end_all": ("deliver(EndAll(), now)", lambda self, now: self.deliver(module.EndAll(), now)),
+        "lull": ("runner.idle_time.lull_of", lambda self, kinds: idle_time().lull_of(self.status, kinds)),
+        "only_ending_until": (
+            "runner.idle_time.only_ending_until",
+            lambda self: idle_time().only_ending_until(self.status),
+        ),
+    }
+    properties: dict[str, tuple[str, Any]] = {
+        name: (f"status.{name}", attrgetter(f"status.{name}"))
+        for name in ("active", "is_done", "records", "settled")
+    }
+    properties["only_waits_for_triggers"] = (
+        "status.is_idle and status.is_done",
+        lambda self: self.status.is_idle and not self.status.is_done,
+    )
+    properties["entries"] = (
+        "status.occurrences",
+        lambda self: tuple(each.entry for each in self.status.occurrences.values()),
+    )
+    for name, (instead, member) in methods.items():
+        setattr(module.Nemesis, name, old(name, instead, member))
+    for name, (instead, member) in properties.items():
+        setattr(module.Nemesis, name, property(old(name, instead, member)))
 
 
 def models(module: Any) -> None:

@@ -1,13 +1,19 @@
 """The nemesis: executes a fault plan on a backend, and records the evidence of each fault.
 
-Like the interpreter it is sans-IO: the loop calls `advance`, `deliver` and `next_wake`, and none of them
-blocks. Each planned fault goes through the phases of `occurrence.Phase`:
+Like the interpreter it is sans-IO. It has three methods, and none of them blocks:
+
+    deliver      takes an event of the backend, or an order of the run: `AddFault` or `EndAll`
+    advance      does what is due at a time
+    next_wake    says when that is
+
+Whoever needs to know how far the faults have got reads its `status`. Each planned fault goes through the
+phases of `occurrence.Phase`:
 
     waiting -> beginning -> on -> ending -> ended -> over          (at its time)
     waiting -> armed -> beginning -> ...                           (when its trigger fires)
 
 Three rules make it safe. Every action is journaled before it is performed. A fault that failed to begin, in
-part or altogether, is ended like any other. `end_all` ends every fault in any phase, so the cluster is intact
+part or altogether, is ended like any other. `EndAll` ends every fault in any phase, so the cluster is intact
 once the nemesis has settled.
 
 Evidence is gathered during a fault and after its end (`observation.Watch`). Whether it took effect is judged
@@ -18,7 +24,7 @@ The actions that end a fault also report whether it was still in place (`FaultRe
 from __future__ import annotations
 
 import random
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -34,11 +40,12 @@ from .evidence import Evidence, Observation, Stage, action_to_json, actions_succ
 from .executor import Executor
 from .node_state import Nodes
 from .observation import Sight, Watch, sight_over
-from .occurrence import ACTIVE, IDLE, FaultRecord, Occurrence, Phase
+from .occurrence import ACTIVE, IDLE, Occurrence, Phase
+from .status import PlanStatus
 from .targets import Cluster, ClusterView, UnresolvedTargetError, read_aim, watched
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from splitbrain.systems.system import Leader
 
@@ -55,6 +62,18 @@ NEVER = 1 << 63
 OVER = Phase.OVER  # looking up a member of an enum is slow
 
 
+@dataclass(frozen=True)
+class AddFault:
+    """The order to plan another fault, which begins in the future. Paced plans and trials give it."""
+
+    entry: PlannedFault
+
+
+@dataclass(frozen=True)
+class EndAll:
+    """The order to end every fault and to begin no more. It may be repeated."""
+
+
 class Nemesis:
     """Runs one plan.
 
@@ -64,7 +83,7 @@ class Nemesis:
     the run began.
 
     A simulated run polls the nemesis thousands of times, but it has work only a few dozen times. So
-    `next_wake` and `settled` are cached, and recomputed when its state changes (`_refresh`).
+    `next_wake` and the flags of `status` are cached, and recomputed when its state changes (`_refresh`).
     """
 
     def __init__(
@@ -91,89 +110,30 @@ class Nemesis:
         self._executor = Executor(self._performer, self._nodes)
         self._closing = False
         self._faults, self._served, self._probes = faults, served, probes
-        self._occurrences: dict[str, Occurrence] = {}
-        self._series: list[Series] = []
+        self.status = PlanStatus()
         for entry in plan.faults:
             self._plan_entry(entry)
-        self.settled = True
-        """Whether nothing is under way: no fault on, none about to end, no action open."""
         self._wake = NEVER
         self._refresh()
 
-    def _plan_entry(self, entry: PlannedFault) -> None:
-        if entry.when is None or entry.when.until is UNSET:
-            self._add(entry)
-        else:
-            self._series.append(Series(entry, self._cluster, self._plan.seed))
-
-    def _add(self, entry: PlannedFault, series: str = "") -> Occurrence:
-        fault = self._faults[entry.fault].with_parameters(entry)
-        self._occurrences[entry.id] = Occurrence(entry, fault, round(entry.instant * SECOND), series=series)
-        return self._occurrences[entry.id]
-
-    # Changes of the plan while it runs, for a paced plan or a trial.
-
-    def add(self, entry: PlannedFault) -> None:
-        """Plan another fault, which begins in the future."""
-        self._plan_entry(entry)
-        self._wake = min(self._wake, round(entry.instant * SECOND))
-        self._occurrences = dict(sorted(self._occurrences.items(), key=lambda each: each[1].entry.instant))
-
-    # Queries from the loop and the progress line.
-
-    @property
-    def active(self) -> list[str]:
-        """The names of the faults that are on."""
-        return [each.entry.fault for each in self._occurrences.values() if each.phase in ACTIVE]
-
-    @property
-    def is_done(self) -> bool:
-        """Whether every fault that is planned so far is over."""
-        return self.settled and self._wake == NEVER and not self.only_waits_for_triggers
-
-    @property
-    def only_waits_for_triggers(self) -> bool:
-        """Whether a trigger is armed, and nothing else is planned or under way."""
-        idle = self.settled and self._wake == NEVER
-        return idle and any(occurrence.phase is Phase.ARMED for occurrence in self._occurrences.values())
-
-    def lull(self, kinds: Collection[str]) -> tuple[int, int] | None:
-        """Return since when only faults of some kinds have been on, and when the plan next changes that."""
-        unfinished = [each for each in self._occurrences.values() if each.phase is not OVER]
-        on = [each for each in unfinished if each.phase is Phase.ON and each.entry.fault in kinds]
-        planned = [each.wake for each in unfinished if each.phase is Phase.WAITING]
-        if not on or len(on) + len(planned) < len(unfinished) or not self._performer.idle:
-            return None
-        planned += filter(None, (series.next_wake() for series in self._series))
-        changed = max(each.cleared or each.began or 0 for each in self._occurrences.values())
-        return changed, min([*planned, *(each.due or 0 for each in on)])
-
-    def only_ending_until(self) -> int | None:
-        """Return when the next fault is planned, if all that have begun are over or just being ended."""
-        others = [each for each in self._occurrences.values() if each.phase not in (OVER, Phase.ENDING)]
-        if any(each.phase is not Phase.WAITING for each in others):
-            return None
-        return min((each.wake for each in others), default=NEVER)
-
-    @property
-    def records(self) -> list[FaultRecord]:
-        """The record of each planned fault in plan order, followed by the strikes of series."""
-        return [each.record() for each in self._occurrences.values()]
-
-    def next_wake(self) -> int | None:
-        """Return when `advance` next has work, or None if it is only waiting for events."""
-        return None if self._wake == NEVER else self._wake
-
-    def _refresh(self) -> None:
-        """Work out `next_wake` and `settled` after a change."""
-        unfinished = [each for each in self._occurrences.values() if each.phase is not OVER]
-        wakes = [each.next_wake() for each in unfinished]
-        wakes += [self._performer.next_wake(), self._executor.next_wake()]
-        wakes += [series.next_wake() for series in self._series]
-        self._wake = min((wake for wake in wakes if wake is not None), default=NEVER)
-        self.settled = self._performer.idle and all(each.phase in IDLE for each in unfinished)
-
-    # Input from the loop.
+    def deliver(self, event: BackendEvent | AddFault | EndAll, now: int) -> None:
+        """Handle an event of the backend, or an order. Client events are ignored."""
+        if isinstance(event, NodeNoted):
+            self._nodes.noted(event)
+            return
+        if isinstance(event, ActionDone):
+            self._performer.deliver(event, now)
+        elif isinstance(event, Triggered):
+            self._fired(event, now)
+        elif isinstance(event, NodeUp):
+            self._came_up(event.node, now)
+        elif isinstance(event, NodeExited):
+            self._nodes.failed(event.node)
+        elif isinstance(event, AddFault):
+            self._plan_later(event.entry)
+        elif isinstance(event, EndAll):
+            self._end_all(now)
+        self._refresh()
 
     def advance(self, now: int) -> None:
         """Do whatever is due: begin, arm or end faults, observe them, and retry requests."""
@@ -181,9 +141,9 @@ class Nemesis:
             return
         self._performer.advance(now)
         self._executor.advance(now)
-        for series in self._series:
+        for series in self.status.series:
             self._continue(series, now)
-        for each in self._occurrences.values():
+        for each in self.status.occurrences.values():
             if each.phase is OVER:
                 continue
             if each.phase is Phase.WAITING and each.wake <= now:
@@ -198,33 +158,49 @@ class Nemesis:
                     self._conclude(each, each.watch.verdict is True, now)
         self._refresh()
 
-    def deliver(self, event: BackendEvent, now: int) -> None:
-        """Handle a backend event. Client events are ignored."""
-        if isinstance(event, NodeNoted):
-            self._nodes.noted(event)
-            return
-        if isinstance(event, ActionDone):
-            self._performer.deliver(event, now)
-        elif isinstance(event, Triggered):
-            self._fired(event, now)
-        elif isinstance(event, NodeUp):
-            self._nodes.came_up(event.node)
-            for each in self._occurrences.values():
-                # A process forgets its triggers when it dies; its disk does not.
-                if each.phase is Phase.ARMED and not each.on_disk and event.node in self._watched(each):
-                    self._arm_on(event.node, each, now)
-        elif isinstance(event, NodeExited):
-            self._nodes.failed(event.node)
-        self._refresh()
+    def next_wake(self) -> int | None:
+        """Return when `advance` next has work, or None if it is only waiting for events."""
+        return None if self._wake == NEVER else self._wake
 
-    def end_all(self, now: int) -> None:
-        """End every fault and begin no more. Idempotent; the cluster is intact once `settled`."""
+    def _refresh(self) -> None:
+        """Work out `next_wake` and the flags of `status` after a change."""
+        unfinished = [each for each in self.status.occurrences.values() if each.phase is not OVER]
+        wakes = [each.next_wake() for each in unfinished]
+        wakes += [self._performer.next_wake(), self._executor.next_wake()]
+        wakes += [series.next_wake() for series in self.status.series]
+        self._wake = min((wake for wake in wakes if wake is not None), default=NEVER)
+        status = self.status
+        status.is_acting = not self._performer.idle
+        status.settled = not status.is_acting and all(each.phase in IDLE for each in unfinished)
+        status.is_idle = status.settled and self._wake == NEVER
+
+    # The plan.
+
+    def _plan_entry(self, entry: PlannedFault) -> None:
+        if entry.when is None or entry.when.until is UNSET:
+            self._add(entry)
+        else:
+            self.status.series.append(Series(entry, self._cluster, self._plan.seed))
+
+    def _add(self, entry: PlannedFault, series: str = "") -> Occurrence:
+        fault = self._faults[entry.fault].with_parameters(entry)
+        occurrence = Occurrence(entry, fault, round(entry.instant * SECOND), series=series)
+        self.status.occurrences[entry.id] = occurrence
+        return occurrence
+
+    def _plan_later(self, entry: PlannedFault) -> None:
+        """Plan a fault while the run goes on. The occurrences stay in the order of their times."""
+        self._plan_entry(entry)
+        by_time = sorted(self.status.occurrences.items(), key=lambda each: each[1].entry.instant)
+        self.status.occurrences = dict(by_time)
+
+    def _end_all(self, now: int) -> None:
         self._executor.close(now)
         self._closing = True
-        for series in self._series:
+        for series in self.status.series:
             series.close()
             self._continue(series, now)
-        for each in self._occurrences.values():
+        for each in self.status.occurrences.values():
             if each.phase is Phase.WAITING:
                 self._abandon(each, "The run ended before the fault began.", now)
             elif each.phase is Phase.ARMED and each.entry.when is not None:
@@ -232,7 +208,6 @@ class Nemesis:
                 self._abandon(each, f"Its trigger ({each.entry.when.effect}) never fired.", now)
             elif each.phase is Phase.ON:
                 self._end(each, now)
-        self._refresh()
 
     def _continue(self, series: Series, now: int) -> None:
         """Start the next strike of a series if it is due, and withdraw one that is no longer wanted."""
@@ -243,7 +218,7 @@ class Nemesis:
             self._disarm(last, now)
             self._say(last, "withdrawn", now)
             last.phase = Phase.OVER
-            del self._occurrences[last.entry.id]
+            del self.status.occurrences[last.entry.id]
         if entry is not None:
             series.last = self._add(entry, series.entry.id)
             self._start(series.last, now)
@@ -272,6 +247,13 @@ class Nemesis:
         assert when is not None
         self._submit(Arm(node, each.entry.id, when.effect, when.where, 0 if again else when.skip), now)
 
+    def _came_up(self, node: str, now: int) -> None:
+        self._nodes.came_up(node)
+        for each in self.status.occurrences.values():
+            # A process forgets its triggers when it dies; its disk does not.
+            if each.phase is Phase.ARMED and not each.on_disk and node in self._watched(each):
+                self._arm_on(node, each, now)
+
     def _disarm(self, each: Occurrence, now: int) -> None:
         for node in self._watched(each):
             if node != each.triggered and (each.on_disk or node not in self._nodes.down):
@@ -284,7 +266,7 @@ class Nemesis:
     def _fired(self, event: Triggered, now: int) -> None:
         """Begin the fault for the first matching node. Any other node is released at once."""
         self._nodes.stopped(event.node)
-        each = self._occurrences.get(event.trigger)
+        each = self.status.occurrences.get(event.trigger)
         if each is None or each.phase is not Phase.ARMED or each.entry.when is None:
             self._release(event.node, now)
             return
@@ -436,7 +418,7 @@ class Nemesis:
 
     def _others(self, than: Occurrence) -> list[Occurrence]:
         """Return the other faults that may have an effect now."""
-        return [each for each in self._occurrences.values() if each is not than and each.phase in ACTIVE]
+        return [each for each in self.status.in_phase(*ACTIVE) if each is not than]
 
     def _say(self, each: Occurrence, phase: str, now: int, **fields: Any) -> None:
         self._journal({"time": now, "id": each.entry.id, "fault": each.entry.fault, "phase": phase, **fields})

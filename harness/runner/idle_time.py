@@ -12,10 +12,14 @@ from splitbrain.systems.contract import SECOND
 
 from ..backends.events import Skip
 from ..backends.idle.restarts import late_from
+from ..faults.occurrence import Phase
 from .loop import NEVER, Phases
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from ..backends.process_cluster import ProcessCluster
+    from ..faults.status import PlanStatus
 
 TRUE_START = 5 * SECOND
 """A wait or an outage begins in true time: most waits are over by then, and a fault has met some load."""
@@ -79,12 +83,13 @@ class IdleTime:
         """Do a little of skipping, if a long partition, pause or kill is on, or a node is late from one."""
         if self._skipper is None:
             return
-        lull = self._phases.nemesis.lull(OUTAGES)
+        status = self._phases.nemesis.status
+        lull = lull_of(status, OUTAGES)
         if lull is not None and lull[1] - lull[0] >= LONG_OUTAGE:
             self.turn(lull[0], min(lull[1], plan_ends) - TRUE_END, under_fault=True)
             return
         late = max(filter(None, map(late_from, self._cluster.records.values())), default=None)
-        next_fault = self._phases.nemesis.only_ending_until()
+        next_fault = only_ending_until(status)
         if late is None or next_fault is None:
             self.stop()
         else:
@@ -130,3 +135,23 @@ class IdleTime:
                 f"The run gave up a wait that it could not skip: {skipper.obstacle or why}. Leave out "
                 "--skip-idle, and shorten the system's timers instead."
             )
+
+
+def lull_of(status: PlanStatus, kinds: Collection[str]) -> tuple[int, int] | None:
+    """Return since when only faults of some kinds have been on, and when the plan next changes that."""
+    on = status.in_phase(Phase.ON)
+    is_changing = status.is_acting or status.in_phase(Phase.ARMED, Phase.BEGINNING, Phase.ENDING, Phase.ENDED)
+    if not on or is_changing or any(each.entry.fault not in kinds for each in on):
+        return None
+    last_change = max(each.cleared or each.began or 0 for each in status.occurrences.values())
+    changes = [each.due or 0 for each in on]
+    changes += [each.wake for each in status.in_phase(Phase.WAITING)]
+    changes += filter(None, (series.next_wake() for series in status.series))
+    return last_change, min(changes)
+
+
+def only_ending_until(status: PlanStatus) -> int | None:
+    """Return when the next fault is planned, if all that have begun are over or just being ended."""
+    if status.in_phase(Phase.ARMED, Phase.BEGINNING, Phase.ON, Phase.ENDED):
+        return None
+    return min((each.wake for each in status.in_phase(Phase.WAITING)), default=NEVER)

@@ -26,7 +26,7 @@ from ..backends.events import (
     HostLost,
     NodeExited,
 )
-from ..faults.nemesis import Nemesis
+from ..faults.nemesis import EndAll, Nemesis
 from ..generators import Liftable, stagger
 from .interpreter import Action, Interpreter, Recorder, Retire, SendRequest
 
@@ -216,14 +216,14 @@ class Phases:
     def heal(self, timeout: int, during: Callable[[int], object] = id) -> None:
         """End every fault, also after an interrupt."""
         nemesis, heal_by = self.nemesis, self.backend.now() + timeout
-        nemesis.end_all(self.backend.now())
+        nemesis.deliver(EndAll(), self.backend.now())
 
         def ended(now: int) -> bool:
             during(now)
-            return nemesis.settled or now >= heal_by
+            return nemesis.status.settled or now >= heal_by
 
         self.phase("heal", ended, by=(heal_by,), stop_early=False)
-        if not nemesis.settled:
+        if not nemesis.status.settled:
             self.remarks.append(f"Not every fault had ended after {timeout // SECOND} s.")
 
     def drain(self) -> None:

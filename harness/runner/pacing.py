@@ -19,6 +19,8 @@ from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
+from ..faults.nemesis import AddFault
+
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
@@ -84,7 +86,7 @@ class Pacer:
             # The plan keeps its quiet start, or its first fault would always meet the end of the first job.
             self._late_start = self._delay = round(now / SECOND, 3)
         for fault in slot:
-            self._nemesis.add(delayed(fault, self._delay) if self._delay else fault)
+            self._nemesis.deliver(AddFault(delayed(fault, self._delay) if self._delay else fault), now)
         is_simultaneous = all(fault.instant == slot[0].instant for fault in slot)
         self._may_be_cut = is_simultaneous and not any(map(self._is_new, (slot, *self._slots)))
         self._slot = slot
@@ -95,11 +97,11 @@ class Pacer:
         """Return whether the current slot has ended, or may be ended."""
         if not self._is_paced:
             return now >= self.end
-        if self._nemesis.is_done or (self._may_be_cut and not self._fits(now, 0.0)):
+        if self._nemesis.status.is_done or (self._may_be_cut and not self._fits(now, 0.0)):
             return True
         # A trigger may never fire, so it gets only the time until the plan would go on.
         due = self._slots[0][0].instant if self._slots else self._plan.duration
-        return now >= (due + self._delay) * SECOND and self._nemesis.only_waits_for_triggers
+        return now >= (due + self._delay) * SECOND and self._nemesis.status.is_idle
 
     def has_more(self, now: int) -> bool:
         """Return whether a slot is left, after dropping those for which it is too late."""

@@ -122,7 +122,7 @@ class RealRun:
 
     def _facts(self) -> Facts:
         return self._recorder.facts(
-            self._now(), self._phases.nemesis.records, self._nodes, self._ending_so_far()
+            self._now(), self._phases.nemesis.status.records, self._nodes, self._ending_so_far()
         )
 
     def _forget_starvation(self) -> None:
@@ -142,7 +142,9 @@ class RealRun:
         self._next_watch = now + WATCH_INTERVAL
         lives = [life for node in self._nodes.values() for life in node.lives]
         is_starting = any(life.up is None and life.started + SETTLE < now < life.end for life in lives)
-        if is_starting or (self._phases.nemesis.settled and self._recorder.attempts.has_lapsed(now - SETTLE)):
+        if is_starting or (
+            self._phases.nemesis.status.settled and self._recorder.attempts.has_lapsed(now - SETTLE)
+        ):
             self._measure_machine(now)
         if any(life.child_crashes or (life.ended is not None and life.asked != KILL) for life in lives):
             objection = waiting.fatal_exit(self._facts())
@@ -225,7 +227,7 @@ class RealRun:
 
     def _await_recovery(self, *, has_final_read: bool) -> None:
         phases, plan, began = self._phases, self._spec.plan, self._now()
-        if not phases.nemesis.settled:
+        if not phases.nemesis.status.settled:
             return
         self._record(healed=began)
         if plan.faults and not plan.recovery:

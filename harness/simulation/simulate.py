@@ -167,7 +167,7 @@ def simulate(
         lines=history.lines,
         faults=faults,
         notes=world.notes,
-        records=nemesis.records,
+        records=nemesis.status.records,
         exits=course.exits,
         remarks=[
             *course.remarks,

@@ -12,7 +12,7 @@ import pytest
 
 from splitbrain.backends.base import CLIENTS, Kill, LinkPolicy, PowerCut
 from splitbrain.backends.events import ActionDone, NodeExited, NodeNoted, NodeUp, Triggered
-from splitbrain.faults.nemesis import Nemesis
+from splitbrain.faults.nemesis import EndAll, Nemesis
 from splitbrain.faults.targets import Cluster
 from splitbrain.plugins.registry import find, names
 from splitbrain.systems.node import Node
@@ -310,15 +310,15 @@ class Stage:
 
     def heal(self):
         """Heal everything and let it settle."""
-        self.nemesis.end_all(self.cluster.clock)
+        self.nemesis.deliver(EndAll(), self.cluster.clock)
         for _ in range(600):
-            if self.nemesis.settled:
+            if self.nemesis.status.settled:
                 return self
             self.run(self.cluster.clock / SECOND + 0.1)
         raise AssertionError("the nemesis never settled")
 
     def record(self, name):
-        return next(record for record in self.nemesis.records if record.id == name)
+        return next(record for record in self.nemesis.status.records if record.id == name)
 
     def did(self, kind):
         return [action for _, action in self.cluster.performed if isinstance(action, kind)]

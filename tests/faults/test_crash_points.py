@@ -53,7 +53,7 @@ def series(stage, effect, *, served):
 
 def test_a_series_strikes_whenever_clients_are_served_again_until_its_end(stage):
     staged = series(stage, "fsync log", served=itertools.count().__next__)
-    records = staged.nemesis.records
+    records = staged.nemesis.status.records
     assert [each.id for each in records[:3]] == ["cut.1", "cut.2", "cut.3"]
     assert all(each.series == "cut" and each.took_effect and each.has_ended for each in records)
     assert 7e9 < records[-1].began < 9.1e9
@@ -73,7 +73,7 @@ def test_a_series_waits_while_no_client_is_served(stage):
 
 
 def test_a_series_whose_point_never_comes_stays_on_record_as_not_fired(stage):
-    (record,) = series(stage, "fsync other", served=itertools.count().__next__).nemesis.records
+    (record,) = series(stage, "fsync other", served=itertools.count().__next__).nemesis.status.records
     assert (record.triggered, record.triggered_by) == (True, None)
 
 

@@ -1,6 +1,7 @@
 import pytest
 
 from splitbrain.backends.base import Arm, Disarm, Kill, Pause, Probe, Release, Restart, Resume, SetLinks
+from splitbrain.faults.nemesis import EndAll
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, validate_plan
 from splitbrain.faults.random_plan import draw_plan
 from splitbrain.faults.targets import Cluster
@@ -95,7 +96,7 @@ def test_a_cut_that_stays_after_the_heal_has_not_healed(stage):
     scene.cluster._clear_links = lambda ticket, _action: scene.cluster.done(ticket, {"links": 8})
     record = scene.run(16).record("p")
     assert (record.took_effect, record.has_ended) == (True, False)
-    assert scene.nemesis.settled
+    assert scene.nemesis.status.settled
 
 
 def test_probes_avoid_nodes_that_are_down_or_stopped(stage):
@@ -351,12 +352,12 @@ def test_a_heal_at_any_time_leaves_the_cluster_whole(stage, at):
         scene.run(2.5).cluster.act("n5", "send vote")
     scene.run(at).heal()
     assert scene.whole
-    assert scene.nemesis.active == []
-    began = [record for record in scene.nemesis.records if record.began is not None]
+    assert scene.nemesis.status.active == []
+    began = [record for record in scene.nemesis.status.records if record.began is not None]
     assert began
     assert all(record.has_ended for record in began)
-    scene.nemesis.end_all(scene.cluster.clock)
-    assert scene.nemesis.settled
+    scene.nemesis.deliver(EndAll(), scene.cluster.clock)
+    assert scene.nemesis.status.settled
 
 
 def test_a_fault_that_can_not_begin_is_ended_all_the_same_and_its_error_kept(stage):
@@ -365,7 +366,7 @@ def test_a_fault_that_can_not_begin_is_ended_all_the_same_and_its_error_kept(sta
     record = scene.run(4).record("k")
     assert (record.took_effect, record.error) == (False, "the supervisor is gone")
     assert [action.node for action in scene.did(Restart)] == ["n1", "n2"]
-    assert scene.nemesis.settled
+    assert scene.nemesis.status.settled
 
 
 def test_an_action_that_is_never_answered_is_given_up_with_an_error(stage):
@@ -375,7 +376,7 @@ def test_an_action_that_is_never_answered_is_given_up_with_an_error(stage):
     assert "Pause of n1" in scene.record("p").error
     assert scene.did(Resume)
     scene.run(33)
-    assert scene.nemesis.settled
+    assert scene.nemesis.status.settled
 
 
 def test_a_node_that_will_not_start_has_not_healed(stage):
@@ -415,8 +416,8 @@ def test_the_live_line_names_the_faults_that_are_on(stage):
     scene = stage(plan(fault("k", "kill", 1.0, 1.0, ("n1",)), fault("p", "pause", 1.5, 1.0, ("n2",)))).run(
         1.7
     )
-    assert scene.nemesis.active == ["kill", "pause"]
-    assert scene.run(4).nemesis.active == []
+    assert scene.nemesis.status.active == ["kill", "pause"]
+    assert scene.run(4).nemesis.status.active == []
     assert len(scene.did(Pause)) == 1
 
 
@@ -457,8 +458,10 @@ def test_a_fault_in_a_file_of_ones_own_runs_like_ours(stage, tmp_path):
     drawn = draw_plan({reference: throttle}, two, duration=20.0, recovery=3.0, seed=1)
     validate_plan(drawn, {reference: throttle}, two)
     scene = stage(drawn, 2, {reference: throttle}).run(20).heal()
-    assert len(scene.nemesis.records) == len(scene.did(SetLinks)) >= 2
-    assert all((record.took_effect, record.has_ended) == (True, True) for record in scene.nemesis.records)
+    assert len(scene.nemesis.status.records) == len(scene.did(SetLinks)) >= 2
+    assert all(
+        (record.took_effect, record.has_ended) == (True, True) for record in scene.nemesis.status.records
+    )
     scene = stage(drawn, 2, {reference: throttle})
     scene.cluster.refuse = {SetLinks: "no such link"}
-    assert not any(record.took_effect for record in scene.run(20).heal().nemesis.records)
+    assert not any(record.took_effect for record in scene.run(20).heal().nemesis.status.records)

@@ -1,5 +1,7 @@
 """A nemesis that is asked at every event of a run does nothing at nearly all of them."""
 
+import pytest
+
 from splitbrain.faults.occurrence import Occurrence
 from splitbrain.faults.plan import Plan, PlannedFault
 
@@ -26,10 +28,10 @@ def test_between_two_wakes_no_fault_is_looked_at(stage, monkeypatch):
     for now in range(4 * SECOND, wake, SECOND // 1000):
         scene.nemesis.advance(now)
         assert scene.nemesis.next_wake() == wake
-        assert scene.nemesis.settled
+        assert scene.nemesis.status.settled
     assert looks == []
     scene.nemesis.advance(wake)
-    assert scene.nemesis.active == ["kill"]
+    assert scene.nemesis.status.active == ["kill"]
 
 
 def test_what_it_says_of_itself_is_what_a_fresh_look_would_say(stage):
@@ -47,14 +49,29 @@ def test_what_it_says_of_itself_is_what_a_fresh_look_would_say(stage):
     poll, turns = scene.cluster.poll, []
 
     def compare(until):
-        said = (scene.nemesis.next_wake(), scene.nemesis.settled)
+        said = (scene.nemesis.next_wake(), scene.nemesis.status.settled)
         scene.nemesis._refresh()
-        assert (scene.nemesis.next_wake(), scene.nemesis.settled) == said
+        assert (scene.nemesis.next_wake(), scene.nemesis.status.settled) == said
         turns.append(said)
         return poll(until)
 
     scene.cluster.poll = compare
     scene.run(9)
-    assert all(record.took_effect for record in scene.nemesis.records)
+    assert all(record.took_effect for record in scene.nemesis.status.records)
     assert {settled for _, settled in turns} == {True, False}
     assert len(turns) > 50
+
+
+@pytest.mark.filterwarnings("ignore::splitbrain.compat.forwarding.OldFormWarning")
+def test_its_earlier_members_still_work(stage):
+    scene = stage(plan())
+    nemesis = scene.nemesis
+    assert nemesis.is_done
+    nemesis.add(partition := fault("p", "partition", 1.0, 5.0))
+    assert (nemesis.entries, nemesis.only_ending_until(), nemesis.is_done) == ((partition,), SECOND, False)
+    scene.run(4)
+    assert (nemesis.active, nemesis.settled, nemesis.only_waits_for_triggers) == (["partition"], False, False)
+    assert nemesis.lull(["partition"]) == (nemesis.records[0].began, 6 * SECOND)
+    assert nemesis.lull(["kill"]) is None
+    nemesis.end_all(scene.cluster.clock)
+    assert nemesis.records[0].ended == scene.cluster.clock

@@ -242,10 +242,10 @@ def test_random_plans_bite_and_heal_on_a_cluster_that_elects_leaders(stage, size
             scene.run((tick + 1) / 5)
         scene.heal()
         assert scene.whole
-        for record in scene.nemesis.records:
+        for record in scene.nemesis.status.records:
             assert (record.took_effect, record.has_ended, record.error) == (True, True, None), (seed, record)
         every = stretches(
-            scene.nemesis.records, scene.cluster.clock + 4 * SECOND, cluster(size).members, RaftSystem
+            scene.nemesis.status.records, scene.cluster.clock + 4 * SECOND, cluster(size).members, RaftSystem
         )
         held = [each for each in every if each.claimed and each.end - each.start > 3e9]
         assert any(not each.active for each in held)

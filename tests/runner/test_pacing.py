@@ -15,9 +15,8 @@ def pacer_of(*faults, **more):
         PlannedFault(f"f{number}", fault, 1.0, 1.0 + 2 * number, target=target)
         for number, (fault, target) in enumerate(faults)
     ]
-    return Pacer(
-        Plan(1, 9.0, faults=tuple(entries), **more), SimpleNamespace(add=handed.append), ROLES
-    ), handed
+    nemesis = SimpleNamespace(deliver=lambda order, _now: handed.append(order.entry))
+    return Pacer(Plan(1, 9.0, faults=tuple(entries), **more), nemesis, ROLES), handed
 
 
 def test_a_plan_keeps_its_times_unless_the_nodes_are_late_for_its_first_fault():

@@ -12,6 +12,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.base import CLIENTS
 from ...faults.actions import restart_allowance
+from ...faults.nemesis import AddFault
 from ...faults.occurrence import FaultRecord
 from ...faults.plan import PlannedFault
 from ...faults.trials import HOLDS, KILL, Call
@@ -129,7 +130,7 @@ class Stage:
 
         def are_all_up() -> bool:
             self._idle.during_fault()
-            return phases.nemesis.is_done
+            return phases.nemesis.status.is_done
 
         self.wait(all_poll_again, FIRST_WORD_SECONDS)
         self.wait(are_all_up, KILL_SECONDS + restart_allowance(self._cluster) / SECOND)
@@ -137,7 +138,9 @@ class Stage:
         if not phases.cut_short and any(launches[node].get("port") for node in self._killed):
             phases.act(phases.interpreter.reconnect())  # their connections to the old process are dead
         self._killed.clear()
-        return phases.nemesis.is_done and all(record.has_ended for record in phases.nemesis.records)
+        return phases.nemesis.status.is_done and all(
+            record.has_ended for record in phases.nemesis.status.records
+        )
 
     def _run_until(self, is_over: Callable[[], object], deadline: int) -> None:
         self._phases.phase("trials", lambda now: bool(is_over()) or now >= deadline, by=(deadline,))
@@ -159,11 +162,11 @@ class Stage:
         """Kill a node, and wait until it is dead. The nemesis starts it again."""
         nemesis = self._phases.nemesis
         self._kills += 1
-        nemesis.add(
-            PlannedFault(f"{KILL}-{self._kills}", KILL, DOWN_SECONDS, self.now() / SECOND, target=(node,))
-        )
+        now = self.now()
+        kill = PlannedFault(f"{KILL}-{self._kills}", KILL, DOWN_SECONDS, now / SECOND, target=(node,))
+        nemesis.deliver(AddFault(kill), now)
         self._run_until(
-            lambda: nemesis.records[-1].began is not None, self.now() + round(KILL_SECONDS * SECOND)
+            lambda: nemesis.status.records[-1].began is not None, self.now() + round(KILL_SECONDS * SECOND)
         )
         self._killed[node] = self.now()
 

@@ -147,7 +147,8 @@ def test_a_jump_amid_a_skew_adds_to_it_and_takes_only_itself_back(stage):
     seen = [scene.run(at).cluster.clocks["n1"] for at in (1.5, 2.5, 3.5, 5.5)]
     assert seen == [(1.5, 2.0), (1.5, 12.0), (1.5, 2.0), (1.0, 0.0)]
     assert all(
-        (record.took_effect, record.has_ended) == (True, True) for record in scene.run(6).nemesis.records
+        (record.took_effect, record.has_ended) == (True, True)
+        for record in scene.run(6).nemesis.status.records
     )
 
 

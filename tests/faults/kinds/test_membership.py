@@ -4,6 +4,7 @@ import pytest
 
 from splitbrain.backends.base import Request
 from splitbrain.errors import UsageError
+from splitbrain.faults.nemesis import EndAll
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.faults.targets import Cluster
 from splitbrain.systems.raft import RaftSystem
@@ -138,11 +139,11 @@ def test_the_final_heal_waits_for_a_leader_and_asks_no_more_for_the_removal(led)
     scene = led(fault(lasts=10.0))
     scene.cluster.leader = None
     scene.run(1.5)
-    scene.nemesis.end_all(scene.cluster.clock)
+    scene.nemesis.deliver(EndAll(), scene.cluster.clock)
     removals = len(asked(scene, "remove_server"))
     scene.run(6)
     assert len(asked(scene, "remove_server")) == removals
-    assert not scene.nemesis.settled
+    assert not scene.nemesis.status.settled
     lead(scene, "n1", 2)
     scene.heal()
     assert scene.record("m").has_ended is True
