@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from splitbrain.histories.columns import first_from
 from splitbrain.kernels.runtime import part
 
 if TYPE_CHECKING:
@@ -37,6 +38,15 @@ CRASHED_SLOTS = SLOTS * SLOT
 RULE = 6
 RULES = 20 + 2 * SLOTS * SLOT
 READS, WRITES, DIFFERS, CLASS, OPEN_SAME, CRASHED_SAME = (RULES + field for field in range(RULE))
+BY_ROW, BY_EDGES = -2, -3
+"""In place of the value that a kind reads, if it is no access: it has a row in the table, or edges there.
+
+A table of edges has the fields below for each state, then the pieces of all edges, then their next states.
+The kind's `WRITES` is the number of its piece. A state's edges are sorted by piece.
+"""
+EDGES = 4
+FIRST_EDGE, END_EDGE, FIRST_TARGET, NO_EDGE = range(EDGES)
+"""Where a state's pieces begin and end, where its next states begin, and where other pieces lead."""
 # Fields of a state's place, valid in one stage: what open calls can do there, and the lists of entries.
 PLACE = 6
 STAMP, NOOP, LEGAL, LEGAL_CRASHED, KEPT, WAITING = range(PLACE)
@@ -77,14 +87,28 @@ def slot_of(bit: int) -> int:
 
 @part
 def after(core: Column, kind: int, state: int) -> int:
-    """Return the state after a call of that kind, or `NIL`. Without a table, the call is an access."""
-    if core[TABLE]:
-        return core[core[TABLE] + kind * core[STATES] + state]
+    """Return the state after a call of that kind, or `NIL`."""
     rule = kind * RULE
     reads, writes = core[rule + READS], core[rule + WRITES]
+    if reads == BY_ROW:
+        return core[core[TABLE] + kind * core[STATES] + state]
+    if reads == BY_EDGES:
+        return along_edge(core, writes, state)
     if reads not in (NIL, state) or core[rule + DIFFERS] == state:
         return NIL
     return state if writes == NIL else writes
+
+
+@part
+def along_edge(core: Column, piece: int, state: int) -> int:
+    """Return the state after an append, or `NIL`."""
+    table = core[TABLE]
+    fields = table + state * EDGES
+    first, end = table + core[fields + FIRST_EDGE], table + core[fields + END_EDGE]
+    edge = first_from(core, first, end, piece)
+    if edge == end or core[edge] != piece:
+        return core[fields + NO_EDGE]
+    return core[table + core[fields + FIRST_TARGET] + edge - first]
 
 
 @part

@@ -2,27 +2,40 @@
 
 All strings that are not a prefix of a string that is read or compared form one *hidden* state (`PrefixLens`
 proves that no call distinguishes them). Nearly every append leads there from nearly every state. So instead
-of querying the model for each pair, the few other transitions are derived from the observed strings.
+of querying the model for each pair, the few other transitions, the *edges*, are derived from the observed
+strings. So the table grows with the key, and not with its square.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
-from typing import TYPE_CHECKING, Any
+from bisect import bisect_left
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.histories.columns import column, filled
 
 from ....values import freeze
 from ..transitions import IMPOSSIBLE
+from .memory import EDGES, END_EDGE, FIRST_EDGE, FIRST_TARGET, NO_EDGE
 
 if TYPE_CHECKING:
     from array import array
-    from collections.abc import Collection, Hashable, Iterable
+    from collections.abc import Collection, Hashable, Iterable, Mapping
 
     from ....budget import Budget
 
 HIDDEN = 0
 """The number of the hidden state."""
+STATES_PER_CHECK = 64
+"""The budget is checked once for so many states."""
+
+
+class Edges(NamedTuple):
+    """The appends that lead to a visible state: their table (`memory.BY_EDGES`), and numbered pieces."""
+
+    table: array[int]
+    pieces: Mapping[str, int]
+    are_all_text: bool
+    """Whether every state is a string or null, so that every append is legal."""
 
 
 class Strings:
@@ -49,33 +62,43 @@ class Strings:
             self.states.append(value)
         return number
 
-    def rows(self, most: int, budget: Budget) -> dict[str, array[int]] | None:
-        """Number all states that appends reach; return the next states by piece, or None beyond `most`."""
+    def edges(self, most: int, budget: Budget) -> Edges | None:
+        """Number all states that appends reach, and return their edges; None beyond `most` states."""
         lengths = sorted(set(map(len, self._pieces)))
-        visible: list[tuple[str, int, int]] = []
-        others: list[int] = []
+        numbers: dict[str, int] = {}
+        firsts, others = [0], []
+        edges: list[tuple[int, int]] = []
         for state, value in enumerate(self.states):  # which grow meanwhile
-            budget.check()
+            if state % STATES_PER_CHECK == 0:
+                budget.check()
             if len(self.states) > most:
                 return None
             if value is None or isinstance(value, str):
                 text = value or ""
-                pieces = self._continuing(text, lengths)
-                visible += [(piece, state, self._visible(text + piece)) for piece in pieces]
+                edges += sorted(
+                    (numbers.setdefault(piece, len(numbers)), self._visible(text + piece))
+                    for piece in self._continuing(text, lengths)
+                )
             else:
                 others.append(state)
-        usual = filled(len(self.states), HIDDEN)
+            firsts.append(len(edges))
+        start = len(self.states) * EDGES
+        table = filled(start, HIDDEN)
+        table[FIRST_EDGE::EDGES] = column(start + first for first in firsts[:-1])
+        table[END_EDGE::EDGES] = column(start + first for first in firsts[1:])
+        table[FIRST_TARGET::EDGES] = column(start + len(edges) + first for first in firsts[:-1])
         for state in others:
-            usual[state] = IMPOSSIBLE
-        rows = {piece: column(usual) for piece in self._pieces}
-        for piece, state, reached in visible:
-            rows[piece][state] = reached
-        return rows
+            table[state * EDGES + NO_EDGE] = IMPOSSIBLE
+        table += column(piece for piece, _ in edges) + column(target for _, target in edges)
+        return Edges(table, numbers, are_all_text=not others)
 
     def _continuing(self, text: str, lengths: Iterable[int]) -> Iterable[str]:
         """Return the pieces that extend `text` to a prefix of some named string."""
-        size = len(text)
-        first = bisect_left(self._named, text)
-        names = self._named[first : bisect_right(self._named, text, first, key=lambda name: name[:size])]
-        following = dict.fromkeys([name[size : size + length] for length in lengths for name in names])
+        size, named = len(text), self._named
+        first = end = bisect_left(named, text)
+        while end < len(named) and named[end].startswith(text):
+            end += 1
+        following = dict.fromkeys(
+            [name[size : size + length] for length in lengths for name in named[first:end]]
+        )
         return filter(self._pieces.__contains__, following)

@@ -3,20 +3,20 @@
 Calls of a register are accesses to a value; values are numbered densely, those that no call reads, compares
 with or excludes as one (pruning 6 of `search/configuration_graph.py`). Any other model is asked for all its
 transitions in advance, if it has few: the states that its calls reach, and a row of next states for each
-kind. Kinds with equal rows are one. The rows of a store with appends come from `strings.py`.
+kind. Kinds with equal rows are one. The appends of a store get edges from `strings.py`.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from splitbrain.histories.columns import column, filled
+from splitbrain.histories.columns import column
 
 from ....models.kv import Kv
 from ....models.register import CasRegister, Register
 from ...calls import FOREVER, NONE
 from ..transitions import IMPOSSIBLE, Transitions
-from .memory import BLIND, CLASS, DIFFERS, NIL, OBSERVER, OTHER, READS, RULE, RULES, WRITES
+from .memory import BLIND, BY_EDGES, BY_ROW, CLASS, DIFFERS, NIL, OBSERVER, OTHER, READS, RULE, RULES, WRITES
 
 if TYPE_CHECKING:
     from array import array
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
 MAX_QUERIED_TRANSITIONS = 100_000
 """The maximum number of transitions that a model is queried for in advance."""
-MAX_TABLE_CELLS = 1 << 20
-"""The maximum number of transitions in a table that is filled without querying the model."""
+BASE_MAX_STRINGS, MAX_STRINGS_PER_CALL = 10_000, 4
+"""The limit on the states of a key with appends. Unique pieces lead to one each at most."""
 OF_ONE_VALUE = (Register, CasRegister, Kv)
 """Models whose tables are cheap, and in which making a call optional doesn't change its effect."""
 
@@ -48,7 +48,7 @@ class Tables(NamedTuple):
 
 
 class _Rule(NamedTuple):
-    """The effect of a kind (an access to a value, or a row of a table), and its class."""
+    """The effect of a kind (an access to a value, edges, or a row of a table), and its class."""
 
     reads: int
     writes: int
@@ -75,7 +75,7 @@ def tabulate(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Bud
     if rows is None:
         return None
     rules = {
-        kind: _Rule(NONE, NONE, NONE, column(row).tobytes(), _class_of(row)) for kind, row in rows.items()
+        kind: _Rule(BY_ROW, NONE, NONE, column(row).tobytes(), _class_of(row)) for kind, row in rows.items()
     }
     useful = set(rules)
     return _assemble(calls, rules, useful, transitions.states, 0, {})
@@ -109,7 +109,7 @@ def _accesses(calls: Calls, kinds: Kinds, present: Sequence[int]) -> Tables:
 
 def _with_appends(calls: Calls, kinds: Kinds, present: Sequence[int], budget: Budget) -> Tables | None:
     """Describe the calls of a store's key, of which all but the appends are accesses."""
-    from .strings import Strings  # noqa: PLC0415 - only appends need it
+    from .strings import HIDDEN, Strings  # noqa: PLC0415 - only appends need it
 
     reads, writes, differs = kinds.reads, kinds.writes, kinds.differs
     pieces = {kind: kinds.calls[kind].value for kind in present if not kinds.flat[kind]}
@@ -117,31 +117,25 @@ def _with_appends(calls: Calls, kinds: Kinds, present: Sequence[int], budget: Bu
     strings = Strings((kinds.values[value] for value in named), set(pieces.values()))
     values = (kinds.initial, *named, *(writes[kind] for kind in present if writes[kind] != NONE))
     numbers = {NONE: NONE} | {value: strings.number(kinds.values[value]) for value in values}
-    rows = strings.rows(MAX_TABLE_CELLS // len(present), budget)
-    if rows is None:
+    edges = strings.edges(BASE_MAX_STRINGS + MAX_STRINGS_PER_CALL * len(calls.kinds), budget)
+    if edges is None:
         return None
-    unchanged = column(range(len(strings.states)))
+    # An append that no read shows hides the state, as a write does; but only a string can be appended to.
+    unseen = (
+        _Rule(NONE, HIDDEN, NONE, b"", BLIND)
+        if edges.are_all_text
+        else _Rule(BY_EDGES, NONE, NONE, b"", OTHER)
+    )
+    appends = {piece: _Rule(BY_EDGES, number, NONE, b"", OTHER) for piece, number in edges.pieces.items()}
     rules = {}
     for kind in present:
         if kind in pieces:
-            row = rows[pieces[kind]]
-            kind_class = BLIND if row == filled(len(row), row[0]) else OTHER
+            rules[kind] = appends.get(pieces[kind], unseen)
         else:
             access = numbers[reads[kind]], numbers[writes[kind]], numbers[differs[kind]]
-            row, kind_class = _row_of_access(unchanged, *access), _class_of_access(*access)
-        rules[kind] = _Rule(NONE, NONE, NONE, row.tobytes(), kind_class)
-    return _assemble(calls, rules, set(rules), strings.states, numbers[kinds.initial], numbers)
-
-
-def _row_of_access(unchanged: array[int], reads: int, writes: int, differs: int) -> array[int]:
-    if reads != NONE:
-        row = filled(len(unchanged), IMPOSSIBLE)
-        row[reads] = reads if writes == NONE else writes
-        return row
-    row = unchanged[:] if writes == NONE else filled(len(unchanged), writes)
-    if differs != NONE:
-        row[differs] = IMPOSSIBLE
-    return row
+            rules[kind] = _Rule(*access, b"", _class_of_access(*access))
+    tables = _assemble(calls, rules, set(rules), strings.states, numbers[kinds.initial], numbers)
+    return tables._replace(table=edges.table)
 
 
 def _class_of_access(reads: int, writes: int, differs: int) -> int:
