@@ -505,8 +505,8 @@ class _Clients:
         self._waiting: list[tuple[float, int, Iterator[float]]] = []
         self._ties = count()
 
-    def run(self) -> None:
-        for process in range(CLIENTS):
+    def run(self, clients: int) -> None:
+        for process in range(clients):
             self._resume(self._client(process))
         while self._waiting:
             self._now, _, task = heappop(self._waiting)
@@ -549,13 +549,19 @@ class _Clients:
 
 
 def history_of(
-    model: str, operations: int, timeouts: float = 0, *, broken: bool = False, seed: int = 0
+    model: str,
+    operations: int,
+    timeouts: float = 0,
+    *,
+    broken: bool = False,
+    seed: int = 0,
+    clients: int = CLIENTS,
 ) -> list[Line]:
     """Return the lines of a history, in which the share `timeouts` of the operations gets no answer."""
     first = operations * 4 // 5
     forgotten = range(first, first + FORGOTTEN_OPERATIONS * broken)
-    clients = _Clients(STORES[model](), operations, timeouts, forgotten, seed)
+    recorded = _Clients(STORES[model](), operations, timeouts, forgotten, seed)
     if timeouts:  # without a fault, a missing echo is a violation
-        clients.lines.append({"process": "nemesis", "type": "info", "f": "start", "time": 0})
-    clients.run()
-    return clients.lines
+        recorded.lines.append({"process": "nemesis", "type": "info", "f": "start", "time": 0})
+    recorded.run(clients)
+    return recorded.lines

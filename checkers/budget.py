@@ -41,7 +41,7 @@ class BudgetExceeded(Exception):  # noqa: N818 - it ends a search, it isn't an e
 class Progress:
     """The progress of a check. Another thread reads it, so it holds plain data."""
 
-    __slots__ = ("completed", "key", "keys", "ordered", "refuted", "watch")
+    __slots__ = ("_returns", "completed", "key", "keys", "ordered", "passed", "refuted", "watch")
 
     def __init__(self) -> None:
         self.key = self.keys = 0
@@ -52,6 +52,19 @@ class Progress:
         """Whether the check has failed and is now minimising the counterexample."""
         self.watch: Watch | None = None
         """The near-linear algorithm that last checked the budget."""
+        self.passed = 0
+        """The most returns of the key that any search has passed."""
+        self._returns: Sequence[int] = ()
+
+    def follow(self, returns: Sequence[int]) -> None:
+        """Begin to count `passed` for the key that has this column of returns."""
+        self._returns, self.passed = returns, 0
+
+    def advance(self, returns: Sequence[int], ordered: int) -> None:
+        """Note how far a search has got. One of a window or a projection has a column of its own."""
+        self.ordered = ordered
+        if returns is self._returns:
+            self.passed = max(self.passed, ordered)
 
     def __str__(self) -> str:
         if self.refuted:

@@ -13,28 +13,28 @@ import time
 from collections import deque
 from contextlib import nullcontext
 from dataclasses import replace
-from heapq import merge
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from splitbrain.histories.gc_pause import collection_paused
-from splitbrain.histories.history import INFO, History
 from splitbrain.histories.kafka import as_logs
 
 from ..budget import Budget, BudgetExceeded, with_grace
-from ..models.base import BUILT_IN_PREFIX, Model
-from ..models.variants import history_for, original, to_decide
+from ..models.base import Model
+from ..models.variants import history_for, to_decide
 from ..result import CheckResult, Violation
-from ..values import freeze, show
 from . import dispatch
-from .calls import FOREVER, Calls, Kinds, Normalised, normalise
+from .calls import Calls, Kinds, Normalised, normalise
+from .certificates import model_reference, of_witness, orders_of
 from .openings import Openings
-from .outcome import Linearization, Outcome, Refutation, Tried, Undecided
+from .outcome import KeyOutcome, Linearization, Refutation, Undecided
+from .reasons import undecided, unknown_reason, valid_reason
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
+
+    from splitbrain.histories.history import History
 
     from .explain.witness import Witness
-    from .fast.transactions_by_key import View
 
 
 class _Unset:
@@ -82,21 +82,6 @@ class Question(NamedTuple):
     keyed: bool
     nil_reads: str
     failed_cas: str
-
-
-class _KeyOutcome(NamedTuple):
-    """The outcome for one key.
-
-    `algorithm` produced it (empty if the key was not examined). The algorithms in `tried` were inconclusive.
-    """
-
-    calls: Calls
-    outcome: Outcome
-    algorithm: str
-    tried: Sequence[Tried] = ()
-    view: View | None = None
-    """The projection of the calls onto one key, if that refuted a history of multi-key transactions."""
-    is_put_off: bool = False
 
 
 def check_linearizable(
@@ -158,7 +143,7 @@ class _Examined(NamedTuple):
     """The normalised history and the outcome for each key."""
 
     columns: Normalised
-    outcomes: Sequence[_KeyOutcome]
+    outcomes: Sequence[KeyOutcome]
     openings: Openings
 
 
@@ -176,13 +161,13 @@ def _examine(
         history, model, initial, keyed=keyed, nil_reads=nil_reads, failed_cas=failed_cas, budget=budget
     )
     openings = Openings(model, columns.kinds, initial, initials)
-    outcomes: list[_KeyOutcome] = []
+    outcomes: list[KeyOutcome] = []
     budget.progress.keys = len(columns.keys)
     turn = FIRST_TURN_SECONDS
     if budget.timeout is not None:
         turn = min(turn, budget.timeout / (2 * len(columns.keys) + 1))
 
-    def take_turn(calls: Calls, seconds: float, *, is_alone: bool) -> _KeyOutcome:
+    def take_turn(calls: Calls, seconds: float, *, is_alone: bool) -> KeyOutcome:
         key = (calls, *openings.of(calls, columns.kinds), model)
         # A counted budget must give the same outcome on every machine, so no clock may divide it.
         if is_alone or budget.is_counted or len(calls.kinds) <= EASY_MAX_CALLS:
@@ -204,7 +189,7 @@ def _examine(
         for place, calls in enumerate(batch):
             budget.progress.key = first + place + 1
             outcomes.append(
-                _KeyOutcome(calls, Linearization(orders[place]), "zones")
+                KeyOutcome(calls, Linearization(orders[place]), "zones")
                 if place in orders
                 else take_turn(calls, turn, is_alone=len(columns.keys) == 1)
             )
@@ -232,22 +217,15 @@ def _conclude(
     large: int,
 ) -> CheckResult:
     """Turn the outcomes into a verdict with its certificate and evidence."""
-    history, model, initial, keyed, nil_reads, failed_cas = question
+    history, model, _, keyed, _, _ = question
     columns, outcomes, openings = examined
-    options = {
-        "model": _reference(model),
-        "initial": initial,
-        "nil_reads": nil_reads,
-        "failed_cas": failed_cas,
-        "keyed": keyed,
-        **openings.stated(),
-    }
+    options = _assumptions(question, openings)
     used = {outcome.algorithm for outcome in outcomes}
     result = CheckResult(
         checker="linearizable",
         valid="unknown",
         method="+".join(sorted(used)) or method,
-        reason=_unknown_reason(columns, outcomes, keyed=keyed),
+        reason=unknown_reason(history, columns, outcomes, keyed=keyed),
         operations=len(history),
         seconds=seconds,
     )
@@ -277,45 +255,58 @@ def _conclude(
         result = _invalid(result, question, witnesses, options, refuted, kinds=columns.kinds)
         return result if any(opinions) else replace(result, reason=f"{result.reason} {UNCONFIRMED}")
     if not result.reason:
-        orders = _orders(outcomes)
+        orders = orders_of(outcomes)
         return replace(
             result,
             valid=True,
-            reason=_valid_reason(columns.completed, len(orders)),
+            reason=valid_reason(columns.completed, len(orders)),
             certificate={"kind": "linearizations", **options, "keys": orders},
         )
     return result
 
 
+def _assumptions(question: Question, openings: Openings) -> dict[str, Any]:
+    """Return the fields with which every certificate begins."""
+    return {
+        "model": model_reference(question.model),
+        "initial": question.initial,
+        "nil_reads": question.nil_reads,
+        "failed_cas": question.failed_cas,
+        "keyed": question.keyed,
+        **openings.stated(),
+    }
+
+
 def _earliest_first(
-    refuted: Sequence[_KeyOutcome], examined: _Examined, model: Model, budget: Budget
-) -> list[_KeyOutcome]:
+    refuted: Sequence[KeyOutcome], examined: _Examined, model: Model, budget: Budget
+) -> list[KeyOutcome]:
     """Return each key with its first violation, in the order in which these showed."""
     from .explain.earliest import earlier_refutation, end_of  # noqa: PLC0415 - a valid history needs no witness
     from .explain.second_opinion import GENERAL  # noqa: PLC0415 - as above
 
-    def shown_at(key: _KeyOutcome) -> int:
+    def shown_at(key: KeyOutcome) -> int:
         assert isinstance(key.outcome, Refutation)
         return end_of(key.calls, key.outcome)
 
-    def with_first_violation(key: _KeyOutcome) -> _KeyOutcome:
-        if key.algorithm in GENERAL or key.view is not None:
+    def with_first_violation(key: KeyOutcome) -> KeyOutcome:
+        assert isinstance(key.outcome, Refutation)
+        if key.algorithm in GENERAL or key.view is not None or key.outcome.is_earliest:
             return key
         kinds, state = examined.openings.of(key.calls, examined.columns.kinds)
         earlier = earlier_refutation(key.calls, kinds, model, state, budget, before=shown_at(key))
         if earlier is None:
             return key
-        return _KeyOutcome(key.calls, *earlier)
+        return KeyOutcome(key.calls, *earlier)
 
     return sorted(map(with_first_violation, refuted), key=shown_at)
 
 
 def _witness(
-    question: Question, examined: _Examined, key: _KeyOutcome, budget: Budget, *, is_first: bool, large: int
+    question: Question, examined: _Examined, key: KeyOutcome, budget: Budget, *, is_first: bool, large: int
 ) -> tuple[Witness, bool | None]:
     """Return a small witness of a refuted key, and whether a general search confirms it."""
     from .explain.minimize import MAX_VISITED_CALLS, Reduction  # noqa: PLC0415 - a valid history needs no witness
-    from .explain.second_opinion import GENERAL, is_confirmed  # noqa: PLC0415 - as above
+    from .explain.second_opinion import GENERAL, is_confirmed, is_verified  # noqa: PLC0415 - as above
     from .large_histories import short_witness  # noqa: PLC0415 - as above
 
     model, view = question.model, key.view
@@ -334,31 +325,25 @@ def _witness(
         witness = Reduction(key.calls, kinds, model, state, budget, work=work).reduce(
             key.outcome, key.algorithm
         )
+    if witness.refutation.argument is not None:
+        proof = _assumptions(question, examined.openings) | of_witness(question.history, model, witness)
+        return witness, is_verified(proof, question.history, budget)
     opinion = key.algorithm in GENERAL or is_confirmed(witness, model, state, with_grace(budget))
     return witness if view is None else witness._replace(keys=[view.key], elements=view.elements), opinion
 
 
-def undecided(history: History, why: str, method: str, seconds: float) -> CheckResult:
-    """Return the verdict for a history in which no key was examined."""
-    crashed = _never_returned(history.status.count(INFO), len(history))
-    reason = f"The history was not decided: {why}, before any key was checked. {crashed}".rstrip()
-    return CheckResult("linearizable", "unknown", method, reason, operations=len(history), seconds=seconds)
-
-
-def _reference(model: Model) -> str:
-    """Return the model's name, qualified for a custom model so that it can't pass for a built-in one."""
-    kind = type(original(model))
-    return (
-        model.name
-        if kind.__module__.startswith(BUILT_IN_PREFIX)
-        else f"{kind.__module__}:{kind.__qualname__}"
-    )
-
-
 def _decide(
     calls: Calls, kinds: Kinds, initial: Any, model: Model, budget: Budget, *, method: str
-) -> _KeyOutcome:
+) -> KeyOutcome:
     """Decide one key within what is left of the budget."""
+    budget.progress.follow(calls.returns)
+    key = _first_outcome(calls, kinds, initial, model, budget, method=method)
+    return key._replace(passed=budget.progress.passed) if isinstance(key.outcome, Undecided) else key
+
+
+def _first_outcome(
+    calls: Calls, kinds: Kinds, initial: Any, model: Model, budget: Budget, *, method: str
+) -> KeyOutcome:
     algorithm = ""
     try:
         budget.check()
@@ -368,85 +353,18 @@ def _decide(
 
             # Single keys can only refute, and take longer than finding the order of a valid history.
             if found := find_order(calls, kinds, model, initial, budget):
-                return _KeyOutcome(calls, *found)
+                return KeyOutcome(calls, *found)
             algorithm = transactions_by_key.ALGORITHM
             seen = transactions_by_key.refuted(calls, kinds, model, initial, budget)
             if seen is not None:
-                return _KeyOutcome(seen.view.calls, seen.outcome, algorithm, view=seen.view)
+                return KeyOutcome(seen.view.calls, seen.outcome, algorithm, view=seen.view)
         decided = dispatch.decide(calls, kinds, model, initial, budget, method=method)
     except BudgetExceeded as exceeded:
         when = "while its transactions were checked key by key" if algorithm else "before its check began"
-        return _KeyOutcome(calls, Undecided(f"{exceeded} was reached {when}"), algorithm)
+        return KeyOutcome(calls, Undecided(f"{exceeded} was reached {when}"), algorithm)
     except MemoryError:
-        return _KeyOutcome(calls, Undecided("the machine ran out of memory"), "configurations")
-    return _KeyOutcome(calls, *decided)
-
-
-def _unknown_reason(columns: Normalised, outcomes: Sequence[_KeyOutcome], *, keyed: bool) -> str:
-    """Return why the verdict can't be valid, or the empty string if it can."""
-    # Operations that all timed out have a linearization whatever the system does.
-    if not columns.completed:
-        return "No operation completed with ok, so nothing was tested."
-    undecided = [outcome for outcome in outcomes if isinstance(outcome.outcome, Undecided)]
-    if not undecided:
-        return ""
-    first = undecided[0]
-    assert isinstance(first.outcome, Undecided)
-    where = f"Key {show(first.calls.key)}" if keyed else "The history"
-    crashed = _never_returned(first.calls.returns.count(FOREVER), len(first.calls.kinds))
-    sentences = [f"{where} was not decided: {first.outcome.reason}.", crashed, _tried(first)]
-    return " ".join([*filter(None, sentences), *_others(undecided[1:], keyed=keyed)])
-
-
-def _never_returned(crashed: int, operations: int) -> str:
-    return f"{crashed:,} of its {operations:,} operations never returned." if crashed else ""
-
-
-def _tried(key: _KeyOutcome) -> str:
-    """Describe why the earlier algorithms were inconclusive."""
-    reasons = [
-        f"{algorithm} ({outcome.reason})"
-        for algorithm, outcome in key.tried
-        if isinstance(outcome, Undecided)
-    ]
-    return f"Algorithms that gave up: {', '.join(reasons)}." if reasons else ""
-
-
-def _others(undecided: Sequence[_KeyOutcome], *, keyed: bool) -> list[str]:
-    """Count the other undecided keys, and those that there was no time to examine."""
-    if not undecided:
-        return []
-    parts = "more keys" if keyed else "more parts of it"
-    unseen = sum(not each.algorithm for each in undecided)
-    not_looked_at = f"; {unseen:,} of them were not started" if unseen else ""
-    return [f"{len(undecided):,} {parts} were not decided{not_looked_at}."]
-
-
-def _valid_reason(completed: int, keys: int) -> str:
-    where = "" if keys == 1 or keys > completed else f" on {keys:,} keys"
-    if completed == 1:
-        return "1 completed operation has a linearization."
-    return f"{completed:,} completed operations{where} have a linearization."
-
-
-def _orders(outcomes: Sequence[_KeyOutcome]) -> list[dict[str, Any]]:
-    """Return the linearization of each key as positions of its operations.
-
-    The orders of a key's parts are merged by always taking the head that was invoked first. This respects
-    real time: if a remaining call x had returned before that invocation, the head of x's part would be
-    invoked later still and precede x in its part, which that part's linearization rules out.
-    """
-    parts: dict[Hashable, list[list[int]]] = {}
-    keys: dict[Hashable, Any] = {}
-    for calls, outcome in ((each.calls, each.outcome) for each in outcomes):
-        if isinstance(outcome, Linearization):
-            identity = freeze(calls.key)
-            keys[identity] = calls.key
-            parts.setdefault(identity, []).append(calls.positions(outcome.order))
-    return [
-        {"key": keys[identity], "order": list(merge(*orders)) if len(orders) > 1 else orders[0]}
-        for identity, orders in parts.items()
-    ]
+        return KeyOutcome(calls, Undecided("the machine ran out of memory"), "configurations")
+    return KeyOutcome(calls, *decided)
 
 
 def _invalid(
@@ -454,7 +372,7 @@ def _invalid(
     question: Question,
     witnesses: Sequence[Witness],
     options: Mapping[str, Any],
-    refuted: Sequence[_KeyOutcome],
+    refuted: Sequence[KeyOutcome],
     *,
     kinds: Kinds,
 ) -> CheckResult:
@@ -474,33 +392,5 @@ def _invalid(
         valid=False,
         reason=f"{violations[0].summary}{more}",
         violations=tuple(violations),
-        certificate={**options, **_refuted_operations(history, witnesses[0])},
-    )
-
-
-def _refuted_operations(history: History, witness: Witness) -> dict[str, Any]:
-    """Return the sub-history of a refutation, by position, and the refuting prices, if any."""
-    crashed = set(witness.crashed)
-    operations = [
-        {"position": history.invoke[index], "as": "crashed" if call in crashed else "kept"}
-        for call, index in zip(witness.members, witness.calls.indices, strict=False)
-    ]
-    prices = witness.refutation.prices
-    return {
-        "kind": "refutation" if prices is None else "prices",
-        "key": witness.calls.key,
-        "past": None if witness.window.start is None else witness.window.invoked,
-        "future": None if witness.window.end == FOREVER else witness.window.end,
-        "operations": operations,
-        "explored": witness.explored,
-        **({} if witness.keys is None else {"keys": list(witness.keys)}),
-        **({} if witness.elements is None else {"elements": list(witness.elements)}),
-    } | (
-        {}
-        if prices is None
-        else {
-            "prices": [
-                {"position": witness.calls.invokes[call], "price": price} for call, price in prices.items()
-            ]
-        }
+        certificate={**options, **of_witness(history, question.model, witnesses[0])},
     )

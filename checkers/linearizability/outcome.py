@@ -8,6 +8,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from .calls import Calls
+    from .fast.transactions_by_key import View
+
 
 @dataclass(frozen=True, slots=True)
 class Linearization:
@@ -48,6 +51,14 @@ class Cut:
     known: Known | None = None
 
 
+class Within(NamedTuple):
+    """A window that is refuted by itself: its start, the state after that call, and its last position."""
+
+    start: int
+    state: Any
+    end: int
+
+
 @dataclass(frozen=True, slots=True)
 class Refutation:
     """Proof that there is no linearization. `core` holds the conflicting calls (indices within the key).
@@ -62,6 +73,9 @@ class Refutation:
     - "counted": the same, found without prices and without a cut.
 
     If `elements` is given, the core is contradictory even when restricted to these elements of a set.
+    `within` is the window in which it was found, if any. `is_earliest` means that its algorithm refutes no
+    shorter prefix of the key. `argument` is a data type's own proof, which its `DataType` explains and turns
+    into a certificate.
     """
 
     rule: str
@@ -70,6 +84,9 @@ class Refutation:
     prices: Mapping[int, int] | None = None
     cost: int = 0
     elements: Sequence[Any] | None = None
+    within: Within | None = None
+    is_earliest: bool = False
+    argument: Any = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,3 +116,20 @@ class Decided(NamedTuple):
     outcome: Outcome
     algorithm: str
     tried: Sequence[Tried] = ()
+
+
+class KeyOutcome(NamedTuple):
+    """The outcome for one key.
+
+    `algorithm` produced it (empty if the key was not examined). The algorithms in `tried` were inconclusive.
+    """
+
+    calls: Calls
+    outcome: Outcome
+    algorithm: str
+    tried: Sequence[Tried] = ()
+    view: View | None = None
+    """The projection of the calls onto one key, if that refuted a history of multi-key transactions."""
+    is_put_off: bool = False
+    passed: int = 0
+    """How many of the key's returns an order is known to explain, if the key is undecided."""

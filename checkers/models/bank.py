@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from ..values import ANYTHING, same, show
 from .amounts import are_balances, by_account, is_amount, plus
-from .base import ILLEGAL, Call, Model, cannot_begin, reads_return, unapplied_complaint
+from .base import ILLEGAL, NOTHING, Call, Model, cannot_begin, reads_return, unapplied_complaint
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -62,15 +62,21 @@ class Bank(Model):
         """Accept balances, or null if they are unknown."""
         if initial is None:
             return (_UnopenedOverdraftBank if self.overdraft else _Unopened)(overdraft=self.overdraft), None
-        if not are_balances(initial) or any(
-            each is None or (each < 0 and not self.overdraft) for each in by_account(initial).values()
-        ):
+        if not self._can_hold(initial):
             raise cannot_begin(
                 self.name,
                 initial,
                 'give a balance for each account, such as {"a": 10, "b": 0}, or null for any',
             )
         return self, initial
+
+    def _can_hold(self, balances: Any) -> bool:
+        return are_balances(balances) and not any(
+            each is None or (each < 0 and not self.overdraft) for each in by_account(balances).values()
+        )
+
+    def state_after(self, call: Call) -> Any:
+        return by_account(call.result) if call.f == "read" and self._can_hold(call.result) else NOTHING
 
     def step(self, state: Any, call: Call) -> Any:
         """Return the balances afterwards, without those that are 0."""
@@ -107,6 +113,10 @@ class _Unopened(Bank):
 
     def loosen(self, call: Call) -> Call:
         return self._bank.loosen(call)
+
+    def state_after(self, call: Call) -> Any:
+        balances = self._bank.state_after(call)
+        return NOTHING if balances is NOTHING else {"balances": balances}
 
     def step(self, state: Any, call: Call) -> Any:
         """Return {"balances": ...}, or before the first read {"moved": ..., "least": ...}."""

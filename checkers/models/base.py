@@ -92,7 +92,7 @@ class Access(NamedTuple):
     differs: Any = NOTHING
 
 
-class Lens(Protocol):
+class Merging(Protocol):
     """An abstraction that merges the states which the calls of one key can't distinguish."""
 
     def state(self, state: Any) -> Any:
@@ -100,6 +100,10 @@ class Lens(Protocol):
 
     def call(self, call: Call) -> Hashable:
         """Return an identity; calls with equal ones lead from each state to states that look the same."""
+
+
+class Lens(Merging, Protocol):
+    """A merging of states that also knows which calls are never seen."""
 
     def hides(self, calls: Sequence[Call], origins: Iterable[Any]) -> Sequence[bool]:
         """Return, for each call that isn't one of the key's, whether it can be dropped from a history.
@@ -233,6 +237,23 @@ class Model:
         """Return a `Lens` for the distinct calls of a key, or None."""
         del calls
         return None
+
+    def merging(self, calls: Iterable[Call]) -> Merging | None:
+        """Return a `Merging` that leaves few states, even if crashed calls take effect again and again.
+
+        A proof by prices needs that. The verifier has to merge the same states to check such a proof.
+        """
+        del calls
+        return None
+
+    def state_after(self, call: Call) -> Any:
+        """Return the state that a completed call leaves in whichever state it is legal, or `NOTHING`.
+
+        What came before such a call doesn't matter to what follows, so a search for a violation can begin
+        there. With `places`, this is the state of the call's own places. An `access` needs no answer here.
+        """
+        del call
+        return NOTHING
 
     def places(self, call: Call) -> Collection[Any]:
         """Return the keys that a call touches, if each is a separate register.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, ClassVar
 
 from ..values import ANYTHING, freeze
-from .base import ILLEGAL, Call, Model
+from .base import ILLEGAL, NOTHING, Call, Model
 
 
 class Consensus(Model):
@@ -19,6 +19,9 @@ class Consensus(Model):
         return super().complaint(call) or (
             "proposes null, which is not a valid proposal" if call.value is None else None
         )
+
+    def state_after(self, call: Call) -> Any:
+        return NOTHING if call.result is None or call.result is ANYTHING else call.result
 
     def step(self, state: Any, call: Call) -> Any:
         """Return the decision after a proposal."""

@@ -74,6 +74,9 @@ class Counter(Model):
         ceiling = max((call.result for call in distinct if _returned_the_number(call)), default=0)
         return CeilingLens(ceiling, int, f"more than {ceiling}")
 
+    def merging(self, calls: Iterable[Call]) -> CeilingLens | None:
+        return self.lens(calls)
+
     def step(self, state: Any, call: Call) -> Any:
         if type(state) is TooHigh:
             return ILLEGAL if _returned_the_number(call) else state

@@ -13,14 +13,14 @@ can hold it from the return of its acquire to the invocation of its release.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, ClassVar, Final
+from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple
 
 from ..values import show
-from .base import ILLEGAL, Access, Call, Model, cannot_begin, is_integer, unapplied_complaint
+from .base import ILLEGAL, NOTHING, Access, Call, Model, cannot_begin, is_integer, unapplied_complaint
 from .register import apply
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Hashable, Iterable, Sequence
 
 FREE: Final = "free"
 """The state in which every lock begins; an initial state of null means this one."""
@@ -130,6 +130,14 @@ class FencedLock(OwnedMutex):
         del call
         return None
 
+    def state_after(self, call: Call) -> Any:
+        has_token = call.f == "acquire" and call.result is not None
+        return {"holder": call.process, "token": call.result} if has_token else NOTHING
+
+    def merging(self, calls: Iterable[Call]) -> _LastToken:
+        tokens = (call.result for call in calls if call.f == "acquire" and call.result is not None)
+        return _LastToken(max(tokens, default=0))
+
     def step(self, state: Any, call: Call) -> Any:
         lock: dict[str, Any] = {"holder": None, "token": None} if state == FREE else state
         holder, last = lock["holder"], lock["token"]
@@ -142,6 +150,19 @@ class FencedLock(OwnedMutex):
         if last is not None and call.result <= last:
             return ILLEGAL
         return {"holder": call.process, "token": call.result}
+
+
+class _LastToken(NamedTuple):
+    """Merges the tokens from the greatest that was returned on: after each, no acquire returns its token."""
+
+    greatest: int
+
+    def state(self, state: Any) -> Any:
+        is_above = state != FREE and state["token"] is not None and state["token"] > self.greatest
+        return {**state, "token": self.greatest} if is_above else state
+
+    def call(self, call: Call) -> Hashable:
+        return call.f, call.process, call.result
 
 
 def _refused(state: Any, call: Call) -> Any:

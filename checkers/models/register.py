@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from ..values import ANYTHING, same, show
+from ..values import ANYTHING, freeze, same, show
 from .base import (
     ILLEGAL,
     NOTHING,
@@ -21,9 +21,11 @@ from .base import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 
 _PAIR = 2
+_READS = ("read", "r")
+_WRITES = ("write", "w")
 
 
 class Register(Model):
@@ -109,8 +111,6 @@ class MultiRegister(Model):
     name: ClassVar[str] = "multi-register"
     summary: ClassVar[str] = 'several cells at once: txn [["read", k, null], ["write", k, v]]'
     functions: ClassVar[tuple[str, ...]] = ("txn",)
-    _READS = ("read", "r")
-    _WRITES = ("write", "w")
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
@@ -120,7 +120,7 @@ class MultiRegister(Model):
 
     def complaint(self, call: Call) -> str | None:
         problem = super().complaint(call) or unapplied_complaint(call)
-        return problem or actions_complaint(call, self._READS, self._WRITES)
+        return problem or actions_complaint(call, _READS, _WRITES)
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
         if initial is not None and not isinstance(initial, dict):
@@ -128,7 +128,7 @@ class MultiRegister(Model):
         return self, initial or {}
 
     def is_observer(self, call: Call) -> bool:
-        return not any(action[0] in self._WRITES for action in call.value)
+        return not any(action[0] in _WRITES for action in call.value)
 
     def places(self, call: Call) -> Collection[Any]:
         return [action[1] for action in call.value]
@@ -136,24 +136,56 @@ class MultiRegister(Model):
     def seen_by(self, call: Call, key: Any) -> Call:
         return actions_on(call, key)
 
+    def state_after(self, call: Call) -> Any:
+        cells = {cell: value for _, cell, value in call.result}
+        return NOTHING if any(value is ANYTHING for value in cells.values()) else cells
+
+    def merging(self, calls: Iterable[Call]) -> _UnreadValues:
+        results = (action for call in calls if call.known for action in call.result)
+        return _UnreadValues({(cell, freeze(value)) for f, cell, value in results if f in _READS})
+
     def loosen(self, call: Call) -> Call:
         """Make each null read legal in any state."""
         if not call.known or self.complaint(call):
             return call
         actions = [
-            [f, cell, ANYTHING if value is None and f in self._READS else value]
-            for f, cell, value in call.result
+            [f, cell, ANYTHING if value is None and f in _READS else value] for f, cell, value in call.result
         ]
         return call._replace(result=actions)
 
     def step(self, state: Mapping[Any, Any], call: Call) -> Any:
         cells = dict(state)
         for f, cell, value in call.result if call.known else call.value:
-            if f in self._WRITES:
+            if f in _WRITES:
                 cells[cell] = value
             elif call.known and value is not ANYTHING and not same(cells.get(cell), value):
                 return ILLEGAL
         return cells
+
+
+class _Unread(str):
+    """Stands for all values of a cell that no transaction reads. By its type it differs from every text."""
+
+    __slots__ = ()
+
+
+_UNREAD = _Unread("unread")
+
+
+class _UnreadValues:
+    """Merges the values of each cell that no transaction reads."""
+
+    def __init__(self, read: set[tuple[Any, Hashable]]) -> None:
+        self._read = read
+
+    def state(self, state: Mapping[Any, Any]) -> Any:
+        return {
+            cell: value if (cell, freeze(value)) in self._read else _UNREAD for cell, value in state.items()
+        }
+
+    def call(self, call: Call) -> Hashable:
+        """Return what a crashed transaction writes."""
+        return freeze(self.state({cell: value for f, cell, value in call.value if f in _WRITES}))
 
 
 def actions_on(call: Call, key: Any) -> Call:

@@ -78,6 +78,9 @@ class VersionedRegister(Model):
         ceiling = max((call.result[0] for call in completed), default=0)
         return CeilingLens(ceiling, itemgetter(0), f"a version above {ceiling}")
 
+    def merging(self, calls: Iterable[Call]) -> CeilingLens | None:
+        return self.lens(calls)
+
     def step(self, state: Any, call: Call) -> Any:
         if type(state) is TooHigh:
             return ILLEGAL if call.known else state

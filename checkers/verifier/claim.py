@@ -208,6 +208,25 @@ def group(claim: Claim, operations: Iterable[Operation]) -> dict[Hashable, list[
     return groups
 
 
+def refuted_key(
+    claim: Claim, certificate: Mapping[str, Any], operations: Iterable[Operation]
+) -> tuple[Claim, list[Operation]]:
+    """Return the claim and the operations of the key that a certificate refutes.
+
+    Raises:
+        RejectedError: it names no key of the history.
+    """
+    if "key" not in certificate:
+        raise RejectedError("The certificate does not name the `key` that it refutes.")
+    shown, key = show(certificate["key"]), identity(certificate["key"])
+    if not claim.keyed and certificate["key"] is not None:
+        raise RejectedError(f"With `keyed: false` the certificate's `key` must be null, not {shown}.")
+    own = group(claim, operations).get(key)
+    if own is None:
+        raise RejectedError(f"The history has no operation on key {shown}.")
+    return claim.of_key(key), own
+
+
 def describe(operation: Recorded) -> str:
     """Describe an operation for a message: position, function, argument and result."""
     text = f"operation {operation.invoke} ({show_name(operation.f)}"

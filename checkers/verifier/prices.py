@@ -37,21 +37,25 @@ if TYPE_CHECKING:
 
     from ..budget import Budget
     from .brute_force import Configuration
-    from .models.steps import Transition
+    from .models.steps import Merge, Transition
 
 
 def cheapest_order(
-    tasks: Sequence[Task], held: Mapping[Hashable, Hashable], prices: Mapping[int, int], budget: Budget
+    tasks: Sequence[Task],
+    held: Mapping[Hashable, Hashable],
+    prices: Mapping[int, int],
+    budget: Budget,
+    merge: Merge | None = None,
 ) -> int | None:
     """Return the cost of the cheapest order with repetitions, or None if there is none.
 
     `prices` are by the invocation of an optional task, zero where none is given. `held` is what the registers
-    hold at first.
+    hold at first. `merge` maps the values that the tasks can't tell apart to one.
 
     Raises:
         BudgetExceeded: there are too many orders. With appends, repetitions may go on for ever.
     """
-    return _Walk(tasks, held, prices, budget).cost()
+    return _Walk(tasks, held, prices, budget, merge).cost()
 
 
 class _Walk:
@@ -61,7 +65,9 @@ class _Walk:
         held: Mapping[Hashable, Hashable],
         prices: Mapping[int, int],
         budget: Budget,
+        merge: Merge | None,
     ) -> None:
+        self._merge = merge
         self._budget = budget
         self._prices = prices
         self._tasks = sorted(tasks, key=lambda one: one.invoke)
@@ -165,7 +171,10 @@ class _Walk:
         """Return the state after an operation, or None where it is illegal."""
         self._budget.charge(1)
         if (steps, state) not in self._after:
-            self._after[steps, state] = take(steps, state, self._numbers, self._budget)
+            after = take(steps, state, self._numbers, self._budget)
+            if after is not None and self._merge is not None:
+                after = tuple(map(self._merge, self._numbers, after))
+            self._after[steps, state] = after
         return self._after[steps, state]
 
 

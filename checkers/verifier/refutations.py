@@ -27,9 +27,10 @@ from typing import TYPE_CHECKING, Any
 
 from .answer import RejectedError, Verification, plural
 from .brute_force import exhaust
-from .claim import Claim, Task, describe, group, read_claim, registers_of, restrict, task
+from .claim import Claim, Task, describe, read_claim, refuted_key, registers_of, restrict, task
 from .fields import entries
-from .models.steps import identity, show
+from .models import MODELS
+from .models.steps import show
 from .prices import cheapest_order
 from .relaxations.droppable_values import check_values_dropped, moves_values, whole_holds
 from .relaxations.operations import Remaining, check_dropped
@@ -53,16 +54,8 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
         RejectedError: the certificate is malformed, a relaxation is unsound, or the sub-history has an order.
         BudgetExceeded: the sub-history is too large to refute anew.
     """
-    claim = restrict(read_claim(certificate), certificate)
-    if "key" not in certificate:
-        raise RejectedError("The certificate does not name the `key` that it refutes.")
+    claim, operations = refuted_key(restrict(read_claim(certificate), certificate), certificate, history)
     shown = show(certificate["key"])
-    if not claim.keyed and certificate["key"] is not None:
-        raise RejectedError(f"With `keyed: false` the certificate's `key` must be null, not {shown}.")
-    claim = claim.of_key(identity(certificate["key"]))
-    operations = group(claim, history).get(identity(certificate["key"]))
-    if operations is None:
-        raise RejectedError(f"The history has no operation on key {shown}.")
     known = {operation.invoke: operation for operation in operations}
     window = read_window(claim, certificate, known)
     remaining = _remaining(claim, certificate, known, window)
@@ -91,7 +84,7 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
     kept_ones = f"the {plural(len(tasks), 'operation')} kept{where}"
     why = ""
     if certificate["kind"] == "prices":
-        why = _too_costly(kept_ones, tasks, held, _prices(certificate, tasks), budget)
+        why = _too_costly(kept_ones, *_cost_and_worth(claim, certificate, tasks, held, budget))
     elif (order := exhaust(tasks, held, budget)) is not None:
         example = f", for instance {', '.join(map(str, order))}" if 0 < len(order) <= MAX_SHOWN_ORDER else ""
         raise RejectedError(f"Nothing is refuted: {kept_ones} {has} a legal order{example}.")
@@ -103,15 +96,21 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
     )
 
 
-def _too_costly(
-    named: str,
+def _cost_and_worth(
+    claim: Claim,
+    certificate: Mapping[str, Any],
     tasks: Sequence[Task],
     held: Mapping[Hashable, Hashable],
-    prices: Mapping[int, int],
     budget: Budget,
-) -> str:
+) -> tuple[int | None, int]:
+    """Return the cost of the cheapest order with repetitions, if there is one, and the sum of all prices."""
+    prices, merged = _prices(certificate, tasks), MODELS[claim.model].merged
+    merge = None if merged is None else merged([step for one in tasks for step in one.steps])
+    return cheapest_order(tasks, held, prices, budget, merge), sum(prices.values())
+
+
+def _too_costly(named: str, cost: int | None, worth: int) -> str:
     """Return why the prices exclude every order of the tasks, as the end of a sentence, or reject them."""
-    cost, worth = cheapest_order(tasks, held, prices, budget), sum(prices.values())
     if cost is None:
         return ", however often the indeterminate ones took effect"
     # A real order uses each optional operation at most once, so it can't cost more than all prices together.

@@ -29,6 +29,7 @@ from .promises.check import verify_broken, verify_kept
 from .promises.rule import Evidence
 from .raft_notes import verify_held, verify_violation
 from .refutations import verify_refutation
+from .shortfalls import verify_shortfall
 from .workloads.check import verify_workload_anomaly, verify_workload_valid
 
 if TYPE_CHECKING:
@@ -39,6 +40,7 @@ OF_HISTORIES = {
     "linearizations": verify_linearizations,
     "refutation": verify_refutation,
     "prices": verify_refutation,
+    "shortfall": verify_shortfall,
     "anomaly": verify_anomaly,
     "commit-order": verify_commit_order,
     "no-order": verify_no_order,

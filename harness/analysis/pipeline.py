@@ -11,7 +11,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
-from splitbrain.checkers.linearizability.check import undecided
+from splitbrain.checkers.linearizability.reasons import undecided
 from splitbrain.checkers.models.guess import poor_fit
 from splitbrain.checkers.models.variants import history_for, to_decide
 from splitbrain.checkers.models.workloads import WorkloadModel

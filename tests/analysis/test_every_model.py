@@ -1,5 +1,6 @@
 """Every registered model decides an ordinary history, and looks at each answer of it."""
 
+import re
 import runpy
 from pathlib import Path
 
@@ -9,6 +10,7 @@ import splitbrain
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.linearizability.calls import normalise
+from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.search.near_dead_end import refute
 from splitbrain.checkers.models import BUILT_IN, WORKLOADS
 from splitbrain.histories.builder import build_history
@@ -45,9 +47,31 @@ def test_a_broken_store_is_convicted(model):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", ["counter", "versioned-register"])
-def test_a_violation_after_many_timeouts_is_found(model):
-    assert decided(history_of(model, 3000, 0.05, broken=True), model).valid is False
+@pytest.mark.parametrize(
+    "model", ["counter", "versioned-register", "bank", "overdraft-bank", "fenced-lock", "consensus"]
+)
+def test_a_violation_after_many_timeouts_is_found_and_proved(model):
+    lines = history_of(model, 3000, 0.05, broken=True)
+    result = decided(lines, model)
+    assert result.valid is False
+    assert splitbrain.verify(result.certificate, lines).holds is True
+
+
+@pytest.mark.parametrize("method", ["auto", "configurations"])
+def test_a_short_bank_of_many_clients_needs_little_work(method):
+    budget = Budget(configurations=2_000_000)
+    history = build_history(history_of("bank", 48, clients=30))
+    assert check_linearizable(history, MODELS["bank"], method=method, budget=budget).valid is True
+    assert budget.spent < 10_000
+
+
+def test_an_undecided_history_says_how_far_it_is_valid():
+    history = build_history(history_of("consensus", 600))
+    result = check_history(history, MODELS["consensus"], budget=Budget(configurations=300))
+    assert result.valid == "unknown"
+    ordered = int(re.search(r"(\d+) of 600 completed", result.reason)[1])
+    stuck = sorted(history, key=lambda each: each.complete)[ordered]
+    assert f"It is linearizable until propose ({stuck.by}, {stuck.place}) returns" in result.reason
 
 
 @pytest.mark.parametrize("model", MODELS)

@@ -2,26 +2,71 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, ClassVar
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, ClassVar
 
+from ...values import listed, show
+from ..fast import shortfalls
 from .data_type import DataType, Explained
+from .witness import Witness
 
 if TYPE_CHECKING:
+    from ..fast.shortfalls import Shortfall
     from ..outcome import Refutation
+    from .minimize import Reduction
     from .naming import Names
 
 
 class Banks(DataType):
-    """Adds words for the one rule of `fast/banks.py`."""
+    """Adds words for the rules of `fast/banks.py` and `fast/shortfalls.py`."""
 
-    unexplained_first: ClassVar[frozenset[str]] = frozenset({"no-sum"})
+    unexplained_first: ClassVar[frozenset[str]] = frozenset({"no-sum", shortfalls.RULE})
+
+    def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
+        """Return the reads and timeouts of a shortfall. The other transfers are left to the verifier."""
+        if refutation.rule != shortfalls.RULE:
+            return None
+        members = sorted(refutation.core)
+        numbers = {call: number for number, call in enumerate(members)}
+        own = replace(refutation, core=[numbers[call] for call in refutation.core])
+        calls = reduction.calls.restricted(members)
+        return Witness((), members, reduction.everything, calls, reduction.kinds, own, algorithm, 0)
+
+    def certificate(self, argument: Shortfall) -> dict[str, Any]:
+        return {
+            "kind": "shortfall",
+            "accounts": list(argument.accounts),
+            "change": "gain" if argument.sign > 0 else "loss",
+            "reads": [[rise.earlier, rise.later] for rise in argument.rises],
+        }
 
     def explain(self, names: Names, refutation: Refutation, origin: str) -> Explained | None:
         """Name the read, and what was tried."""
         del origin
+        if refutation.rule == shortfalls.RULE:
+            return _explain_shortfall(names, refutation.argument)
         if refutation.rule != "no-sum":
             return None
         return Explained(
             f"no choice of the timed-out and overlapping transfers explains {names.name(refutation.core[0])}",
             ["Every set of transfers that can have happened since the reads before it gives other balances."],
         )
+
+
+def _explain_shortfall(names: Names, proof: Shortfall) -> Explained:
+    named = listed([show(account) for account in proof.accounts])
+    accounts = f"account {named}" if len(proof.accounts) == 1 else f"accounts {named} together"
+    changed, direction = ("gained", "in") if proof.sign > 0 else ("lost", "out")
+    places = {operation.invoke: operation.place for operation in names.operations}
+    total = sum(rise.shortfall for rise in proof.rises)
+    steps = [
+        f"Between the reads at {places[earlier]} and {places[later]}, {accounts} {changed} at least"
+        f" {shortfall} more than the completed transfers explain."
+        for earlier, later, shortfall in proof.rises
+    ]
+    timeouts = f"the transfers that timed out move only {proof.supply} {direction}"
+    return Explained(
+        f"by the read at {places[proof.rises[-1].later]}, {accounts} had {changed} {total} more than the"
+        f" completed transfers explain, but {timeouts}",
+        [*steps, f"That makes {total}. Each transfer took effect at most once, and {timeouts}."],
+    )

@@ -84,6 +84,10 @@ class DataType:
         del reduction, window
         return None
 
+    def certificate(self, argument: Any) -> dict[str, Any]:
+        """Return the fields of the certificate for a `Refutation.argument` of this type's algorithm."""
+        raise NotImplementedError
+
     # Words.
 
     def explain(self, names: Names, refutation: Refutation, origin: str) -> Explained | None:

@@ -185,13 +185,17 @@ def _shown(witness: Witness) -> list[int]:
     count = len(invokes)
     cut = witness.refutation.cut
     shown = set(range(count))
+    prices = witness.refutation.prices
+    if prices is not None and count > MAX_SHOWN_CALLS:
+        # The proof lets the timeouts without a price take effect freely, so they explain nothing.
+        shown = {number for number in shown if returns[number] != FOREVER or number in prices}
 
     def end(number: int) -> int:
         return invokes[number] if returns[number] == FOREVER else returns[number]
 
-    if count > MAX_SHOWN_CALLS:
+    if len(shown) > MAX_SHOWN_CALLS:
         near = set(witness.refutation.core[:MAX_SHOWN_CALLS]) if cut is None else {cut.stuck, *cut.open}
-        latest = sorted(range(count), key=end, reverse=True)
+        latest = sorted(shown, key=end, reverse=True)
         shown = near | set(latest[: max(0, MAX_SHOWN_CALLS - len(near))])
     return sorted(shown, key=invokes.__getitem__)
 

@@ -35,12 +35,12 @@ from typing import TYPE_CHECKING, Any
 from ...budget import Budget, with_grace
 from ..calls import FOREVER, NONE, Calls, Kinds
 from ..dispatch import decide
-from ..outcome import Decided, Refutation
+from ..outcome import Decided, Refutation, Within
 from ..search.compiled.subsets import subsets_of
 from .data_type import data_type_of
 from .droppable import Dropping
 from .earliest import end_of
-from .window import Window, overwritten_with, windows
+from .window import Window, overwritten_with, states_left, windows
 from .witness import PRICING_CONFIGURATIONS, TRIAL_CONFIGURATIONS, Completion, Witness, with_crashed
 
 if TYPE_CHECKING:
@@ -123,6 +123,8 @@ class Reduction:
         self._hurry_if_late()
         work = self._work
         found = self._smallest(refutation, algorithm)
+        if found.refutation.argument is not None:
+            return found
         if found.refutation is _DRAFT:
             self._subsets, self._work = None, min(work, self._most)
             # The draft may be too hard for the other searches. Then they find a witness by themselves.
@@ -142,7 +144,11 @@ class Reduction:
         self._budget = with_grace(self._budget)
 
     def _smallest(self, refutation: Refutation, algorithm: str) -> Witness:
-        best = self.data_type.witness(self, refutation, algorithm)
+        best = None
+        if refutation.within is not None and algorithm == "priced":
+            self._method = algorithm  # the walk has failed on this window
+            best = self._of_window(refutation.within)
+        best = best or self.data_type.witness(self, refutation, algorithm)
         if best is not None:
             return best
         best = self._of_values(refutation)
@@ -153,6 +159,16 @@ class Reduction:
         if best is not None and len(best.members) > WINDOW_SEARCH_MIN_CALLS:
             best = self.minimize(best)
         return best or self.cut_short(refutation, algorithm)
+
+    def _of_window(self, within: Within) -> Witness | None:
+        """Return the smallest witness found in the window that refuted the key."""
+        calls, start, initial = self.calls, within.start, self.with_value(within.state)
+        origins = self.everything.origins | {initial}
+        window = Window(initial, origins, start, calls.invokes[start], calls.returns[start], within.end)
+        whole = self.attempt(set(range(len(calls.kinds))), window, most=PRICING_CONFIGURATIONS)
+        if whole is None or whole.explored > TRIAL_CONFIGURATIONS:  # no trial would be decided
+            return whole
+        return self.minimize(whole)
 
     def _of_values(self, refutation: Refutation) -> Witness | None:
         """Return a witness made of the core and the writers of its values, if values may be dropped."""
@@ -170,6 +186,8 @@ class Reduction:
             return best
         best = self.smaller(best, self.through_windows(end))
         best = self.smaller(best, self.data_type.witness_within(self, self.everything._replace(end=end)))
+        if best is None and refutation.within is not None:
+            best = self._of_window(refutation.within)
         if best is not None:
             return best
         everything = set(range(len(self.calls.kinds)))
@@ -197,13 +215,16 @@ class Reduction:
 
     def through_windows(self, end: int) -> Witness | None:
         """Return the smallest witness in the narrowest refuted windows that end at `end`."""
-        for batch in windows(self.calls, self.kinds, end):
+        states = states_left(self.calls, self.kinds, self.model, end)
+        left = {call: self.with_value(state) for call, state in states.items()}
+        for batch in windows(self.calls, self.kinds, end, left):
             found = []
             for window in batch.windows:
                 witness = self.look(set(batch.calls), window)
                 if witness is not None:
                     found.append(witness)
-                if self._work <= 0:
+                # Only accesses can be dropped one by one. Of other calls, a wider window just has more.
+                if self._work <= 0 or (found and window.start in left):
                     break
             found.sort(key=lambda witness: len(witness.members))
             best = None

@@ -2,18 +2,23 @@
 
 A fast algorithm rests on a proof about one data type, and a mistake in it would convict a correct system. The
 general searches know only the model's `step`. They get the witness, which is small, so this costs little.
+An argument that spans the whole key goes to the verifier instead.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ...budget import Budget, with_grace
 from ..outcome import Refutation, Undecided
 from ..search import configuration_graph, depth_first
 from .witness import TRIAL_CONFIGURATIONS, Witness
 
 if TYPE_CHECKING:
-    from ...budget import Budget
+    from collections.abc import Mapping
+
+    from splitbrain.histories.history import History
+
     from ...models import Model
 
 GENERAL = frozenset({"configurations", "depth-first", "priced"})
@@ -37,3 +42,14 @@ def is_confirmed(witness: Witness, model: Model, initial: Any, budget: Budget) -
         if not isinstance(outcome, Undecided):
             return isinstance(outcome, Refutation)
     return None
+
+
+def is_verified(certificate: Mapping[str, Any], history: History, budget: Budget) -> bool | None:
+    """Return whether the verifier confirms a data type's own argument; None if it can't tell."""
+    from ...verifier import verify  # noqa: PLC0415 - few violations need it
+    from ...verifier.models import MODELS  # noqa: PLC0415 - as above
+
+    if certificate["model"] not in MODELS:
+        return None
+    holds = verify(certificate, history, with_grace(budget)).holds
+    return None if holds == "unknown" else holds

@@ -9,7 +9,8 @@ returned by `end`. No call before the cut was invoked after `end`, since L respe
 contains every call that had returned, and some of those running.
 
 *Forget the past* before a completed call P that determines the state: a write, a delete, or an applied cas or
-a read, whose result gives the state just after it. The history then starts from that state. P is dropped, as
+a read, whose result gives the state just after it; or any call for which the model says so
+(`Model.state_after`). The history then starts from that state. P is dropped, as
 are the calls that had returned when P was invoked; completed calls that overlap P become crashed. Cut L just
 after P: the calls that had returned are before the cut, those invoked after P returned are after it, and
 those that overlap P may be on either side, so they are optional. After the cut, L is legal from the state
@@ -18,18 +19,25 @@ that P left.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from bisect import bisect_right
+from itertools import islice
+from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ...models.base import NOTHING
 from ..calls import FOREVER, NONE, Calls, Kinds
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from ...models import Model
 
 
 FIRST_DISTANCE_CALLS = 16
 """The first starts are tried among this many calls before the end, then four times as many, and so on."""
 STARTS_PER_DISTANCE = 16
 """How many starts are tried at each distance."""
+MAX_ASKED_CALLS = 1_024
+"""How far back from the end of a window the model is asked about the states that calls leave."""
 _NOWHERE = -1
 
 
@@ -74,16 +82,34 @@ def overwritten_with(kinds: Kinds, column: Iterable[int]) -> frozenset[int]:
     return frozenset(kinds.writes[kind] for kind in set(column)) - {NONE}
 
 
-def windows(calls: Calls, kinds: Kinds, end: int) -> Iterator[Batch]:
+def states_left(calls: Calls, kinds: Kinds, model: Model, end: int) -> dict[int, Any]:
+    """Return the states that the model knows some calls to leave, by call, for windows that end at `end`."""
+    invoked = range(bisect_right(calls.invokes, end))
+    recent = list(islice((call for call in reversed(invoked) if calls.returns[call] < end), MAX_ASKED_CALLS))
+    described = {call: kinds.calls[calls.kinds[call]] for call in recent}
+    states = {call: state for call in recent if (state := model.state_after(described[call])) is not NOTHING}
+    if not states:
+        return states
+    # A transaction tells only about its own places, so it must touch all that a window may touch.
+    first = calls.invokes[min(states)]
+    shown = {calls.kinds[call] for call in invoked if calls.returns[call] > first}
+    places = {place for kind in shown for place in model.places(kinds.calls[kind])}
+    return {call: state for call, state in states.items() if places.issubset(model.places(described[call]))}
+
+
+def windows(calls: Calls, kinds: Kinds, end: int, left: Mapping[int, int] | None = None) -> Iterator[Batch]:
     """Yield windows that end at a position; each batch starts up to four times as far back.
 
-    The shortest calls are preferred as starts, since they overlap the fewest others.
+    They start at accesses, and at the calls of `left`, which has the id of the state that each leaves. The
+    shortest calls are preferred as starts, since they overlap the fewest others.
     """
-    starts = [
-        call
+    initials = {
+        call: initial
         for call, returned in enumerate(calls.returns)
-        if returned < end and left_behind(kinds, calls.kinds[call]) != NONE
-    ]
+        if returned < end and (initial := left_behind(kinds, calls.kinds[call])) != NONE
+    }
+    initials.update(left or {})
+    starts = sorted(initials)
     taken, reach = 0, FIRST_DISTANCE_CALLS
     while taken < len(starts):
         near = starts[max(0, len(starts) - reach) : len(starts) - taken]
@@ -98,7 +124,7 @@ def windows(calls: Calls, kinds: Kinds, end: int) -> Iterator[Batch]:
         written = overwritten_with(kinds, (calls.kinds[call] for call in pool))
         batch = []
         for call in chosen:
-            initial = left_behind(kinds, calls.kinds[call])
+            initial = initials[call]
             batch.append(
                 Window(initial, written | {initial}, call, calls.invokes[call], calls.returns[call], end)
             )

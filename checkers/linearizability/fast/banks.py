@@ -8,7 +8,8 @@ transfers, instead of 2^k. A set must also hold every transfer that had returned
 
 Balances are packed into one integer, with a digit for each account, so that a sum is a single addition.
 
-Dozens of timeouts are too many for that. The optimistic search then goes first, on the packed balances.
+Dozens of timeouts are too many for that. The optimistic search then goes first, on the packed balances. Where
+it is stuck, `shortfalls.py` may refute the history.
 
 A refutation holds for a bank without overdrafts too. An order holds for it only if it can be replayed.
 """
@@ -26,6 +27,7 @@ from ..calls import FOREVER, Calls, Kinds
 from ..outcome import Linearization, Outcome, Refutation, Undecided
 from ..search.optimistic import OptimisticSearch, first_patience, is_worth_trying, problem_of
 from ..search.transitions import IMPOSSIBLE
+from . import shortfalls
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -35,7 +37,8 @@ if TYPE_CHECKING:
 
 MIN_CRASHED_TRANSFERS = 6
 MIN_CALLS = 500
-"""With fewer of both, the general search is as fast, and explains more."""
+MIN_OPEN_CALLS = 16
+"""With fewer of all three, the general search is as fast, and explains more."""
 OPTIMISTIC_MIN_CRASHED_TRANSFERS = 16
 """From here on, the sums for one read take longer than the optimistic search does."""
 MAX_OPTIONAL_TRANSFERS = 36
@@ -68,7 +71,8 @@ def decide_with_overdraft(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 
 
 def _decide(calls: Calls, kinds: Kinds, watch: Watch, model: Bank) -> Outcome:
-    if calls.returns.count(FOREVER) < MIN_CRASHED_TRANSFERS and len(calls.kinds) < MIN_CALLS:
+    is_small = calls.returns.count(FOREVER) < MIN_CRASHED_TRANSFERS and len(calls.kinds) < MIN_CALLS
+    if is_small and calls.most_open() < MIN_OPEN_CALLS:
         return Undecided("few transfers timed out")
     try:
         search = _Search(calls, kinds, watch)
@@ -79,6 +83,8 @@ def _decide(calls: Calls, kinds: Kinds, watch: Watch, model: Bank) -> Outcome:
             order = search.optimistically(calls, kinds, model)
             if order is not None:
                 return Linearization(order)
+        if has_many_timeouts and (refutation := shortfalls.refute(calls, search.is_read, search.terms)):
+            return refutation
         return search.run(model)
     except _TooHardError as error:
         return Undecided(str(error))
@@ -91,14 +97,15 @@ class _Search:
         self._invokes, self._returns, self._watch = calls.invokes, calls.returns, watch
         self._calls = [kinds.calls[kind] for kind in calls.kinds]
         self._opening = kinds.values[kinds.initial]
-        self._is_read = [
+        self.is_read = [
             call.f == "read" and call.known and call.result is not ANYTHING for call in self._calls
         ]
         self._sums_left = BASE_MAX_SUMS + MAX_SUMS_PER_CALL * len(self._calls)
         if isinstance(self._opening, dict) and any(isinstance(part, dict) for part in self._opening.values()):
             raise _TooHardError("it begins in the middle of a history")
         terms = [self._terms(call) for call in watch.over(range(len(self._calls)), "adding up the transfers")]
-        terms.append([*by_account(self._opening).items()])
+        self.terms = terms
+        terms = [*terms, [*by_account(self._opening).items()]]
         if any(type(amount) is not int for some in terms for _, amount in some):
             raise _TooHardError("an amount is not a whole number")
         # No sum of digits can reach half of the base, so equal numbers have equal digits.
@@ -109,7 +116,7 @@ class _Search:
             for some in terms
         ]
         totals = {
-            call: sum(dict(terms[call]).values()) for call, is_read in enumerate(self._is_read) if is_read
+            call: sum(dict(terms[call]).values()) for call, is_read in enumerate(self.is_read) if is_read
         }
         expected = next(iter(totals.values()), 0)
         self.wrong_total = next((call for call, total in totals.items() if total != expected), None)
@@ -133,8 +140,8 @@ class _Search:
                 after = by_model.step(kind, state[0])
                 if after == IMPOSSIBLE:
                     return IMPOSSIBLE
-                return doubled if self._is_read[call] else (after,)
-            if self._is_read[call]:
+                return doubled if self.is_read[call] else (after,)
+            if self.is_read[call]:
                 return state if state == doubled else IMPOSSIBLE
             return state + doubled if bank.overdraft or self._has_funds(call, state // 2) else IMPOSSIBLE
 
@@ -152,7 +159,7 @@ class _Search:
         """Return the balances that a call read, or how it changes them."""
         call = self._calls[number]
         if call.f == "read":
-            return [*by_account(call.result).items()] if self._is_read[number] else []
+            return [*by_account(call.result).items()] if self.is_read[number] else []
         amount = call.value["amount"]
         return [(str(call.value["from"]), -amount), (str(call.value["to"]), amount)]
 
@@ -161,7 +168,7 @@ class _Search:
         path: list[tuple[Sequence[int], Iterator[tuple[Sequence[int], _Node]]]] = []
         placed: Sequence[int] = ()
         node, seen, furthest, depth = start, {start}, start, 0
-        while any(self._is_read[call] for call in node.left):
+        while any(self.is_read[call] for call in node.left):
             path.append((placed, self._steps(node)))
             if len(path) > depth:
                 furthest, depth = node, len(path)
@@ -180,9 +187,9 @@ class _Search:
     def _widened(self, node: _Node) -> _Node:
         """Add the calls that were invoked before any remaining read returned."""
         cursor, left = node.cursor, [*node.left]
-        limit = min((self._returns[call] for call in left if self._is_read[call]), default=FOREVER)
+        limit = min((self._returns[call] for call in left if self.is_read[call]), default=FOREVER)
         while cursor < len(self._calls) and self._invokes[cursor] < limit:
-            limit = min(limit, self._returns[cursor]) if self._is_read[cursor] else limit
+            limit = min(limit, self._returns[cursor]) if self.is_read[cursor] else limit
             left.append(cursor)
             cursor += 1
         return _Node(cursor, tuple(left), node.balances)
@@ -190,8 +197,8 @@ class _Search:
     def _steps(self, node: _Node) -> Iterator[tuple[Sequence[int], _Node]]:
         """Yield the transfers and the read that may come next, and the node after them."""
         invokes, returns, packed = self._invokes, self._returns, self._packed
-        reads = sorted((call for call in node.left if self._is_read[call]), key=returns.__getitem__)
-        transfers = [call for call in node.left if not self._is_read[call]]
+        reads = sorted((call for call in node.left if self.is_read[call]), key=returns.__getitem__)
+        transfers = [call for call in node.left if not self.is_read[call]]
         first_return = min(map(returns.__getitem__, transfers), default=FOREVER)
         # A read that needs no transfer at all loses nothing by coming first.
         free = [read for read in reads if packed[read] == node.balances and invokes[read] < first_return]
@@ -266,6 +273,6 @@ class _Search:
 
     def _refutation(self, furthest: _Node) -> Refutation:
         """Return the read that no choice explains, after the longest order of reads."""
-        stuck = min((call for call in furthest.left if self._is_read[call]), key=self._returns.__getitem__)
+        stuck = min((call for call in furthest.left if self.is_read[call]), key=self._returns.__getitem__)
         running = [call for call in furthest.left if self._returns[stuck] < self._returns[call] != FOREVER]
-        return Refutation("no-sum", (stuck, *running))
+        return Refutation("no-sum", (stuck, *running), is_earliest=True)

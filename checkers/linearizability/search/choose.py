@@ -55,6 +55,8 @@ COMPILED_SEARCH_MIN_CALLS = 20_000
 """Histories of at least this many calls go straight to the compiled search."""
 KERNELS_FIRST_MIN_CALLS = 50
 """With fewer calls than this, the plain walk is fast enough to go first."""
+CROWDED_MIN_OPEN_CALLS = 16
+"""With this many calls open at once, it is slow however short the key is."""
 STEPS_PER_CALL = 1_000
 """Steps per call for the compiled search when it goes first. With 10 clients it needs about 40."""
 MAX_EXPLAINED_CALLS = 1_000
@@ -124,7 +126,11 @@ class _Key:
 
     def optimistically(self, steps: int = 0) -> Decided | None:
         """Continue the optimistic search, until it has made no progress for this many further steps."""
-        if self.is_refuted or len(self.calls.kinds) < KERNELS_FIRST_MIN_CALLS:
+        is_easy = (
+            len(self.calls.kinds) < KERNELS_FIRST_MIN_CALLS
+            and self.calls.most_open() < CROWDED_MIN_OPEN_CALLS
+        )
+        if self.is_refuted or (is_easy and not steps):  # the walk goes first
             return None
         from . import optimistic  # noqa: PLC0415 - registers rarely need it
 
@@ -150,10 +156,7 @@ class _Key:
         self.dead_end = passed
         from .near_dead_end import refute  # noqa: PLC0415 - a valid history rarely needs it
 
-        refutation = refute(self.calls, self.kinds, self.model, self.budget, passed=passed)
-        if refutation is None:
-            return None
-        return Decided(refutation, WALK)
+        return refute(self.calls, self.kinds, self.model, self.budget, passed=passed)
 
     def at_once(self) -> Decided | None:
         """Try the kernels on a register, unless the budget limits work: these steps are not counted."""

@@ -70,6 +70,7 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
         reason = f"{exceeded} was reached"
     except MemoryError:
         reason = "the machine ran out of memory"
+    budget.progress.advance(calls.returns, walk.returned)
     completed = len(calls.returns) - calls.returns.count(FOREVER)
     return Undecided(
         f"{reason} when {walk.returned:,} of {completed:,} completed operations had been ordered"

@@ -1,18 +1,28 @@
-"""Tries to refute a key by the few calls around the return that the optimistic search could not pass.
+"""Tries to refute a key by the calls around the return that the optimistic search could not pass.
 
-With many timeouts, an exact search from the beginning never gets as far as the violation. But a read that
+With many timeouts, an exact search from the beginning never gets as far as the violation. But a call that
 shows the whole state makes its past irrelevant, and a refuted window refutes the key (`explain/window.py`).
+Every earlier timeout may still take effect in a window, since it isn't known which were used before.
+
+1. *Narrow windows* go to the plain walk. Where the combinations of timeouts are too many for it, pricing
+   takes over: a window may have few states, even if the key has many.
+2. If the timeouts can explain each narrow window, they may still be too few for a wide one. Pricing gets the
+   *widest windows* that have few states, such as the whole time for which a replica was stale.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from bisect import bisect_left
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
 
 from ..calls import FOREVER, Calls, Kinds
-from ..explain.window import Window, windows
-from ..explain.witness import TRIAL_CONFIGURATIONS, with_crashed
-from ..outcome import Cut, Refutation
+from ..explain.window import Window, states_left, windows
+from ..explain.witness import PRICING_CONFIGURATIONS, TRIAL_CONFIGURATIONS, with_crashed
+from ..outcome import Cut, Decided, Outcome, Refutation, Undecided, Within
 from . import configuration_graph
+from .lagrangian import pricing
+from .transitions import Transitions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -21,45 +31,133 @@ if TYPE_CHECKING:
     from ...models import Model
 
 RETURNS_BEYOND = (0, 4, 16)
-"""Where the windows end. A call that is still running at the end loses its result, which may be needed."""
+"""Where narrow windows end. A call that is still running at the end loses its result, which may be needed."""
+MAX_RETURNS_BEYOND = 128
+MAX_WIDE_STATES = 16
+"""The limits of a wide window. The work of pricing grows with the square of the states."""
+WIDE_WINDOWS = 2
 MAX_CONFIGURATIONS = 20 * TRIAL_CONFIGURATIONS
-"""If this many windows are too hard, so are the rest."""
+"""The work for narrow windows. If this many are too hard, so are the rest."""
+WALK, PRICED = "configurations", "priced"
+SEARCHES = {WALK: configuration_graph.decide, PRICED: pricing.decide}
 
 
-def refute(calls: Calls, kinds: Kinds, model: Model, budget: Budget, *, passed: int) -> Refutation | None:
+class _Shown(NamedTuple):
+    """The calls that a window shows: by their numbers in the key, and as a key of their own."""
+
+    window: Window
+    members: list[int]
+    calls: Calls
+
+
+def refute(calls: Calls, kinds: Kinds, model: Model, budget: Budget, *, passed: int) -> Decided | None:
     """Return the refutation of a window that ends soon after `passed` returns, or None."""
-    returns = sorted(returned for returned in calls.returns if returned != FOREVER)
-    kinds = with_crashed(kinds)
-    give_up = budget.spent + MAX_CONFIGURATIONS
-    for beyond in RETURNS_BEYOND:
-        narrowest = next(windows(calls, kinds, returns[min(passed + beyond, len(returns) - 1)]), None)
-        if narrowest is None:
-            continue
-        for window in narrowest.windows:
-            members, shown = _through(window, narrowest.calls, calls, kinds)
-            share = budget.part(configurations=TRIAL_CONFIGURATIONS)
-            begun = kinds._replace(initial=window.initial)
-            outcome = configuration_graph.decide(shown, begun, model, kinds.values[window.initial], share)
-            if isinstance(outcome, Refutation):
-                assert outcome.cut is not None
-                running = [members[call] for call in outcome.cut.open]
-                cut = Cut(members[outcome.cut.stuck], outcome.cut.states, running)
-                return Refutation("configurations", range(max(running) + 1), cut)
-            if budget.absorb(share) or budget.spent > give_up:
-                return None
-    return None
+    dead_end = _DeadEnd(calls, kinds, model, budget, passed)
+    return dead_end.by_narrow_windows() or dead_end.by_wide_windows()
 
 
-def _through(window: Window, near: Sequence[int], calls: Calls, kinds: Kinds) -> tuple[list[int], Calls]:
-    """Return the calls that a window shows: their numbers in the key, and as a key of their own."""
-    members, crashed = [], set()
-    for call in near:
-        invoked, returned = calls.invokes[call], calls.returns[call]
-        if not window.shows(invoked, returned):
-            continue
-        if returned != FOREVER and window.crashes(invoked, returned):
-            if kinds.observer[calls.kinds[call]]:
+class _DeadEnd:
+    """The windows around one return."""
+
+    def __init__(self, calls: Calls, kinds: Kinds, model: Model, budget: Budget, passed: int) -> None:
+        self._calls, self._model, self._budget = calls, model, budget
+        self._values = [*kinds.values]
+        self._kinds = with_crashed(kinds)._replace(values=self._values)
+        returns = sorted(returned for returned in calls.returns if returned != FOREVER)
+        self._ends = returns[min(passed, len(returns) - 1) :][: MAX_RETURNS_BEYOND + 1]
+
+    def by_narrow_windows(self) -> Decided | None:
+        give_up = self._budget.spent + MAX_CONFIGURATIONS
+        algorithm = WALK
+        for end in dict.fromkeys(self._ends[min(beyond, len(self._ends) - 1)] for beyond in RETURNS_BEYOND):
+            for window in self._narrowest(end):
+                shown = self._through(window)
+                outcome = self._decide(shown, algorithm, TRIAL_CONFIGURATIONS)
+                if isinstance(outcome, Undecided) and algorithm == WALK and FOREVER in shown.calls.returns:
+                    outcome = self._decide(shown, PRICED, TRIAL_CONFIGURATIONS)
+                    # What was too hard for the walk here will be so in the wider windows.
+                    algorithm = WALK if isinstance(outcome, Undecided) else PRICED
+                if refuted := self._as_refutation(shown, outcome, algorithm):
+                    return refuted
+                if self._budget.ended or self._budget.spent > give_up:
+                    return None
+                if isinstance(outcome, Undecided) and algorithm == PRICED:
+                    break
+        return None
+
+    def by_wide_windows(self) -> Decided | None:
+        if FOREVER not in self._calls.returns:
+            return None
+        widest: list[_Shown] = []
+        for window in self._narrowest(self._ends[0]):
+            if self._budget.ended or self._is_too_wide(window, window.end):
+                break
+            fitting = bisect_left(self._ends, 1, lo=1, key=partial(self._is_too_wide, window))
+            widest.append(self._through(window._replace(end=self._ends[fitting - 1])))
+        widest.sort(key=lambda shown: shown.calls.returns.count(FOREVER) - len(shown.members))
+        for shown in widest[:WIDE_WINDOWS]:
+            outcome = self._decide(shown, PRICED, PRICING_CONFIGURATIONS)
+            if refuted := self._as_refutation(shown, outcome, PRICED):
+                return refuted
+        return None
+
+    def _narrowest(self, end: int) -> Sequence[Window]:
+        """Return the windows that begin shortly before their end, the narrowest first."""
+        states = states_left(self._calls, self._kinds, self._model, end)
+        left = {call: number for number, call in enumerate(states, len(self._values))}
+        self._values += states.values()
+        batch = next(windows(self._calls, self._kinds, end, left), None)
+        return () if batch is None else batch.windows
+
+    def _through(self, window: Window) -> _Shown:
+        calls, members, crashed = self._calls, [], set()
+        for call in range(bisect_left(calls.invokes, window.end + 1)):
+            returned = calls.returns[call]
+            if returned < window.invoked or not window.shows(invoked := calls.invokes[call], returned):
                 continue
-            crashed.add(call)
-        members.append(call)
-    return members, calls.restricted(members, crashed, len(kinds.calls) // 2)
+            if returned != FOREVER and window.crashes(invoked, returned):
+                if self._kinds.observer[calls.kinds[call]]:
+                    continue
+                crashed.add(call)
+            members.append(call)
+        return _Shown(window, members, calls.restricted(members, crashed, len(self._kinds.calls) // 2))
+
+    def _is_too_wide(self, window: Window, end: int) -> bool:
+        """Return whether the calls up to `end` touch more than the start does, or lead to too many states.
+
+        Without a merging of states, pricing the whole key is as easy as pricing a window.
+        """
+        present = set(self._through(window._replace(end=end)).calls.kinds)
+        described = [self._kinds.calls[kind] for kind in present]
+        assert window.start is not None
+        known = set(self._model.places(self._kinds.calls[self._calls.kinds[window.start]]))
+        if not all(known.issuperset(self._model.places(call)) for call in described):
+            return True
+        merging = self._model.merging(described)
+        if merging is None:
+            return True
+        transitions = Transitions(self._model, self._kinds, self._values[window.initial], merging)
+        for state, _ in enumerate(transitions.states):  # it grows meanwhile
+            for kind in present:
+                transitions.step(kind, state)
+            if len(transitions.states) > MAX_WIDE_STATES:
+                return True
+        return False
+
+    def _decide(self, shown: _Shown, algorithm: str, most: int) -> Outcome:
+        initial, share = shown.window.initial, self._budget.part(configurations=most)
+        kinds = self._kinds._replace(initial=initial)
+        outcome = SEARCHES[algorithm](shown.calls, kinds, self._model, self._values[initial], share)
+        self._budget.absorb(share)
+        return outcome
+
+    def _as_refutation(self, shown: _Shown, outcome: Outcome, algorithm: str) -> Decided | None:
+        """Return the refutation of a window as one of the key; None for any other outcome."""
+        if not isinstance(outcome, Refutation) or outcome.cut is None:
+            return None
+        window, members, _ = shown
+        assert window.start is not None
+        running = [members[call] for call in outcome.cut.open]
+        cut = Cut(members[outcome.cut.stuck], outcome.cut.states, running)
+        within = Within(window.start, self._values[window.initial], window.end)
+        return Decided(Refutation(WALK, range(max(running) + 1), cut, within=within), algorithm)

@@ -206,7 +206,7 @@ class OptimisticSearch:
                 order = self._take_turn(level)
                 if order is not None:
                     return order
-                budget.progress.ordered = self.furthest
+                budget.progress.advance(self._problem.returns, self.furthest)
         return None
 
     def _restart(self) -> None:

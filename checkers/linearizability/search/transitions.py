@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ...models.base import ILLEGAL, Lens, Model, ModelError
+from ...models.base import ILLEGAL, Merging, Model, ModelError
 from ...models.register import CasRegister, Register
 from ...values import freeze
 from ..calls import FOREVER, NONE, Calls, Kinds
@@ -30,7 +30,7 @@ class Transitions:
     """The reachable part of a model's transition graph, with small integers for states."""
 
     def __init__(
-        self, model: Model, kinds: Kinds, initial: Any, lens: Lens | None = None, *, by_access: bool = True
+        self, model: Model, kinds: Kinds, initial: Any, lens: Merging | None = None, *, by_access: bool = True
     ) -> None:
         if lens is not None:
             initial = lens.state(initial)
@@ -139,7 +139,7 @@ def canonical_kinds(calls: Calls, kinds: Kinds) -> tuple[Calls, bool]:
     return calls._replace(kinds=renamed), True
 
 
-def merge_crashed(calls: Calls, kinds: Kinds, lens: Lens) -> Calls:
+def merge_crashed(calls: Calls, kinds: Kinds, lens: Merging) -> Calls:
     """Merge the kinds of crashed calls that the lens can't distinguish (pruning 6 beyond registers)."""
     representatives: dict[Hashable, int] = {}
     renamed = [

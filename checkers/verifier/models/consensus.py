@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .steps import ILLEGAL, DataType, Request, Rule, Transition, identity, malformed
+from .steps import ILLEGAL, UNKNOWN, DataType, Request, Rule, Transition, identity, malformed
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
@@ -27,5 +27,9 @@ def _proposed(step: Transition, held: Hashable) -> Hashable:
     return decided if step.found in (None, decided) else ILLEGAL
 
 
-RULES: Mapping[str, Rule] = {"propose": Rule(_proposed)}
+def _decision(step: Transition) -> Hashable:
+    return UNKNOWN if step.found is None else step.found
+
+
+RULES: Mapping[str, Rule] = {"propose": Rule(_proposed, leaves=_decision)}
 MODELS: Mapping[str, DataType] = {"consensus": DataType(("propose",), _consensus)}

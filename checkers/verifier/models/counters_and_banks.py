@@ -28,9 +28,11 @@ from typing import TYPE_CHECKING, Any
 
 from .steps import (
     ILLEGAL,
+    UNKNOWN,
     DataType,
     Rule,
     Transition,
+    above_ceiling,
     always,
     cannot_begin,
     malformed,
@@ -175,12 +177,17 @@ def _balances(step: Transition, held: Any) -> Hashable:
     return step.found
 
 
+def _found(step: Transition) -> Hashable:
+    found: Any = step.found
+    return UNKNOWN if None in dict(found[1]).values() else step.found
+
+
 RULES: Mapping[str, Rule] = {
     "plus": Rule(lambda step, held: held + step.left, lambda step: step.left == 0),
     "transfer": Rule(_transfer, _moves_nothing),
     "transfer?": Rule(or_nothing(_transfer), _moves_nothing),
     "overdraw": Rule(_overdraw, _moves_nothing),
-    "balances": Rule(_balances, always),
+    "balances": Rule(_balances, always, _found),
     "total": Rule(lambda step, held: step.found if held in (None, step.found) else ILLEGAL, always),
 }
 
@@ -208,7 +215,9 @@ def _opening(model: str, initial: Any) -> Hashable:
 
 
 MODELS: Mapping[str, DataType] = {
-    "counter": DataType(("add", "read", "add-and-get", "get-and-add"), _counter, _number),
+    "counter": DataType(
+        ("add", "read", "add-and-get", "get-and-add"), _counter, _number, merged=above_ceiling
+    ),
     "bank": DataType(("transfer", "read"), _bank, _opening),
     "bank-total": DataType(("transfer", "read"), _bank_total, _known_total),
     "overdraft-bank": DataType(("transfer", "read"), _bank, _opening),

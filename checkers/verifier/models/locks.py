@@ -16,16 +16,31 @@ and the last token:
 The same steps with a question mark have an unknown outcome, and do nothing where they are not legal. Tokens
 are integers, so an unreported token was at least one greater than the last. Exactly one greater is the
 weakest assumption: every step that is legal after a greater token is legal after this one too.
+
+From the greatest token that an acquire returned on, all last tokens are merged. After any of them no `grant p
+t` is legal, and the other steps don't look at the token and never lower it.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from .steps import ILLEGAL, After, DataType, Request, Rule, Transition, cannot_begin, malformed, or_nothing
+from .steps import (
+    ILLEGAL,
+    UNKNOWN,
+    After,
+    DataType,
+    Merge,
+    Request,
+    Rule,
+    Transition,
+    cannot_begin,
+    malformed,
+    or_nothing,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Mapping
+    from collections.abc import Hashable, Mapping, Sequence
 
 
 FREE, HELD = "free", "held"
@@ -72,10 +87,21 @@ def _return(step: Transition, held: Any) -> Hashable:
     return (None, held[1]) if held[0] == step.left else ILLEGAL
 
 
+def _granted(step: Transition) -> Hashable:
+    return UNKNOWN if step.found is None else (step.left, step.found)
+
+
+def _up_to_greatest_token(steps: Sequence[Transition]) -> Merge:
+    tokens: list[Any] = [step.found for step in steps if step.found is not None]
+    greatest = max(tokens, default=0)
+    return lambda _register, held: held if held[1] is None else (held[0], min(held[1], greatest))
+
+
 _SURE: Mapping[str, After] = {"enter": _enter, "leave": _leave, "grant": _grant, "return": _return}
 RULES: Mapping[str, Rule] = {
     **{kind: Rule(sure) for kind, sure in _SURE.items()},
     **{f"{kind}?": Rule(or_nothing(sure)) for kind, sure in _SURE.items()},
+    "grant": Rule(_grant, leaves=_granted),
 }
 
 
@@ -85,7 +111,8 @@ def _free(model: str, initial: Any) -> Hashable:
     return (None, None) if model == "fenced-lock" else initial or FREE
 
 
-MODELS: Mapping[str, DataType] = dict.fromkeys(
-    ("mutex", "owned-mutex", "reentrant-lock", "fenced-lock"),
-    DataType(("acquire", "release"), _translate, _free),
-)
+_LOCK = DataType(("acquire", "release"), _translate, _free)
+MODELS: Mapping[str, DataType] = {
+    **dict.fromkeys(("mutex", "owned-mutex", "reentrant-lock"), _LOCK),
+    "fenced-lock": _LOCK._replace(merged=_up_to_greatest_token),
+}

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 from ..answer import RejectedError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Iterable, Iterator
+    from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 
 MAX_SHOWN_CHARS = 40
 """Maximum characters of a value in a message."""
@@ -53,6 +53,7 @@ class Request(NamedTuple):
 Translation: TypeAlias = "Callable[[Request], tuple[Transition, ...]]"
 After: TypeAlias = "Callable[[Transition, Any], Hashable]"
 """Maps a step and a register's value to its next value, or to `ILLEGAL`."""
+Merge: TypeAlias = "Callable[[Hashable, Any], Hashable]"
 
 ILLEGAL: Final = object()
 """The result of an illegal step."""
@@ -68,6 +69,10 @@ def always(_: Transition) -> bool:
     return True
 
 
+UNKNOWN: Final = object()
+"""What a register holds after a step that doesn't tell."""
+
+
 def or_nothing(sure: After) -> After:
     """Return the same step with an unknown outcome: where it is not legal, it does nothing."""
     return lambda step, held: held if (after := sure(step, held)) is ILLEGAL else after
@@ -76,11 +81,14 @@ def or_nothing(sure: After) -> After:
 class Rule(NamedTuple):
     """What a kind of step does to its register.
 
-    `observes` tells whether a step of this kind changes no state in which it is legal.
+    `observes` tells whether a step of this kind changes no state in which it is legal. `leaves` returns what
+    the register holds after the step in whichever state it is legal, or `UNKNOWN`; reads and writes of
+    plain registers need none.
     """
 
     after: After
     observes: Callable[[Transition], bool] = never
+    leaves: Callable[[Transition], Hashable] = lambda _step: UNKNOWN
 
 
 class Restriction(NamedTuple):
@@ -95,7 +103,9 @@ class DataType(NamedTuple):
 
     `start` maps the model's name and the claimed initial state to the model's own form of it, and `part` maps
     that and a register to the register's value. A certificate may be restricted to some elements only if
-    `some_elements` is set, and to some keys only if `by_key` is true.
+    `some_elements` is set, and to some keys only if `by_key` is true. `merged` takes all steps of a
+    sub-history, and returns a function from a register and its value to a value that those steps can't tell
+    from it.
     """
 
     functions: tuple[str, ...]
@@ -104,6 +114,19 @@ class DataType(NamedTuple):
     part: Callable[[Any, Hashable], Hashable] = lambda whole, _register: whole
     some_elements: Restriction | None = None
     by_key: bool = False
+    merged: Callable[[Sequence[Transition]], Merge] | None = None
+
+
+def above_ceiling(steps: Sequence[Transition], counting: Hashable = None) -> Merge:
+    """Merge the numbers of one register that exceed all that the steps name, unless a step lowers it.
+
+    No step that needs a certain number is legal on any of them, or on any number that follows.
+    """
+    own: list[Any] = [step for step in steps if step.register == counting]
+    if any(step.kind == "plus" and step.left < 0 for step in own):
+        return lambda _register, held: held
+    beyond = 1 + max((step.found for step in own if type(step.found) is int), default=0)
+    return lambda register, held: min(held, beyond) if register == counting else held
 
 
 def read_steps(request: Request, *, register: Hashable = None) -> tuple[Transition, ...]:

@@ -10,6 +10,8 @@ that register. So L without the steps on other registers is legal, and real time
 and the initial state keep only these, in their order. L without the rest is legal: a push only appends, so
 a read that found the whole list now finds the restricted list. This does not hold for registers, where a
 write hides the previous value.
+
+The values of a register that no step reads are merged: no read is legal on any of them, and every write is.
 """
 
 from __future__ import annotations
@@ -17,13 +19,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..answer import RejectedError
-from .steps import DataType, Request, Restriction, Rule, Transition, cannot_begin, identity, malformed
+from .steps import DataType, Merge, Request, Restriction, Rule, Transition, cannot_begin, identity, malformed
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Mapping
+    from collections.abc import Hashable, Mapping, Sequence
 
 
 READS = ("read", "r")
+UNREAD = ("unread",)
+"""It is the identity of no value."""
 
 
 def _looked_at(step: Transition, elements: frozenset[Hashable]) -> Transition | None:
@@ -117,10 +121,16 @@ def _of_list(named: Any, register: Hashable) -> Hashable:
     return None if (held := _of_register(named, register)) == ("list",) else held
 
 
+def _unread_values(steps: Sequence[Transition]) -> Merge:
+    read = {(step.register, step.found) for step in steps if step.kind == "read"}
+    return lambda register, held: held if (register, held) in read else UNREAD
+
+
+_CELLS = DataType(("txn",), _registers, _named, _of_register, by_key=True, merged=_unread_values)
 RULES: Mapping[str, Rule] = {"push": Rule(_pushed)}
 MODELS: Mapping[str, DataType] = {
-    "multi-register": DataType(("txn",), _registers, _named, _of_register, by_key=True),
-    "rw-register": DataType(("txn",), _registers, _named, _of_register, by_key=True),
+    "multi-register": _CELLS,
+    "rw-register": _CELLS,
     "list-append": DataType(
         ("txn",), _list_append, _named, _of_list, Restriction(_looked_at, _held_of), by_key=True
     ),

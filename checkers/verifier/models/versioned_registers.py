@@ -8,9 +8,20 @@ A cas of unknown outcome is one that was applied: if it was not, an order leaves
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from .steps import ILLEGAL, DataType, Request, Rule, Transition, cannot_begin, identity, malformed
+from .steps import (
+    ILLEGAL,
+    DataType,
+    Request,
+    Rule,
+    Transition,
+    above_ceiling,
+    cannot_begin,
+    identity,
+    malformed,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
@@ -77,7 +88,11 @@ def _start(model: str, initial: Any) -> Hashable:
 RULES: Mapping[str, Rule] = {"updated": Rule(_updated)}
 MODELS: Mapping[str, DataType] = {
     "versioned-register": DataType(
-        ("read", "write", "cas"), _translate, _start, lambda pair, name: pair[name != VERSION]
+        ("read", "write", "cas"),
+        _translate,
+        _start,
+        lambda pair, name: pair[name != VERSION],
+        merged=partial(above_ceiling, counting=VERSION),
     ),
     "versioned-kv": DataType(
         ("get", "put-if-version"), _translate_store, _start, lambda pair, name: pair[name != VERSION]

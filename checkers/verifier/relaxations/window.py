@@ -11,6 +11,7 @@ when it was invoked, against real time. The others in it are optional.
 
 *Forget the past* (`past`: the position of a completed operation P). P must fix the state of every register
 in play: a write, a delete, an applied cas or a read, after which the register holds what it wrote or found.
+So do a proposal, a read of balances, and an acquire that returned its token (`Rule.leaves`).
 The sub-history begins with that state. P goes, and so do the operations that had returned when P was
 invoked; those that ran beside P become optional; those invoked after P returned stay as they are. Let L'
 be what stands behind P in L. In the state that P left L' is legal. Real time puts what had returned before P
@@ -35,7 +36,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..answer import RejectedError
 from ..claim import Claim, Task, describe, task
-from ..models.steps import Transition, show
+from ..models import RULES
+from ..models.steps import ILLEGAL, UNKNOWN, Transition, show
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
@@ -117,8 +119,15 @@ def _held_after(claim: Claim, operation: Operation) -> dict[Hashable, Hashable]:
     """Return what registers are known to hold just after a completed operation."""
     held: dict[Hashable, Hashable] = {}
     for step in claim.steps(operation):
+        before = held.pop(step.register, UNKNOWN)
         if step.kind in ("write", "equal"):
-            held[step.register] = step.left
+            after = step.left
         elif step.kind == "read":
-            held[step.register] = step.found
+            after = step.found
+        elif before is UNKNOWN:
+            after = RULES[step.kind].leaves(step)
+        else:  # the addition of a `get-and-add` tells nothing by itself, but changes what its read found
+            after = RULES[step.kind].after(step, before)
+        if after is not UNKNOWN and after is not ILLEGAL:
+            held[step.register] = after
     return held

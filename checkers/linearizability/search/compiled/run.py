@@ -70,6 +70,7 @@ class Run:
         self._crashed = calls.returns.count(FOREVER) - tables.kinds.count(memory.NIL)
         self.wide = self._crashed > memory.SLOTS
         """Whether the walk can't go on, because too many calls crashed or were open at one time."""
+        self._returns = calls.returns
         self.states = tables.states
         self.initial = tables.initial
         invokes, returns = column(calls.invokes), column(calls.returns)
@@ -104,7 +105,7 @@ class Run:
         while steps > 0 and (alive is None or self.core[memory.FRONT] <= alive):
             why = advance(self.problem, self.core, self.entries, self.front, self.trail, SLICE_STEPS)
             budget.progress.completed = len(self.problem.completed)
-            budget.progress.ordered = self.core[memory.RETURNED]
+            budget.progress.advance(self._returns, self.core[memory.RETURNED])
             budget.charge(self.core[memory.STEPS])
             steps -= self.core[memory.STEPS]
             if why == memory.FULL:

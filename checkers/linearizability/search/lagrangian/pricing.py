@@ -54,7 +54,7 @@ from typing import TYPE_CHECKING, Any
 from ....budget import Budget, BudgetExceeded
 from ...calls import FOREVER, Calls, Kinds
 from ...outcome import Cut, Linearization, Outcome, Refutation, Undecided
-from ..transitions import Transitions, canonical_kinds
+from ..transitions import Transitions, canonical_kinds, merge_crashed
 from .bounded_search import Exhausted, FeasiblePath, GuidedSearch
 from .prices import INFINITE_COST, Costs, Prices, cheapest_path, costs_under, distances, violation, write_out
 from .relaxed_graph import Layer, Relaxation, TooLargeError, relax
@@ -84,9 +84,12 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
     if calls.returns.count(FOREVER) == len(calls.returns):
         return Linearization(())
     canonical, _ = canonical_kinds(calls, kinds)
+    merging = model.merging(kinds.calls[kind] for kind in set(calls.kinds))
+    if merging is not None:
+        canonical = merge_crashed(canonical, kinds, merging)
     pricing = Pricing(budget)
     try:
-        relaxed = relax(canonical, kinds, Transitions(model, kinds, initial), budget)
+        relaxed = relax(canonical, kinds, Transitions(model, kinds, initial, merging), budget)
         return pricing.decide(relaxed)
     except TooLargeError as large:
         return Undecided(f"{large} are too many for the search over crashed operations")

@@ -34,6 +34,8 @@ MAX_EDGES = 4_000_000
 """This many edges take about 150 MB; 10,000 operations of 10 clients have 1.5 to 3 million."""
 MAX_OPEN_CALLS = 60
 """The maximum number of open calls: the set that an edge linearizes must fit into 64 bits."""
+USUAL_MAX_EDGES = 16
+"""A configuration counts once more for each this many edges: with many states, it may have hundreds."""
 NO_RUN = 0
 """The change of an edge without crashed calls."""
 
@@ -207,6 +209,7 @@ class _Builder:
                 self._budget.spend()
                 left[node] = number
                 state, mask = configuration >> width, configuration & full
+                edges_before = len(self._relaxed.sources)
                 for change, bits, after in self._moves(state, mask):
                     extended = after << width | mask | bits
                     if bits & wanted:
@@ -218,6 +221,7 @@ class _Builder:
                     if target is None:
                         target = found[extended] = self._node(after)
                     self._edge(node, target, change, bits)
+                self._budget.spent += (len(self._relaxed.sources) - edges_before) // USUAL_MAX_EDGES
             level.clear()
         if len(self._relaxed.sources) > MAX_EDGES:
             raise TooLargeError(f"{len(self._relaxed.sources)} edges")

@@ -149,8 +149,8 @@ TYPES = {
         FencedLock,
         [read(0, 5, "acquire"), done(0, "release"), read(1, 5, "acquire")],
         (
-            "no order of the earlier operations explains acquire -> 5 (process 1, position 4):"
-            " they leave a free lock, last token 5."
+            "no order of the operations since acquire -> 5 (process 0, position 0) explains acquire -> 5"
+            " (process 1, position 4): they leave a free lock, last token 5."
         ),
     ),
     "a counter that lost": (
@@ -166,8 +166,8 @@ TYPES = {
             read(1, {"a": 9, "b": 4}),
         ],
         (
-            'no order of the earlier operations explains read {"a": 9, "b": 4} (process 1, position 4):'
-            " the total is 13 and should be 10."
+            'no order of the operations since read {"a": 9, "b": 1} (process 0, position 0) explains read'
+            ' {"a": 9, "b": 4} (process 1, position 4): the total is 13 and should be 10.'
         ),
     ),
     "a list in the other order": (

@@ -1,0 +1,89 @@
+"""The sentences of a valid or an unknown verdict."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.histories.history import INFO, History
+
+from ..result import CheckResult
+from ..values import show, show_name
+from .calls import FOREVER, Normalised
+from .outcome import KeyOutcome, Undecided
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+
+def undecided(history: History, why: str, method: str, seconds: float) -> CheckResult:
+    """Return the verdict for a history in which no key was examined."""
+    crashed = _never_returned(history.status.count(INFO), len(history))
+    reason = f"The history was not decided: {why}, before any key was checked. {crashed}".rstrip()
+    return CheckResult("linearizable", "unknown", method, reason, operations=len(history), seconds=seconds)
+
+
+def unknown_reason(
+    history: History, columns: Normalised, outcomes: Sequence[KeyOutcome], *, keyed: bool
+) -> str:
+    """Return why the verdict can't be valid, or the empty string if it can."""
+    # Operations that all timed out have a linearization whatever the system does.
+    if not columns.completed:
+        return "No operation completed with ok, so nothing was tested."
+    undecided = [outcome for outcome in outcomes if isinstance(outcome.outcome, Undecided)]
+    if not undecided:
+        return ""
+    first = undecided[0]
+    assert isinstance(first.outcome, Undecided)
+    where = f"Key {show(first.calls.key)}" if keyed else "The history"
+    crashed = _never_returned(first.calls.returns.count(FOREVER), len(first.calls.kinds))
+    sentences = [
+        f"{where} was not decided: {first.outcome.reason}.",
+        _how_far(history, first),
+        crashed,
+        _tried(first),
+    ]
+    return " ".join([*filter(None, sentences), *_others(undecided[1:], keyed=keyed)])
+
+
+def _how_far(history: History, key: KeyOutcome) -> str:
+    """Say up to where a key is linearizable: the first return that no search has passed."""
+    calls = key.calls
+    by_return = sorted(range(len(calls.returns)), key=calls.returns.__getitem__)
+    if not 0 < key.passed < len(by_return) - calls.returns.count(FOREVER):
+        return ""
+    stuck = history[calls.indices[by_return[key.passed]]]
+    return (
+        f"It is linearizable until {show_name(stuck.f)} ({stuck.by}, {stuck.place}) returns,"
+        " which is as far as the search got."
+    )
+
+
+def _never_returned(crashed: int, operations: int) -> str:
+    return f"{crashed:,} of its {operations:,} operations never returned." if crashed else ""
+
+
+def _tried(key: KeyOutcome) -> str:
+    """Describe why the earlier algorithms were inconclusive."""
+    reasons = [
+        f"{algorithm} ({outcome.reason})"
+        for algorithm, outcome in key.tried
+        if isinstance(outcome, Undecided)
+    ]
+    return f"Algorithms that gave up: {', '.join(reasons)}." if reasons else ""
+
+
+def _others(undecided: Sequence[KeyOutcome], *, keyed: bool) -> list[str]:
+    """Count the other undecided keys, and those that there was no time to examine."""
+    if not undecided:
+        return []
+    parts = "more keys" if keyed else "more parts of it"
+    unseen = sum(not each.algorithm for each in undecided)
+    not_looked_at = f"; {unseen:,} of them were not started" if unseen else ""
+    return [f"{len(undecided):,} {parts} were not decided{not_looked_at}."]
+
+
+def valid_reason(completed: int, keys: int) -> str:
+    where = "" if keys == 1 or keys > completed else f" on {keys:,} keys"
+    if completed == 1:
+        return "1 completed operation has a linearization."
+    return f"{completed:,} completed operations{where} have a linearization."
