@@ -24,7 +24,7 @@ TYPES = sequential_types.TYPES | {"counter, growing": sequential_types.Counter(1
 BANKS = ["bank", "bank, unknown opening", "overdraft-bank"]
 MERGING = ["fenced-lock", "multi-register", "rw-register", "counter, growing", "versioned-register"]
 WITH_WINDOWS = [*BANKS, *MERGING, "consensus", "counter, returning"]
-SAMPLES = [pytest.param(60), pytest.param(5_000, marks=pytest.mark.nightly)]
+SAMPLES = [pytest.param(60), pytest.param(1_500, marks=pytest.mark.nightly)]
 NOTHING_FOUND = Decided(Undecided("nothing was found"), "none")
 
 

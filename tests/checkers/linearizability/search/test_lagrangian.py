@@ -6,7 +6,7 @@ import random
 import pytest
 
 from splitbrain.checkers.budget import Budget
-from splitbrain.checkers.linearizability import check, dispatch
+from splitbrain.checkers.linearizability import certificates, dispatch
 from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.explain.minimize import Reduction
@@ -140,7 +140,7 @@ def test_the_prices_of_whole_histories_are_accepted_and_without_them_nothing_is_
             "nil_reads": "exact",
             "failed_cas": "ignored",
             "keyed": False,
-            **check._refuted_operations(history, witness),
+            **certificates.of_witness(history, CasRegister(), witness),
         }
         assert verify(certificate, history).holds is True, seed
         if outcome.rule == "prices":
