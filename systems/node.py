@@ -167,7 +167,7 @@ class Node(contract.BaseNode):
         if type(dest) is str:
             self.effects.append(_new(Send, (dest, body, wait)))
         else:
-            self.effects.extend([Send(each, body, wait) for each in dest])
+            self.effects.extend([_new(Send, (each, body, wait)) for each in dest])
 
     def answer(
         self, request: Sequence[Json], /, *, after: int | _Newest | None = NEWEST, **fields: Json
@@ -273,7 +273,7 @@ class Node(contract.BaseNode):
         """Cancel a timer, if it is set."""
         key = f"{name} {encode(args)}" if args else name
         if self._timers.pop(key, None) is not None:
-            self.effects.append(CancelTimer(key))
+            self.effects.append(_new(CancelTimer, (key,)))
 
     def new_id(self) -> str:
         """Return an id that is unique across all nodes and restarts."""
@@ -335,7 +335,7 @@ class Node(contract.BaseNode):
         """Deduplicate, validate and dispatch a client's message. It is always treated as a request."""
         if "msg_id" not in body:
             return  # the client expects no answer
-        request = Request(client, body["msg_id"], body["type"])
+        request = _new(Request, (client, body["msg_id"], body["type"]))
         asked = self._asked.get(client)
         if asked is None or request.msg_id > asked.msg_id:
             self._asked[client] = _Asked(request.msg_id)

@@ -60,7 +60,7 @@ class ClientThreads:
     @property
     def open(self) -> tuple[Session, ...]:
         """The sessions with an open operation, in thread order."""
-        return tuple(session for session in self._threads if session.invocation is not None)
+        return tuple([session for session in self._threads if session.invocation is not None])
 
     def replace(self, session: Session) -> None:
         """Let the thread go on as its next process, with a new session."""
@@ -89,6 +89,7 @@ class ClientThreads:
         due = [
             (at, session.thread, name)
             for session in self._threads
+            if session.timers
             for name, at in session.timers.items()
             if at <= now
         ]
@@ -96,8 +97,11 @@ class ClientThreads:
 
     def next_instant(self) -> int:
         """Return the first of all timers and deadlines, or `NEVER`."""
-        instants = [session.deadline for session in self._threads]
-        instants.extend(at for session in self._threads for at in session.timers.values())
+        instants = []
+        for session in self._threads:
+            instants.append(session.deadline)
+            if session.timers:
+                instants += session.timers.values()
         return min(instants)
 
     def _make(self, thread: int, process: int) -> Session:

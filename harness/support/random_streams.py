@@ -60,7 +60,11 @@ def stream(seed: int, *address: object) -> int:
 
 def number(key: int, ordinal: int) -> int:
     """Return the 64-bit number of that ordinal under a key."""
-    return draw((key + ordinal * GOLDEN) & WORD)
+    # This is `draw`, written out: a simulation needs several numbers for each message.
+    mixed = (key + ordinal * GOLDEN) & WORD
+    mixed = ((mixed ^ (mixed >> 30)) * 0xBF58476D1CE4E5B9) & WORD
+    mixed = ((mixed ^ (mixed >> 27)) * 0x94D049BB133111EB) & WORD
+    return mixed ^ (mixed >> 31)
 
 
 def below(key: int, ordinal: int, bound: int) -> int:

@@ -166,13 +166,14 @@ class Interceptor:
         if self._did(source, kind) or now - began > LONGEST_ROUND:
             self._rounds[source, kind] = (number + 1, now)
         counts = self._sent.get(source) or self._sent.setdefault(source, Counter())
-        counts[destination, kind] += 1
-        self._asked[source, destination] = asked = (kind, counts[destination, kind])
-        self._answer((source, destination, asked))
+        total = counts[destination, kind] = counts[destination, kind] + 1
+        self._asked[source, destination] = asked = (kind, total)
         count, last = self._spells.get((source, destination, kind), (0, now))
-        count = 1 if now - last > self._pause or counts[destination, kind] == 1 else count + 1
+        count = 1 if now - last > self._pause or total == 1 else count + 1
         self._spells[source, destination, kind] = (count, now)
-        self._answer((source, destination, kind, count))
+        for cue in ((source, destination, asked), (source, destination, kind, count)):
+            if cue in self._kept:
+                self._answer(cue)
         if count == 1:
             self._answer((source, destination, SPEAKS))
 
@@ -192,11 +193,15 @@ class Interceptor:
 
     # Interfering.
 
+    def may_touch(self, kind: str) -> bool:
+        """Return False if `intercept` would leave every message of this type alone."""
+        return kind in self._rules or bool(self._muted) or self._groups.any_lasts(self._queue.time)
+
     def intercept(self, message: Message, arrivals: tuple[int, ...]) -> tuple[int, ...]:
         """Return the arrival times of a new message: none if it is dropped or held."""
         source, destination, kind = message.source, message.destination, message.type
         now = self._queue.time
-        if len(arrivals) != 1 or not self.active:
+        if len(arrivals) != 1 or now >= self._until:
             return arrivals
         recorded = None if self._schedule.recorded is None else len(self._schedule.recorded) - 1
         apart = lost = self._is_outside(source, destination, kind) or self._is_muted(source, destination)
@@ -242,15 +247,17 @@ class Interceptor:
         """Return whether partition groups block a message. The message may begin its sender's next phase."""
         now = self._queue.time
         for _, rule in self._rules.get(kind, ()):
+            if rule.action not in ("majority", "minority"):
+                continue
             number = self._rounds[source, kind][0]
-            if rule.action in ("majority", "minority") and self._groups.is_due(source, rule, number, now):
+            if self._groups.is_due(source, rule, number, now):
                 seed = stream(
                     self._seed, "circle", source, kind, number, self._sent[source][destination, kind]
                 )
                 misled = self._misled == (source, now)
                 harsher = replace(rule, share=max(rule.share, MISLED)) if misled else rule
                 self._groups.draw((source, destination), harsher, number, now, seed)
-        return self._groups.separate(source, destination, now)
+        return self._groups.any_lasts(now) and self._groups.separate(source, destination, now)
 
     def _cue(self, name: str, source: str, destination: str, draw: float) -> Hashable:
         """Return the key under which `_release` will release a message."""
@@ -296,7 +303,7 @@ class Interceptor:
 
     def _is_muted(self, source: str, destination: str) -> bool:
         now, absent = self._queue.time, self._absent
-        return (
+        return bool(self._muted) and (
             now < self._muted.get((source, destination), 0)
             or now in absent.get(source, NEVER)
             or now in absent.get(destination, NEVER)

@@ -96,7 +96,7 @@ class SimulatedCluster:
             queue.at(environment.settles, self.schedule.settle)
         if adversary := environment.network.adversary:
             network.interceptor = Interceptor(adversary, seed, queue, self.schedule, members)
-            queue.at(adversary.until, network.update)
+            queue.at(adversary.until, network.end_interception)
         self.processes = processes = (ProgramProcesses if tcp else Processes)(
             queue, network, self.schedule, hosts, watch=watch, crash_points=crash_points, census=self.census
         )

@@ -1,15 +1,15 @@
 """Copies messages as a JSON round trip would, so simulated nodes share no objects and send only JSON.
 
-Plain values are copied directly. The nodes' own encoder copies or rejects the rest: non-string keys,
+orjson copies plain values. The nodes' own encoder copies or rejects the rest: tuples, non-string keys,
 subclasses, deep nesting, and values that are not JSON.
 """
 
 from __future__ import annotations
 
-from math import isfinite
 from typing import TYPE_CHECKING, Any
 
 import msgspec
+from orjson import OPT_PASSTHROUGH_DATACLASS, OPT_PASSTHROUGH_SUBCLASS, dumps, loads
 
 from splitbrain.systems.json_text import frozen, parse
 from splitbrain.systems.outbox import ContractError
@@ -17,12 +17,7 @@ from splitbrain.systems.outbox import ContractError
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-MAX_DIRECT_DEPTH = 32
-"""The maximum nesting that is copied directly. Self-referential values exceed it."""
-
-
-class _UnusualError(Exception):
-    """A value needs the encoder."""
+_ONLY_PLAIN = OPT_PASSTHROUGH_SUBCLASS | OPT_PASSTHROUGH_DATACLASS
 
 
 def json_copy(fields: Mapping[str, Any]) -> dict[str, Any]:
@@ -36,10 +31,7 @@ def json_copy(fields: Mapping[str, Any]) -> dict[str, Any]:
         if type(name) is not str:
             raise ContractError(f"a message has the field {name!r}, and the names of JSON are texts")
         if type(value) is not int and type(value) is not str:
-            try:
-                copy[name] = _copy(value, MAX_DIRECT_DEPTH)
-            except _UnusualError:
-                copy[name] = _encoded(name, value)
+            copy[name] = _copy(name, value)
     return copy
 
 
@@ -51,22 +43,17 @@ def read_record(text: str) -> Any:
         return parse(text)
 
 
-def _copy(value: Any, depth: int) -> Any:
-    if type(value) is str or type(value) is int or value is None or type(value) is bool:
+def _copy(name: str, value: Any) -> Any:
+    if value is None or type(value) is bool:
         return value
-    if type(value) is float and isfinite(value):
-        return value
-    if depth and (type(value) is list or type(value) is tuple):
-        return [_copy(each, depth - 1) for each in value]
-    if not depth or type(value) is not dict:
-        raise _UnusualError
-    copy: dict[str, Any] = value.copy()
-    for name, each in copy.items():
-        if type(name) is not str:
-            raise _UnusualError
-        if type(each) is not int and type(each) is not str:
-            copy[name] = _copy(each, depth - 1)
-    return copy
+    if type(value) is list and not value:
+        return []
+    try:
+        copy = loads(dumps(value, None, _ONLY_PLAIN))
+    except TypeError:
+        return _encoded(name, value)
+    # orjson turns NaN into null and a UUID into text, where the nodes' encoder refuses them.
+    return copy if copy == value else _encoded(name, value)
 
 
 def _encoded(name: str, value: Any) -> Any:

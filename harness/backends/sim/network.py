@@ -72,18 +72,17 @@ class Network:
         queue, kind = self._queue, body.get("type", "")
         arrivals = self._schedule.message(source, destination, kind, queue.time)
         number = queue.count()
-        queue.tell("send", source, destination, number, fields=body)
-        if not arrivals:
-            queue.tell("lost", source, destination, number, fields="loss")
-        elif len(arrivals) > 1:
-            queue.tell("copy", source, destination, number)
-        link = (end(source, self._hosts), end(destination, self._hosts))
+        if queue.trace is not None:
+            self._tell_sent(source, destination, body, number, len(arrivals))
+        hosts, interceptor = self._hosts, self.interceptor
+        is_between_nodes = source in hosts and destination in hosts
+        link = (source, destination) if is_between_nodes else (end(source, hosts), end(destination, hosts))
         policy = self.links.policies.get(link)
-        if self.interceptor is not None and link == (source, destination) and kind != PROBE:
-            self.interceptor.sent(source, destination, kind)
-            if policy is None and arrivals:
-                message = Message(source, destination, kind, number, body, receive)
-                arrivals = self.interceptor.intercept(message, arrivals)
+        if interceptor is not None and is_between_nodes and kind != PROBE:
+            interceptor.sent(source, destination, kind)
+            if policy is None and arrivals and interceptor.may_touch(kind):
+                message = tuple.__new__(Message, (source, destination, kind, number, body, receive))
+                arrivals = interceptor.intercept(message, arrivals)
         if policy is not None:
             if policy.strikes and arrivals and not policy.cut and self._is_struck(source, destination, body):
                 queue.tell("lost", source, destination, number, fields="struck")
@@ -97,6 +96,13 @@ class Network:
             if not arrivals:
                 queue.tell("lost", source, destination, number, fields="policy")
         self._arrive(arrivals, receive, source, destination, body, number)
+
+    def _tell_sent(self, source: str, destination: str, body: Any, number: int, arrivals: int) -> None:
+        self._queue.tell("send", source, destination, number, fields=body)
+        if not arrivals:
+            self._queue.tell("lost", source, destination, number, fields="loss")
+        elif arrivals > 1:
+            self._queue.tell("copy", source, destination, number)
 
     def _is_struck(self, source: str, destination: str, body: Any) -> bool:
         """Return whether a message is struck, as on real processes (`agent/network/link_policy.py`).
@@ -121,11 +127,17 @@ class Network:
 
     def drops(self, source: str, destination: str, number: int) -> bool:
         """Return whether a cut made since sending drops a message on arrival."""
-        if (end(source, self._hosts), end(destination, self._hosts)) not in self.links.cuts:
+        cuts = self.links.cuts
+        if not cuts or (end(source, self._hosts), end(destination, self._hosts)) not in cuts:
             return False
         self.links.counters["dropped"] += 1
         self._queue.tell("lost", source, destination, number, fields="cut")
         return True
+
+    def end_interception(self) -> None:
+        """Stop showing messages to an adversary whose time is over, and which has released all of them."""
+        self.interceptor = None
+        self.update()
 
     def update(self) -> None:
         """Recompute reachability and release held messages after policies or nodes changed."""

@@ -52,6 +52,11 @@ class PartitionGroups:
         self._groups: dict[str, PartitionGroup] = {}
         self._informed: dict[str, int] = {}
         """When each node was last in a minority."""
+        self._last_end = 0
+
+    def any_lasts(self, now: int) -> bool:
+        """Return False if every group has ended."""
+        return now < self._last_end
 
     def is_due(self, node: str, rule: Interference, round_number: int, now: int) -> bool:
         """Return whether a node needs a new group for a message of this rule and round."""
@@ -85,6 +90,7 @@ class PartitionGroups:
         self._groups[node] = PartitionGroup(
             phases, now, now + lasts + 1, inside, frozenset(peers) - inside, few
         )
+        self._last_end = max(self._last_end, now + lasts + 1)
         if few:
             self._informed.update(dict.fromkeys(inside, now))
 

@@ -190,7 +190,8 @@ class Processes:
         if host.paused or host.blocked:
             host.inbox.append((self.deliver, host, source, body, number))
             return
-        self._queue.tell("receive", host.name, source, number, fields=body)
+        if self._queue.trace is not None:
+            self._queue.tell("receive", host.name, source, number, fields=body)
         self._step(host, _new(Received, (source, body)), number)
 
     def _step(self, host: Host, event: Event, number: int = 0) -> None:
@@ -205,7 +206,8 @@ class Processes:
                 raise returned_nothing(node)  # noqa: TRY301  it is a crash like any other
             if self.observer is not None:
                 self.observer(host, event, effects, number)
-            self._perform(host, effects)
+            if effects or host.outbox.written > host.outbox.durable:
+                self._perform(host, effects)
         except (Exception, SystemExit) as error:  # noqa: BLE001  whatever a node raises is a crash of it
             self._raised(host, repr(event), error)
 
@@ -267,7 +269,7 @@ class Processes:
 
     def _write(self, host: Host, effect: Effect) -> None:
         """Append a record, or replace the log."""
-        if not isinstance(effect, Persist | Replace):
+        if not isinstance(effect, (Persist, Replace)):
             raise TypeError(f"it returned {effect!r}, which is no effect.")
         host.outbox.write(effect.id)
         host.disk.write(effect)
@@ -351,7 +353,8 @@ class Processes:
         """Notify the node of a completed sync, and release the effects that waited for it."""
         host.syncing = False
         host.outbox.sync(identity)
-        self._queue.tell("synced", host.name, fields=identity)
+        if self._queue.trace is not None:
+            self._queue.tell("synced", host.name, fields=identity)
         self._step(host, _new(Persisted, (identity,)))
         self._release_free(host)
         self._sync(host)
@@ -381,7 +384,8 @@ class Processes:
     def _fire(self, host: Host, name: str, due: int) -> None:
         if host.timers.get(name) == due and host.running:
             del host.timers[name]
-            self._queue.tell("timer", host.name, fields=name)
+            if self._queue.trace is not None:
+                self._queue.tell("timer", host.name, fields=name)
             self._step(host, _new(TimerFired, (name,)))
 
     # Stopped nodes.
