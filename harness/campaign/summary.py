@@ -21,7 +21,7 @@ from ..search.tally import SearchResult
 from ..search.task import Task
 from ..search.verdict import doubts as doubts_about
 from ..simulation.coverage import milestones_of
-from ..store.run_journals import FAILED, Run
+from ..store.run_journals import FAILED, Run, share_under_faults
 from .baseline import judge_bounds
 from .journal import read_runs
 from .triage import CampaignFinding, Subject, subject_of, what_was_found
@@ -52,11 +52,14 @@ class TestCounts:
         if test.shares_machine:  # real runs record no milestones
             self.search.milestones = dict.fromkeys(milestones_of(self.system), 0)
         self.outcomes: Counter[str] = Counter()
+        self.real_runs: list[Run] = []
 
     def add(self, run: Run) -> None:
         """Count a run."""
         self.search.add(run)
         self.outcomes[run.verdict] += 1
+        if not self.test.shares_machine:
+            self.real_runs.append(run)
 
     def to_json(self) -> dict[str, Any]:
         """Return the counts."""
@@ -151,6 +154,7 @@ def summarise(
         "started": campaign.record.started,
         "runs": runs,
         "seconds": round(seconds, 1),
+        "under_faults": share_under_faults(run for each in tests for run in each.real_runs),
         "findings": [each.to_json() for each in found],
         "bounds": bounds,
         "doubts": doubts,

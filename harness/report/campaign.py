@@ -75,6 +75,8 @@ def _limits(summary: Mapping[str, Any], *, verbose: bool) -> Iterator[str]:
     faults = {each["fault"] for each in summary["coverage"]} - {"none"}
     under = f"under {plural(len(faults), 'kind')} of fault" if faults else "without faults"
     yield f"Made {plural(summary['runs'], 'run')} of {plural(len(summary['tests']), 'test')}, {under}."
+    if share := summary.get("under_faults"):
+        yield f"Real runs spent {100 * share:.0f} % of their time under faults."
     if canaries := summary["canaries"]:
         detected = sum(each["convicted"] for each in canaries)
         yield f"Canaries (seeded bugs that must be found): {detected} of {len(canaries)} detected."

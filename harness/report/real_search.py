@@ -97,6 +97,8 @@ def _covered(verdict: Mapping[str, Any]) -> list[str]:
     if coverage["fault_seconds"]:
         shortest, longest = coverage["fault_seconds"]
         sentences.append(f"Faults lasting {shortest:.1f} to {longest:.1f} s: {_counts(coverage['faults'])}.")
+    if share := coverage.get("under_faults"):
+        sentences.append(f"Runs spent {100 * share:.0f} % of their time under faults.")
     seen = [
         f"{plural(coverage['log_line_kinds'], 'kind')} of log line",
         f"{plural(coverage['error_kinds'], 'kind')} of error",

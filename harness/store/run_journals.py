@@ -68,6 +68,8 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
     where: str | None = None
     """Its run directory, within the store, if it was kept."""
     seconds: float = 0.0
+    under_faults: float = 0.0
+    """For how many of a real run's seconds some fault was on."""
     revision: str = ""
     """The revision of the system under test."""
     started: str
@@ -113,7 +115,30 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
             findings=(finding,) if finding else (),
             reason="" if word == "valid" else verdict["reason"],
             causes=tuple(verdict.get("causes", ())),
+            under_faults=_seconds_under_faults(verdict),
         )
+
+
+def _seconds_under_faults(verdict: Mapping[str, Any]) -> float:
+    """Return for how long at least one fault was on. One that never ended lasts to the end of the history."""
+    last = (verdict.get("measurements") or {}).get("seconds") or 0.0
+    faults = (verdict.get("context") or {}).get("faults", ())
+    seconds = until = 0.0
+    for began, ended in sorted((each["began"], each["ended"] or last) for each in faults):
+        seconds += max(0.0, ended - max(began, until))
+        until = max(until, ended)
+    return round(seconds, 3)
+
+
+def share_under_faults(runs: Iterable[Run]) -> float | None:
+    """Return the share of real runs' time in which a fault was on, or None if none ever was.
+
+    The rest goes to set-up, calm periods, recovery, checking and clean-up.
+    """
+    # With --skip-idle, a fault may last longer on the run's clock than the run really took.
+    times = [(min(run.under_faults, run.seconds), run.seconds) for run in runs]
+    faulted = sum(some for some, _ in times)
+    return round(faulted / sum(whole for _, whole in times), 3) if faulted else None
 
 
 _LINE = Decoder(Run)

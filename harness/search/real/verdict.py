@@ -11,6 +11,7 @@ from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
 from ...faults.base import not_promised
+from ...store.run_journals import share_under_faults
 from ..passing import by_reason, doubts_about_runs
 from .coverage import ERROR, LOG_LINE, assertions_in
 
@@ -124,6 +125,7 @@ def _coverage(space: Space, progress: Progress) -> dict[str, Any]:
         "heavy_load": sum(case_run.case.is_heavy for case_run in valid),
         "faults": _fault_counts(space, valid),
         "fault_seconds": [min(lengths), max(lengths)] if lengths else [],
+        "under_faults": share_under_faults(case_run.result for case_run in progress.case_runs),
         "occurrences": sum(len(case_run.occurrences) for case_run in progress.case_runs),
         "pairs": len(space.pairs),
         "pairs_not_reached": [sorted(map(space.title, pair)) for pair in space.pairs if pair not in pairs],
