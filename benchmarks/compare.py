@@ -2,6 +2,7 @@
 
     python benchmarks/compare.py [--porcupine COMMAND [--porcupine-data DIR]] [--fastlin COMMAND]
                                  [--release COMMAND] [--only WORD] [--rounds 3] [--directory DIR]
+    python benchmarks/compare.py --hard [FILE...] [--porcupine COMMAND [--porcupine-data DIR]] [--only WORD]
     python benchmarks/compare.py --models [OPERATIONS] [--porcupine COMMAND] [--only WORD] [--limit SECONDS]
 
 Without `--release`, ours are measured alone; rows of other missing peers are left out. `--porcupine` is a
@@ -13,6 +14,9 @@ compiled beforehand, as pip does. Exit code 1 if a verdict of ours is not the ex
 `--models` checks every registered model instead: 10 clients, with no and with 2 % timeouts, from a correct
 and a broken store, at a tenth of the size and at the whole (`made_up_stores.py`). There, `--porcupine` takes
 `MODEL FILE`, and exits with 64 for a model that it lacks.
+
+`--hard` checks what is hardest for the searches instead: broken stores, many clients, long keys with appends,
+and a user's model. The FILEs are further invalid histories. `--porcupine` takes `MODEL FILE` there too.
 """
 
 from __future__ import annotations
@@ -55,6 +59,7 @@ class Row(NamedTuple):
     beside: str
     theirs: list[str]
     goal: float
+    """For a row that stands `ALONE`, it is in seconds; 0 is none."""
     code: int = 0
     before: Callable[[Path], None] | None = None
     """Prepares the directory for each round."""
@@ -99,11 +104,42 @@ def install_afresh(directory: Path) -> None:
     )
 
 
+def peer(command: str | None, *arguments: str) -> list[str]:
+    return [*shlex.split(command), *arguments] if command else []
+
+
+def hard_rows(asked: argparse.Namespace) -> Iterator[Row]:
+    """Yield the rows of `--hard`."""
+
+    def of_store(model: str, operations: int, percent: int, store: str) -> tuple[str, list[str]]:
+        work = f"{store} `{model}`, {operations:,} operations, {f'{percent} %' if percent else 'no'} timeouts"
+        return work, [OURS, "check", "--model", model, f"model_{model}_{operations}_{percent}_{store}.jsonl"]
+
+    for model in ("bank", "overdraft-bank", "multi-register", "fenced-lock", "consensus"):
+        yield Row(*of_store(model, 10_000, 2, "broken"), ALONE, [], 5, 1)
+    for file in asked.hard:
+        yield Row(file.name, [OURS, "check", str(file.resolve())], ALONE, [], 5, 1)
+    yield Row(
+        "correct `bank`, 48 operations, 30 clients", [OURS, "check", "crowded_bank_48.jsonl"], ALONE, [], 0.5
+    )
+    stores = [("bank", 10_000, "broken"), *product(["kv"], (OPERATIONS, 1_000_000), ("correct", "broken"))]
+    for model, operations, store in stores:
+        work, ours = of_store(model, operations, 0, store)
+        yield Row(work, ours, "Porcupine", peer(asked.porcupine, model, ours[-1]), 1, int(store == "broken"))
+    if asked.porcupine_data:
+        file = str(asked.porcupine_data.resolve() / "kv" / "c50-ok.txt")
+        ours = [OURS, "check", "--model", f"{Path(__file__).resolve().with_name('own_model.py')}:Texts", file]
+        yield Row(
+            "Porcupine's `c50-ok` with a user's model",
+            ours,
+            "Porcupine",
+            peer(asked.porcupine, "kv", file),
+            4,
+        )
+
+
 def rows(asked: argparse.Namespace) -> Iterator[Row]:
     """Yield all comparisons; one whose peer is missing has an empty command beside it."""
-
-    def peer(command: str | None, *arguments: str) -> list[str]:
-        return [*shlex.split(command), *arguments] if command else []
 
     def of_register(size: str) -> list[str]:
         return [OURS, "check", "--initial", "0", f"register-{size}.jsonl"]
@@ -119,7 +155,9 @@ def rows(asked: argparse.Namespace) -> Iterator[Row]:
         (f"{OPERATIONS:,} list-append transactions in EDN", ["check", "list-append.edn"]),
     ):
         beside = "the release" if asked.release else ALONE
-        yield Row(work, [OURS, *arguments], beside, peer(asked.release, *arguments), 1.1)
+        yield Row(
+            work, [OURS, *arguments], beside, peer(asked.release, *arguments), 1.1 if asked.release else 0
+        )
     for count, goal in ((10_000, 0.8), (OPERATIONS, 0.1)):
         theirs = peer(asked.porcupine, "cas-register", f"register-{count}-10.jsonl")
         yield Row(
@@ -227,6 +265,11 @@ def _of_model(file: Path) -> None:
     file.write_text(as_json_lines(iter(lines)))
 
 
+def _crowded(file: Path) -> None:
+    _, model, operations = file.stem.split("_")
+    file.write_text(as_json_lines(iter(history_of(model, int(operations), clients=30))))
+
+
 def _proof(file: Path) -> None:
     _transactions(file.with_name("list-append.jsonl"))
     run([OURS, "check", "--certificate", file.name, "list-append.jsonl"], file.parent)
@@ -240,6 +283,7 @@ MAKERS: dict[str, Callable[[Path], None]] = {
     "list-append.": _transactions,
     "proof.": _proof,
     "model_": _of_model,
+    "crowded_": _crowded,
 }
 
 
@@ -299,6 +343,7 @@ def main() -> int:
     parser.add_argument("--porcupine-data", type=Path)
     parser.add_argument("--only", default="", help="a pattern that the work or its peer must match")
     parser.add_argument("--models", type=int, nargs="?", const=10_000, metavar="OPERATIONS")
+    parser.add_argument("--hard", type=Path, nargs="*", metavar="FILE")
     parser.add_argument("--limit", type=int, default=10, help="processor seconds for a check of --models")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--directory", type=Path, help="where the histories are kept for the next time")
@@ -317,7 +362,7 @@ def main() -> int:
         if asked.models:
             return int(compare_models(asked, directory))
         print("| work | ours | beside | theirs | ratio | goal |\n|---|---|---|---|---|---|")
-        for row in rows(asked):
+        for row in rows(asked) if asked.hard is None else hard_rows(asked):
             if not (row.theirs or row.beside == ALONE) or not re.search(
                 asked.only, f"{row.work} {row.beside}"
             ):
@@ -333,6 +378,7 @@ def main() -> int:
             other += f", exit code {theirs.code}" if theirs.code != row.code else ""
             goal = "decided in 10 s" if row.goal == float("inf") else f"{row.goal:.2g}"
             compared = f"{row.beside} | {other} | {ratio:.2f} | {goal}" if row.theirs else "| | |"
+            compared += f" {goal} s" if row.goal and not row.theirs else ""
             print(f"| {row.work} | {mine} | {compared} |", flush=True)
     return int(wrong)
 

@@ -17,6 +17,7 @@ IN_CI = {
     "programs": "Datagrams Maelstrom --seeds 1",
     "rates": "kv --tries 1 --seeds 2 --jobs 1",
     "replay_drift": "note --only clock-clock-runs-back",
+    "simulation": "kv --seeds 2",
 }
 AT_NIGHT = {
     "alarms": "kv --seeds 2 --runs 0 --jobs 1",
