@@ -13,24 +13,24 @@ import time
 from collections import deque
 from contextlib import nullcontext
 from dataclasses import replace
+from heapq import merge
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from splitbrain.histories.gc_pause import collection_paused
 from splitbrain.histories.kafka import as_logs
 
 from ..budget import Budget, BudgetExceeded, with_grace
-from ..models.base import Model
-from ..models.variants import history_for, to_decide
+from ..models.base import BUILT_IN_PREFIX, Model
+from ..models.variants import history_for, original, to_decide
 from ..result import CheckResult, Violation
+from ..values import freeze
 from . import dispatch
 from .calls import Calls, Kinds, Normalised, normalise
-from .certificates import model_reference, of_witness, orders_of
 from .openings import Openings
 from .outcome import KeyOutcome, Linearization, Refutation, Undecided
-from .reasons import undecided, unknown_reason, valid_reason
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Hashable, Mapping, Sequence
 
     from splitbrain.histories.history import History
 
@@ -126,6 +126,8 @@ def check_linearizable(
         try:
             examined = _examine(question, budget, method, initials)
         except BudgetExceeded as exceeded:
+            from .reasons import undecided  # noqa: PLC0415 - most histories are decided
+
             why = f"{exceeded} was reached while its values were compared"
             return undecided(history, why, method, clock() - start)
         result = _conclude(question, budget, method, examined, clock() - start, large=large)
@@ -225,7 +227,7 @@ def _conclude(
         checker="linearizable",
         valid="unknown",
         method="+".join(sorted(used)) or method,
-        reason=unknown_reason(history, columns, outcomes, keyed=keyed),
+        reason="",
         operations=len(history),
         seconds=seconds,
     )
@@ -254,21 +256,23 @@ def _conclude(
             opinions.append(is_confirmed)
         result = _invalid(result, question, witnesses, options, refuted, kinds=columns.kinds)
         return result if any(opinions) else replace(result, reason=f"{result.reason} {UNCONFIRMED}")
-    if not result.reason:
-        orders = orders_of(outcomes)
+    if columns.completed and all(isinstance(key.outcome, Linearization) for key in outcomes):
+        orders = _orders_of(outcomes)
         return replace(
             result,
             valid=True,
-            reason=valid_reason(columns.completed, len(orders)),
+            reason=_valid_reason(columns.completed, len(orders)),
             certificate={"kind": "linearizations", **options, "keys": orders},
         )
-    return result
+    from .reasons import unknown_reason  # noqa: PLC0415 - most histories are decided
+
+    return replace(result, reason=unknown_reason(history, columns, outcomes, keyed=keyed))
 
 
 def _assumptions(question: Question, openings: Openings) -> dict[str, Any]:
     """Return the fields with which every certificate begins."""
     return {
-        "model": model_reference(question.model),
+        "model": _model_reference(question.model),
         "initial": question.initial,
         "nil_reads": question.nil_reads,
         "failed_cas": question.failed_cas,
@@ -305,6 +309,7 @@ def _witness(
     question: Question, examined: _Examined, key: KeyOutcome, budget: Budget, *, is_first: bool, large: int
 ) -> tuple[Witness, bool | None]:
     """Return a small witness of a refuted key, and whether a general search confirms it."""
+    from .certificates import of_witness  # noqa: PLC0415 - a valid history needs no witness
     from .explain.minimize import MAX_VISITED_CALLS, Reduction  # noqa: PLC0415 - a valid history needs no witness
     from .explain.second_opinion import GENERAL, is_confirmed, is_verified  # noqa: PLC0415 - as above
     from .large_histories import short_witness  # noqa: PLC0415 - as above
@@ -377,6 +382,7 @@ def _invalid(
     kinds: Kinds,
 ) -> CheckResult:
     """Turn witnesses into violations, and the first one into the certificate."""
+    from .certificates import of_witness  # noqa: PLC0415 - a valid history needs no witness
     from .explain.evidence import Evidence  # noqa: PLC0415 - as above
 
     history, violations, invalid_keys = question.history, [], len(refuted)
@@ -394,3 +400,40 @@ def _invalid(
         violations=tuple(violations),
         certificate={**options, **of_witness(history, question.model, witnesses[0])},
     )
+
+
+def _valid_reason(completed: int, keys: int) -> str:
+    where = "" if keys == 1 or keys > completed else f" on {keys:,} keys"
+    if completed == 1:
+        return "1 completed operation has a linearization."
+    return f"{completed:,} completed operations{where} have a linearization."
+
+
+def _model_reference(model: Model) -> str:
+    """Return the model's name, qualified for a custom model so that it can't pass for a built-in one."""
+    kind = type(original(model))
+    return (
+        model.name
+        if kind.__module__.startswith(BUILT_IN_PREFIX)
+        else f"{kind.__module__}:{kind.__qualname__}"
+    )
+
+
+def _orders_of(outcomes: Sequence[KeyOutcome]) -> list[dict[str, Any]]:
+    """Return the linearization of each key as positions of its operations.
+
+    The orders of a key's parts are merged by always taking the head that was invoked first. This respects
+    real time: if a remaining call x had returned before that invocation, the head of x's part would be
+    invoked later still and precede x in its part, which that part's linearization rules out.
+    """
+    parts: dict[Hashable, list[list[int]]] = {}
+    keys: dict[Hashable, Any] = {}
+    for calls, outcome in ((each.calls, each.outcome) for each in outcomes):
+        if isinstance(outcome, Linearization):
+            identity = freeze(calls.key)
+            keys[identity] = calls.key
+            parts.setdefault(identity, []).append(calls.positions(outcome.order))
+    return [
+        {"key": keys[identity], "order": list(merge(*orders)) if len(orders) > 1 else orders[0]}
+        for identity, orders in parts.items()
+    ]

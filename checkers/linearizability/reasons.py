@@ -1,4 +1,4 @@
-"""The sentences of a valid or an unknown verdict."""
+"""The sentences of an unknown verdict."""
 
 from __future__ import annotations
 
@@ -25,13 +25,11 @@ def undecided(history: History, why: str, method: str, seconds: float) -> CheckR
 def unknown_reason(
     history: History, columns: Normalised, outcomes: Sequence[KeyOutcome], *, keyed: bool
 ) -> str:
-    """Return why the verdict can't be valid, or the empty string if it can."""
+    """Return why the verdict can't be valid, although no key is refuted."""
     # Operations that all timed out have a linearization whatever the system does.
     if not columns.completed:
         return "No operation completed with ok, so nothing was tested."
     undecided = [outcome for outcome in outcomes if isinstance(outcome.outcome, Undecided)]
-    if not undecided:
-        return ""
     first = undecided[0]
     assert isinstance(first.outcome, Undecided)
     where = f"Key {show(first.calls.key)}" if keyed else "The history"
@@ -80,10 +78,3 @@ def _others(undecided: Sequence[KeyOutcome], *, keyed: bool) -> list[str]:
     unseen = sum(not each.algorithm for each in undecided)
     not_looked_at = f"; {unseen:,} of them were not started" if unseen else ""
     return [f"{len(undecided):,} {parts} were not decided{not_looked_at}."]
-
-
-def valid_reason(completed: int, keys: int) -> str:
-    where = "" if keys == 1 or keys > completed else f" on {keys:,} keys"
-    if completed == 1:
-        return "1 completed operation has a linearization."
-    return f"{completed:,} completed operations{where} have a linearization."

@@ -11,7 +11,6 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
-from splitbrain.checkers.linearizability.reasons import undecided
 from splitbrain.checkers.models.guess import poor_fit
 from splitbrain.checkers.models.variants import history_for, to_decide
 from splitbrain.checkers.models.workloads import WorkloadModel
@@ -142,6 +141,8 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         name, model = choose_model(history, options, budget)
     except BudgetExceeded as exceeded:
         why = f"{exceeded} was reached while guessing the model (--model skips that)"
+        from splitbrain.checkers.linearizability.reasons import undecided  # noqa: PLC0415 - rarely needed
+
         result = undecided(history, why, options.method, monotonic() - began)
         return conclude([result], operations=len(history), remarks=history.notes, history=history)
     converted, history, stated = history, history_for(model, history), options

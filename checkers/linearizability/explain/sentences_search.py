@@ -82,7 +82,7 @@ class SearchExplanation:
         names, cut = self._names, self._cut
         sentences = self._returns()
         running = [names.name(call) for call in cut.open if call != cut.stuck]
-        if not sentences and len(names.members) > 1:
+        if not sentences and (len(names.members) > 1 or (self._start is not None and not names.flat)):
             sentences = [f"Just before {self._again} returned, {self._it()} could only be {self._states()}."]
         if running:
             sentences.append(f"Running concurrently: {listed(running[:_CALLS_NAMED])}.")
