@@ -292,8 +292,8 @@ def carry_out(runs: Runs, code: str, numbers: Iterable[int]) -> list[Done]:
     with SIMULATION_LOCK:
         if _code_here(runs.tests) != code:
             raise UsageError(
-                f"The worker {gethostname()} has another version of splitbrain, or of a file that the plan "
-                "names; give all machines the same."
+                f"The worker {gethostname()} has another version of splitbrain, or of a file that the "
+                "campaign names; give all machines the same."
             )
         with tempfile.TemporaryDirectory(prefix="splitbrain-") as folder:
             here = replace(runs, work=Path(folder))

@@ -222,7 +222,7 @@ def read_plan(path: Path) -> tuple[Plan, tuple[Test, ...]]:
     Raises:
         UsageError: it is unreadable, malformed or unsupported. The message begins with file, line and column.
     """
-    text = load_text(path, "The plan")
+    text = load_text(path, "The campaign file")
     document = parse_toml(text, path)
     reader = _Reader(path, text, document)
     try:
@@ -247,7 +247,7 @@ class _Reader:
     def misfit(self, error: MisfitError) -> UsageError:
         """Return the error for a malformed plan. For an unknown key it lists the known ones."""
         if not error.path:
-            missing = "the plan has no [[tests]]; add one with a `system`."
+            missing = "the file has no [[tests]]; add one with a `system`."
             return self.mistake(error.sentence if "tests" in self._document else missing, ())
         tables: dict[Any, type[Struct]] = {"tests": Entry, "known": Known, "canary": Canary}
         table = tables.get(error.path[0], Plan)
@@ -257,7 +257,7 @@ class _Reader:
             return self.mistake("`until` must be a date, such as 2027-01-31.", error.path)
         if word in known or not error.unknown_field:
             return self.mistake(error.sentence, error.path)
-        where = "at the top of a plan" if table is Plan else f"in [[{error.path[0]}]]"
+        where = "at the top of a campaign file" if table is Plan else f"in [[{error.path[0]}]]"
         sentence = f"there is no `{word}` {where}{meant(word, known)}; it has {', '.join(known)}."
         return self.mistake(sentence, error.path, key=True)
 
@@ -278,7 +278,7 @@ class _Reader:
     def _check_whole(self, plan: Plan) -> None:
         """Check what needs no system to be loaded."""
         if plan.hours is None and plan.runs is None and any(each.runs is None for each in plan.tests):
-            raise self.mistake("the plan has no limit: set `hours` or `runs` at its top.", ("tests",))
+            raise self.mistake("the campaign has no limit: set `hours` or `runs` at its top.", ("tests",))
         count = sum(
             math.prod(len(_several(getattr(each, name) or "")) for name in COMBINED)
             * math.prod(len(values) for values in each.settings.values() if isinstance(values, list))
@@ -303,7 +303,7 @@ class _Reader:
         names = sorted({*tested, *registry.names("systems")})
         for number, known in enumerate(plan.known):
             if known.system is not None and known.system not in names:
-                sentence = f"there is no system {known.system!r}{meant(known.system, names)}; the plan tests "
+                sentence = f"there is no system {known.system!r}{meant(known.system, names)}; the file tests "
                 raise self.mistake(f"{sentence}{', '.join(sorted(tested))}.", ("known", number, "system"))
         for number, canary in enumerate(plan.canary):
             with self._at("canary", number, "bug"):
@@ -373,7 +373,7 @@ class _Reader:
             for each in _several(entry.bounds):
                 read_bound(each)
         with self._at("tests", number, "at" if entry.at else "system"):
-            refuse_secrets(_several(entry.at), "A plan")
+            refuse_secrets(_several(entry.at), "A campaign file")
             commands = entry.commands and self._path.parent / entry.commands
             short = {"at": entry.at, "commands": commands or None, "load": entry.load, "check": entry.check}
             settings = with_settings(short)["settings"]

@@ -63,7 +63,7 @@ def test_a_file_that_a_plan_names_is_looked_for_beside_it(tmp_path, monkeypatch)
     ("text", "line", "column", "sentence"),
     [
         (HEAD + 'sytem = "kv"', 3, 1, "there is no `sytem` in [[tests]] (did you mean system?); it has"),
-        ('colour = 3\n[[tests]]\nsystem = "kv"', 1, 1, "there is no `colour` at the top of a plan"),
+        ('colour = 3\n[[tests]]\nsystem = "kv"', 1, 1, "there is no `colour` at the top of a campaign file"),
         (HEAD + 'system = ["kv", "kvv"]', 3, 18, "There is no system 'kvv'"),
         (HEAD + 'system = "kv"\nbug = "nope"', 4, 8, "kv has no seeded bug 'nope'"),
         (HEAD + 'system = "kv"\nfaults = ["kill", "kill, bite"]', 4, 20, "There is no fault 'bite'"),
@@ -74,7 +74,7 @@ def test_a_file_that_a_plan_names_is_looked_for_beside_it(tmp_path, monkeypatch)
         (HEAD + 'system = "kv"\non = "local"\ntime-limit = 3', 5, 1, "`time-limit` of at least"),
         (HEAD + 'system = "kv"\non = "local"\nbounds = "speed>=3"', 5, 11, "can't be read"),
         (HEAD + 'system = "kv', 3, 13, "Unterminated string"),
-        ('[[tests]]\nsystem = "kv"', 1, 3, "the plan has no limit"),
+        ('[[tests]]\nsystem = "kv"', 1, 3, "the campaign has no limit"),
         ('runs = 0\n[[tests]]\nsystem = "kv"', 1, 1, "`runs` must be a whole number of at least 1"),
         (HEAD + 'system = "kv"\n[[known]]\nfinding = "x"\nuntil = "soon"', 6, 10, "such as 2027-01-31"),
         (

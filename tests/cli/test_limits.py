@@ -91,7 +91,7 @@ def test_plans_past_a_limit_are_refused(refused, plan, said):
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        ("hours = 8", "file:1:1: the plan has no [[tests]]"),
+        ("hours = 8", "file:1:1: the file has no [[tests]]"),
         ('runs = 1\n[[tests]]\nsystem = "./\\u0000.py:A"', "has a null character"),
         ("runs =\N{NO-BREAK SPACE}1", "file:1:7: Invalid value (it has the character NO-BREAK SPACE)"),
         ("runs = 1.5", "must be a whole number or null, not one with a decimal point"),
