@@ -4,11 +4,13 @@ import asyncio
 import re
 import socket
 import time
+import uuid
+from base64 import b32decode, b32encode
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from functools import cache
 from itertools import count
-from threading import Thread
+from threading import Thread, local
 
 import psycopg
 import redis
@@ -242,3 +244,145 @@ class SlowPeriodicTask(PeriodicTask):
 @disguise("time")
 class SkippingIdleTime(Kit):
     flags = ("--skip-idle", "20s")
+
+
+@disguise("driver")
+class SessionVariables(Kit):
+    """One message sets the request's ID for an audit trigger, has the statement, and resets the ID."""
+
+    class Connection(Database):
+        def run(self, statement, *values):
+            trace = uuid.uuid4().hex
+            text = f"SET app.request = '{trace}'; {statement} /*traceparent='{trace}'*/; RESET app.request"
+            cursor = self.connection.execute(text, values or None)
+            cursor.nextset()
+            return cursor.fetchall() if cursor.description else []
+
+    def connect(self):
+        return self.Connection(*self.address(5432), cursor_factory=psycopg.ClientCursor)
+
+
+@disguise("driver")
+class WritesAsQueries(Kit):
+    """A write is inside a SELECT, as query builders do. Without RETURNING, the reply is `SELECT 0`."""
+
+    class Connection(Database):
+        def run(self, statement, *values):
+            if not statement.startswith(("INSERT", "UPDATE")):
+                return super().run(statement, *values)
+            rows = "*" if "RETURNING" in statement else "1 WHERE false"
+            query = f"WITH source AS ({statement}) SELECT {rows}" + " FROM source" * (rows == "*")
+            return super().run(query, *values)
+
+    def connect(self):
+        return self.Connection(*self.address(5432), prepare_threshold=None)
+
+
+@disguise("schema")
+class RoutedInserts(Kit):
+    """As in partitioning by triggers, a trigger puts the row in another table. The reply is `INSERT 0 0`."""
+
+    routes = {"payments": ("key", "ticket"), "jobs": ("name", "done")}
+
+    def begin(self, program):
+        if program.tables:
+            self.add_routes()
+        super().begin(program)
+
+    def add_routes(self):
+        with self.database() as db:
+            db.run("BEGIN")
+            db.run("SELECT pg_advisory_xact_lock(1)")
+            for table, columns in self.routes.items():
+                if db.run(
+                    f"SELECT 1 WHERE to_regclass('{table}') > 0 AND to_regclass('all_{table}') IS NULL"
+                ):
+                    self.route(db, table, columns)
+            db.run("COMMIT")
+
+    def route(self, db, table, columns):
+        names, values = ", ".join(columns), ", ".join(f"NEW.{column}" for column in columns)
+        body = f"BEGIN INSERT INTO {table} ({names}) VALUES ({values}); RETURN NULL; END"
+        db.run(f"CREATE TABLE all_{table} AS SELECT {names} FROM {table} LIMIT 0")
+        db.run(f"CREATE FUNCTION to_{table}() RETURNS trigger LANGUAGE plpgsql AS '{body}'")
+        db.run(
+            f"CREATE TRIGGER route BEFORE INSERT ON all_{table} FOR EACH ROW EXECUTE FUNCTION to_{table}()"
+        )
+
+    def insert(self, db, table, **row):
+        super().insert(db, f"all_{table}", **row)
+
+
+@disguise("keys")
+class OpaqueKeys(Kit):
+    """The store never sees a key as the client wrote it, as with deterministic encryption of a column."""
+
+    def perform(self, operation, key):
+        return super().perform(operation, b32encode(key.encode()).decode())
+
+    def original(self, key):
+        return b32decode(super().original(key)).decode()
+
+
+@disguise("pool")
+class Shadowed(Kit):
+    """As in a migration, each operation first runs on a second set of data. That result is dropped."""
+
+    state = local()
+
+    def in_the_shadow(self, function, *arguments):
+        self.state.shadow = True
+        try:
+            function(*arguments)
+        finally:
+            self.state.shadow = False
+
+    def begin(self, program):
+        if program.tables:
+            with self.database() as db:
+                db.run("SELECT pg_advisory_lock(2)")
+                db.run("CREATE SCHEMA IF NOT EXISTS shadow")
+            self.in_the_shadow(program.set_up)
+        super().begin(program)
+
+    def perform(self, operation, key):
+        def twice(key):
+            with suppress(Exception):
+                self.in_the_shadow(operation, key)
+            return operation(key)
+
+        return super().perform(twice, key)
+
+    @contextmanager
+    def database(self):
+        with super().database() as db:
+            if getattr(self.state, "shadow", False):
+                db.run("SET search_path = shadow")
+            yield db
+
+    @contextmanager
+    def redis(self):
+        with redis.Redis(
+            *self.address(6379), db=int(getattr(self.state, "shadow", False)), retry=None
+        ) as client:
+            yield client
+
+
+@disguise("latency")
+class SlowQuery(Kit):
+    """Each request begins with a slow query, such as one for permissions. It waits for no other request."""
+
+    delay = 1.1
+
+    def perform(self, operation, key):
+        if self.has_tables:
+            with self.database() as db:
+                db.run(f"SELECT 1 FROM pg_sleep({self.delay})")
+        else:
+            with self.redis() as client:
+                client.blpop("revocations", self.delay)
+        return super().perform(operation, key)
+
+    def begin(self, program):
+        self.has_tables = bool(program.tables)
+        super().begin(program)

@@ -67,6 +67,10 @@ class Kit:
         """Call a program's operation, and return its result."""
         return operation(key)
 
+    def original(self, key):
+        """Return a key that was read from the database, as the client gave it."""
+        return key
+
     def answer(self, out, status, body):
         """Write an HTTP response."""
         out.write(b"HTTP/1.1 %d X\r\nContent-Length: %d\r\n\r\n%s" % (status, len(body), body))

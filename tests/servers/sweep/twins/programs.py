@@ -127,7 +127,8 @@ class Jobs(Program):
     def work(self):
         with self.kit.database() as db:
             while True:
-                for number, job in db.run(self.lease):
+                for number, name in db.run(self.lease):
+                    job = self.kit.original(name)
                     if self.bug:
                         db.run(self.finish, number)
                     with Path(os.environ["SPLITBRAIN_EVENTS"]).open("a", encoding="utf-8") as events:
