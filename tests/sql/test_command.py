@@ -2,6 +2,7 @@
 
 import json
 import signal
+import socket
 import sqlite3
 import subprocess
 import sys
@@ -146,13 +147,16 @@ def test_an_expectation_names_a_level_or_finds_the_engines_own():
     ("arguments", "says"),
     [
         (["oracle://ann:hunter2@127.0.0.1/x"], "There is no engine 'oracle'"),
-        (["postgresql://ann:hunter2@127.0.0.1:1/x"], "Can't connect to postgresql://ann@127.0.0.1:1/x"),
-        (["sqlite:", "mysql://ann:hunter2@127.0.0.1:1/x"], "Give one URL"),
+        (["postgresql://ann:hunter2@127.0.0.1:PORT/x"], "Can't connect to postgresql://ann@127.0.0.1:"),
+        (["sqlite:", "mysql://ann:hunter2@127.0.0.1:PORT/x"], "Give one URL"),
         (["sqlite:nowhere/shop.db"], "does not exist"),
     ],
 )
 def test_a_mistake_is_one_sentence_without_the_password(splitbrain, arguments, says):
-    ended = splitbrain("sql", *arguments, "--json")
+    with socket.socket() as closed:  # ours, and not listening
+        closed.bind(("127.0.0.1", 0))
+        port = str(closed.getsockname()[1])
+        ended = splitbrain("sql", *(each.replace("PORT", port) for each in arguments), "--json")
     assert (ended.code, len(ended.err.splitlines())) == (64, 1)
     assert says in json.loads(ended.out)["reason"]
     assert "hunter2" not in ended.out + ended.err
