@@ -1,4 +1,4 @@
-"""What is left of the guided search, which found no more bugs than plain seeds (docs/what-it-finds.md).
+"""What is left of the guided search, which hardly beat plain seeds (docs/design/simulation.md).
 
 Its flag and its key in a campaign file get plain seeds. Its replay files are ordinary cases. Its corpora,
 `STORE/campaigns/corpus/*.json`, hold cases that a later campaign would have continued. They are left as
@@ -43,12 +43,12 @@ def cases_of_corpus(path: Path) -> list[RunSpec]:
 def warn_if_guided(*, guided: bool) -> None:
     """Tell a caller who asks for the guided search what it gets."""
     if guided:
-        deprecated("The guided search", "plain seeds, which find as many bugs", stacklevel=4)
+        deprecated("The guided search", "plain seeds, which find about as many bugs", stacklevel=4)
 
 
 def remark_on_guided_campaign(campaigns: Path) -> str:
     """Return what to tell of a campaign file with `guided = true`, given the store's folder of campaigns."""
-    remark = "`guided = true` has no effect any more, since plain seeds find as many bugs."
+    remark = "`guided = true` has no effect any more, since plain seeds find about as many bugs."
     folder = campaigns / "corpus"
     if cases := sum(len(cases_of_corpus(path)) for path in folder.glob("*.json")):
         return f"{remark} The {cases:,} cases in {folder} are not continued, and you may delete that folder."

@@ -138,7 +138,7 @@ def remarks_on_excused_failures(facts: Facts) -> list[str]:
                 if id(attempt) in counted:
                     reasons["showed no lasting rise over the time before the faults"] += 1
                 elif attempt.invoked < back < FOREVER:
-                    reasons["went to a node that came back late, but in time"] += 1
+                    reasons["went to a node that was slow to come back"] += 1
                 else:
                     reasons["went to a node that was taken for a standby, since others served"] += 1
     if not reasons:
