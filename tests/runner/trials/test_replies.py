@@ -131,6 +131,13 @@ def test_an_upgraded_connection_is_named():
     assert reader.unreadable == "WebSocket"
 
 
+@pytest.mark.parametrize(("rest", "proves"), [(b"", False), (b" ON CONFLICT DO NOTHING", True)])
+def test_an_insert_of_no_rows_changed_nothing_only_if_it_has_a_condition(rest, proves):
+    exchange = [(">", query(b"INSERT INTO t VALUES (1)" + rest)), ("<", complete(b"INSERT 0 0") + READY)]
+    *_, [reply] = play([*LOGIN, *exchange])[1]
+    assert reply.changed_nothing is proves
+
+
 @pytest.mark.parametrize(("tag", "writes"), [(b"UPDATE 0", False), (b"UPDATE 1", True)])
 def test_a_commit_may_write_only_if_its_transaction_did(tag, writes):
     open_ = postgres(b"Z", b"T")

@@ -42,7 +42,10 @@ IDLE = b"I"
 
 _SQLSTATE = re.compile(rb"\0C([0-9A-Z]{5})\0")
 _COMMAND_TAG = re.compile(rb"[A-Z ]{1,30}[\d ]{0,20}")
-_PLAIN_WRITE = re.compile(r"(?:INSERT|UPDATE|DELETE)\b[^;]*", re.IGNORECASE)
+_CONDITIONAL_WRITE = re.compile(
+    r"(?:UPDATE|DELETE|INSERT\b[^;]*\b(?:ON CONFLICT|WHERE|FROM))\b[^;]*", re.IGNORECASE
+)
+"""A write that may match no row. If any other INSERT reports none, a trigger has put the row elsewhere."""
 _BEGIN = re.compile(r"(?:BEGIN|START TRANSACTION)\b.*", re.IGNORECASE)
 _COMMIT = re.compile(r"(?:COMMIT|END)(?: WORK| TRANSACTION)?", re.IGNORECASE)
 _ROLLBACK = re.compile(r"(?:ROLLBACK|ABORT)(?: WORK| TRANSACTION)?", re.IGNORECASE)
@@ -63,8 +66,8 @@ class _Awaited:
     rows: list[bytes] = field(default_factory=list)
 
     def reply(self) -> Reply:
-        is_plain = self.request is not None and _PLAIN_WRITE.fullmatch(self.request.label)
-        changed_nothing = bool(is_plain) and self.summary == "0 rows"
+        is_conditional = self.request is not None and _CONDITIONAL_WRITE.fullmatch(self.request.label)
+        changed_nothing = bool(is_conditional) and self.summary == "0 rows"
         return Reply(self.summary, self.has_data, changed_nothing, b" ".join(self.rows))
 
 
