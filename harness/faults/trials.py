@@ -37,7 +37,8 @@ MESSAGE_FAULTS: dict[FaultName, str] = {
 HOLDS = (HOLD_REQUEST, HOLD_REPLY, STALL)
 MAX_STALL_SECONDS = 86_400
 RIVAL_SECONDS = 5.0
-"""A rival that says nothing may be slow, or wait for a lock within a process. It gets this long."""
+"""An overdue rival that says nothing may wait for a lock within a process. It gets this much longer."""
+OVERDUE_FACTOR = 2
 
 Mark: TypeAlias = Literal[
     "request-names-key",
@@ -125,6 +126,8 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     The `rival` runs while a message is held, or else after the operation. `reads` have to succeed for the
     trial to count. A trial that `listens` waits until the work that it caused in the background has ended.
     Before the first of those, the cluster is listened to at rest: for `rest` seconds, if that is given.
+    If it also `settles`, it waits likewise after each call `before` it, and at its end.
+    `takes` is how many seconds the operation or the rival needs at most when nothing holds it up.
     """
 
     before: tuple[Call, ...] = ()
@@ -134,16 +137,27 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     reads: tuple[Call, ...] = ()
     then: tuple[Call, ...] = ()
     listens: bool = False
+    settles: bool = False
     rest: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
+    takes: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
 
     def __post_init__(self) -> None:
         if any(fault.fault in HOLDS for fault in self.faults[1:]):
             raise ValueError("only the first fault of a trial can hold a message")
+        if self.settles and not self.listens:
+            raise ValueError("`settles` needs `listens`")
+
+    @property
+    def overdue_after(self) -> float:
+        """Seconds after which the operation or the rival is no longer merely slow."""
+        return OVERDUE_FACTOR * self.takes
 
     @property
     def patience(self) -> float:
         """Seconds that clients must wait. One that gave up on a held operation would hide what it did."""
-        return sum(fault.seconds for fault in self.faults) + self.rest + 2 * RIVAL_SECONDS
+        # The operation may run until it is overdue, then wait as long for its rival, and then go on.
+        running = 3 * self.overdue_after
+        return sum(fault.seconds for fault in self.faults) + self.rest + running + 2 * RIVAL_SECONDS
 
     @property
     def calls(self) -> list[Call]:

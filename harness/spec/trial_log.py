@@ -102,6 +102,10 @@ class TrialRecord(Struct, kw_only=True, omit_defaults=True):
     unread: list[UnreadLink] = []
     unjudged: str = ""
     """Why it proves nothing, although its faults struck."""
+    was_bypassed: bool = False
+    """Whether the operation sent the same request and ended, while the struck one was still stopped."""
+    rival_waited: bool = False
+    """Whether the held message went on before the rival had ended, since that seemed to wait for it."""
     is_unfinished: bool = False
     """Whether its job had not ended. The run then goes on to its drain."""
     passed: bool = False

@@ -10,15 +10,16 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.protocols.background_jobs import END
 from splitbrain.systems.contract import SECOND
 
+from ...backends.base import CLIENTS
 from ...faults.trials import Call, Trial
 from ..idle_time import MAX_LEG
 from .idle import Polling
 from .stage import RIVAL
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
-    from ...spec.trial_log import TrialLog, TrialRecord
+    from ...spec.trial_log import Message, TrialLog
     from .stage import Stage
     from .traffic import Traffic
 
@@ -59,16 +60,24 @@ class Quiet:
             two_polls = 2 * seconds / min(polls.values())
             self._seconds = min(max(two_polls, MIN_QUIET_SECONDS), REST_SECONDS)
 
-    def wait(self, record: TrialRecord) -> None:
-        """Wait until a trial has caused no message for a while."""
+    def wait(self, messages: Sequence[Message], since: int = 0) -> None:
+        """Wait until a growing list has got only polls for a while, and has no open request sent `since`."""
         polling, stage, began = self._polling, self._stage, self._stage.now()
         assert polling is not None
 
         def is_quiet() -> bool:
-            times = [message.answered or message.sent for _, message in polling.steps(record.messages)]
+            caused = [message for _, message in polling.steps(messages) if message.sent >= since]
+            if any(message.answered is None and not _may_stay_open(message) for message in caused):
+                return False
+            times = [message.answered or message.sent for message in caused]
             return stage.now() - max([began, *times]) > self._seconds * SECOND
 
         stage.wait(is_quiet, BACKGROUND_SECONDS)
+
+
+def _may_stay_open(message: Message) -> bool:
+    """A struck message may never be answered, and our clients may wait for one."""
+    return message.fault is not None or message.asker == CLIENTS
 
 
 class Jobs:

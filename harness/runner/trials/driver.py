@@ -7,7 +7,7 @@ message is held. Its *record* (`spec/trial_log.py`) has the messages and what ca
 The steps of a trial, which `_Trials.run` takes in this order:
 
 1. Run the calls that come `before` it.
-2. Begin the operation, and wait until the first fault strikes.
+2. Begin the operation, and wait until the first fault strikes. See whether it has met the right message.
 3. If that holds a message, run the rival, and then let the message go on.
 4. Wait for the operation, for its job, and for killed nodes to come back.
 5. Run the calls that show what it has left behind.
@@ -27,9 +27,9 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
-from ...faults.trials import HOLDS, RIVAL_SECONDS, Call, Trial
+from ...faults.trials import HOLDS, RIVAL_SECONDS, STALL, Call, Trial
 from ...generators import lift
-from ...spec.trial_log import TrialLog, TrialRecord, write_trials
+from ...spec.trial_log import Message, TrialLog, TrialRecord, write_trials
 from .background import BACKGROUND_SECONDS, JOB_SECONDS, MIN_QUIET_SECONDS, REST_SECONDS, Jobs, Quiet
 from .checks import TrialChecks
 from .idle import unasked_roles
@@ -141,10 +141,12 @@ class _Trials:
         record, operation = self._begin(trial)
         held = self._await_first_fault(trial, record, operation)
         if held is not None:
-            self._race(trial, record, held)
+            self._race(trial, record, operation, held)
         self._finish(trial, record, operation, is_last=is_last)
         self._look(trial, record, has_raced=held is not None)
         self._await_second_fault(trial, record, is_last=is_last)
+        if trial.settles and trial.then:
+            self._quiet.wait(record.messages)
         record.ended = self._stage.now()
         if self._stage.is_cut_short:
             record.unjudged = "the run was cut short"
@@ -158,7 +160,10 @@ class _Trials:
             self._quiet.listen_at_rest(trial.rest or REST_SECONDS)
         self._traffic.prepare(number, trial)
         for call in trial.before:
+            began = self._stage.now()
             self._stage.call(call, OPERATION)
+            if trial.settles:
+                self._quiet.wait(self._log.between, since=began)
 
     # Step 2
 
@@ -173,14 +178,27 @@ class _Trials:
         if not trial.faults:
             return None
         stage = self._stage
-        stage.wait(lambda: record.struck or operation.done, stage.operation_seconds)
-        if not stage.wait(lambda: record.struck, BACKGROUND_SECONDS):  # the step may be a worker's
+        stage.watch(lambda: record.struck or operation.done, stage.operation_seconds)
+        stage.watch(lambda: record.struck, BACKGROUND_SECONDS)  # the step may be a worker's
+        stopped = self._traffic.stopped
+        if stopped is None:
             self._traffic.disarm()
-        return self._traffic.stopped
+            return None
+        record.was_bypassed = self._is_bypassed(stopped.message, trial, record, operation)
+        return stopped if stopped.fault.fault in HOLDS else None
+
+    def _is_bypassed(self, stopped: Message, trial: Trial, record: TrialRecord, operation: Ordered) -> bool:
+        """Return whether the operation gets by with another such message, as when this one is a timer's."""
+        if stopped.names_key or operation.done:
+            return False
+        elapsed = (self._stage.now() - record.began) / SECOND
+        if not self._stage.watch(lambda: operation.done, max(trial.overdue_after - elapsed, 0)):
+            return False
+        return any(other.kind == stopped.kind and other.sent > stopped.sent for other in record.messages)
 
     # Step 3
 
-    def _race(self, trial: Trial, record: TrialRecord, held: Stopped) -> None:
+    def _race(self, trial: Trial, record: TrialRecord, operation: Ordered, held: Stopped) -> None:
         """Hold a message while the rival runs to its end, or until it waits for the held operation."""
         stage, traffic = self._stage, self._traffic
         stage.stall(held.fault.seconds)
@@ -189,7 +207,16 @@ class _Trials:
             return
         traffic.turn_to("rival")
         rival = stage.begin(trial.rival, RIVAL)
+        stage.wait(lambda: rival.done, trial.overdue_after)
+        if operation.outcome == "info" and held.fault.fault != STALL:
+            record.unjudged = (
+                f"{trial.operation.f} gave up on the held message before its rival could end; "
+                "give the program longer timeouts"
+            )
         stage.wait(lambda: rival.done or is_blocked(record.messages, stage.now()), RIVAL_SECONDS)
+        record.rival_waited = not rival.done
+        if rival.done and trial.listens:
+            self._quiet.wait(record.messages)
         traffic.turn_to("operation" if rival.done else "either")
         stage.release(held)
         if stage.finish(rival) == "info" and all(message.side != "rival" for message in record.messages):
@@ -202,7 +229,7 @@ class _Trials:
         record.result, record.completed = _result_of(operation), self._stage.now()
         self._await_recovery(trial, record, is_last=is_last)
         if trial.listens:
-            self._quiet.wait(record)
+            self._quiet.wait(record.messages)
 
     def _await_recovery(self, trial: Trial, record: TrialRecord, *, is_last: bool) -> None:
         if self._jobs is not None and record.outcome == "ok":
@@ -217,6 +244,8 @@ class _Trials:
         self._traffic.turn_to("later")
         if trial.rival is not None and not has_raced:
             self._stage.call(trial.rival, RIVAL)
+            if trial.settles:
+                self._quiet.wait(record.messages)
         self._read(trial, record, RIVAL)
         ended = [self._insist(call, OPERATION, ANSWERED) for call in trial.then]
         answered = {ordered.call.f for ordered in ended if ordered.outcome in ANSWERED}

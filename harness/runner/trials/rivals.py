@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ...spec.trial_log import Message
 
 BLOCKED_SECONDS = 0.4
-"""A rival that waits this long for one reply, or repeats one request, waits for the held operation's lock."""
+"""An overdue rival that waits this long for one reply, or repeats one request, seems to wait for a lock."""
 REPEATS_WHEN_BLOCKED = 3
 
 

@@ -82,6 +82,11 @@ class Stage:
                 return bool(is_over())
             self._lose(doomed)
 
+    def watch(self, is_over: Callable[[], object], seconds: float) -> bool:
+        """Like `wait`, but a message that is to be lost stays stopped until the next `wait`."""
+        self._run_until(is_over, self.now() + round(seconds * SECOND))
+        return bool(is_over())
+
     def pause(self, seconds: float) -> None:
         self.wait(lambda: False, seconds)
 

@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 
     from ...spec.trial_log import Link
 
+ADVICE_ON_TIMERS = "Switch the periodic task off for the sweep, or let it run less than once a minute."
+
 
 def books_as_json(books: Books, links: Sequence[Link]) -> dict[str, Any]:
     """Return the totals of each link, and the entries of each reason that has any."""
@@ -58,6 +60,11 @@ def doubts_of(books: Books) -> Iterator[str]:
             yield (
                 f"{message} may write, and was not swept: it came too seldom or too late to be aimed at. Let "
                 "an operation cause it every time and at once, or name that one's set-up in `sweeps`."
+            )
+        elif entry.reason is Reason.AMBIGUOUS:
+            yield (
+                f"{message} may write. Both an operation and a periodic task send it, and nothing tells "
+                f"them apart. {ADVICE_ON_TIMERS}"
             )
         elif entry.reason is Reason.LONG_LOOP:
             yield (

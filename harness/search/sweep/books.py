@@ -28,6 +28,7 @@ class Reason(StrEnum):
     """Why messages were swept or not. Those that withhold the pass come first."""
 
     UNSWEPT = "unswept"
+    AMBIGUOUS = "ambiguous"
     LONG_LOOP = "long-loop"
     UNREAD = "unread"
     STEP = "step"
@@ -47,6 +48,7 @@ class Reason(StrEnum):
 
 MEANINGS = {
     Reason.UNSWEPT: "Possible writes that could not be made steps",
+    Reason.AMBIGUOUS: "Possible writes of an operation that can't be told from those of a timer",
     Reason.LONG_LOOP: f"Possible writes in a loop of more than {WRITE_ROUNDS} rounds",
     Reason.UNREAD: "Unreadable traffic during an operation",
     Reason.STEP: "Steps",
@@ -64,7 +66,7 @@ MEANINGS = {
     Reason.AFTER_A_FAULT: "Requests that came only in trials with a fault, and got no second fault",
 }
 IN_BYTES = (Reason.UNREAD, Reason.UNREAD_OUTSIDE)
-DOUBTS = (Reason.UNSWEPT, Reason.LONG_LOOP, Reason.UNREAD)
+DOUBTS = (Reason.UNSWEPT, Reason.AMBIGUOUS, Reason.LONG_LOOP, Reason.UNREAD)
 
 
 class Entry(NamedTuple):
@@ -130,9 +132,12 @@ class _Sorter:
             own = self._steps[scenario.script.operation]
             own |= {point: writes or own.get(point, False) for point, writes in scenario.steps.items()}
         self._kinds = {point.kind for scenario in scenarios for point in scenario.steps}
+        self._ambiguous = {id(message) for message in lessons.timers.unexplained(scenarios)}
 
     def reason_for(self, message: Message, points: Collection[MessagePoint], run: OperationRun) -> Reason:
         """Sort a message of a trial. `points` are all that mean it."""
+        if id(message) in self._ambiguous:
+            return Reason.AMBIGUOUS
         steps = _that_cover(self._steps[run.script.operation], message)
         if own := steps.intersection(points):
             is_tried = any((run.script.operation, step) in self._tried for step in own)

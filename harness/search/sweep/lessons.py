@@ -1,7 +1,8 @@
 """The trials without faults from which the steps are learned, and what each of them is for.
 
-A first look is quick. If it leaves a write unexplained, a *thorough* one follows. That listens for longer at
-rest, to hear slow timers, and waits for the background after every trial.
+A first look is quick. If it leaves a write unexplained, or a service works on after its answer, a *thorough*
+one follows. That listens for longer at rest, to hear slow timers, and waits for the background after every
+trial.
 """
 
 from __future__ import annotations

@@ -13,28 +13,31 @@ from splitbrain.systems.contract import SECOND
 from ...backends.base import CLIENTS
 from ...faults import trials
 from ...faults.plan import Plan
-from ...faults.trials import MESSAGE_FAULTS, Mark, MessagePoint
+from ...faults.trials import MESSAGE_FAULTS, Mark, MessagePoint, Trial
 from ...judging.trials import TRIALS_RAN
 from ...runner.trials.idle import Polling
 from ...spec.trial_log import TrialLog, TrialRecord, read_trials
 from ...verdict import Cause
-from .accounts import books_as_json, doubts_of, sentence_on_unread
+from .accounts import ADVICE_ON_TIMERS, books_as_json, doubts_of, sentence_on_unread
+from .beats import Timers
 from .books import Books, Entry, Reason, books_of
 from .calls import calls_of
 from .declared import read_declared
 from .lessons import Exercise, exercises
 from .message_faults import MessageFaults, script_of
+from .pace import Pace
 from .scenarios import Lessons, Scenario
 from .steps import Observed, Steps
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ...runner.prepare import Prepared
     from ...store.directory import RunDirectory
     from .grid import Experiment, Script
 
 LOAD_SECONDS = 3.0
+UNEXPLAINED = (Reason.UNSWEPT, Reason.AMBIGUOUS, Reason.UNRELATED)
 
 
 class Lesson(Enum):
@@ -73,7 +76,7 @@ class MessageSteps(Steps):
         self._learned: list[Experiment] = []
         self._owed: dict[str, set[MessagePoint]] = {}
         """The steps for whose sake fresh keys were given up."""
-        self._polling = Polling(())
+        self._polling, self._timers, self._pace = Polling(()), Timers(), Pace()
         self._usual: set[MessagePoint] = set()
         self._usual_marks: dict[tuple[str, MessagePoint], set[Mark]] = {}
         self._recovery_kinds: set[MessagePoint] = set()
@@ -97,9 +100,9 @@ class MessageSteps(Steps):
     def next_lesson(self) -> Plan | None:
         match self._lesson:
             case Lesson.STEPS:
-                return self._plan([script for _, script in self._exercises()])
+                return self._plan(self._calls.trials([script for _, script in self._exercises()]))
             case Lesson.CONTROLS:
-                return self._plan(self._controls())
+                return self._plan(map(self._pace.timed, self._calls.trials(self._controls())))
             case Lesson.LOAD:
                 return Plan(seed=0, duration=LOAD_SECONDS, recovery=self._recovery)
         return None
@@ -156,8 +159,9 @@ class MessageSteps(Steps):
         self._learned = [experiment for scenario in every for experiment in self._faults.at_steps(scenario)]
         tried = {(script.operation, script.faults[0].at) for script in map(script_of, self._learned)}
         books = books_of(log, lessons, every, tried)
-        is_unexplained = any(entry.reason in (Reason.UNSWEPT, Reason.UNRELATED) for entry in books)
-        if is_unexplained and not self._is_thorough:
+        self._timers, self._pace = lessons.timers, Pace(lessons.runs, has_jobs=self._has_jobs)
+        is_unexplained = any(entry.reason in UNEXPLAINED for entry in books)
+        if (is_unexplained or self._pace.has_to_settle) and not self._is_thorough:
             return False
         self._books, self._log, self._polling = books, log, lessons.polling
         self._usual, self._usual_marks = lessons.usual_points(), lessons.usual_marks()
@@ -208,12 +212,20 @@ class MessageSteps(Steps):
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
         """Begin with the first trial without its fault, so that connections and scripts are set up."""
         scripts = [script_of(experiment) for experiment in experiments]
-        if scripts[0].is_first:
-            return self._plan(scripts)
-        return self._plan([replace(scripts[0], faults=()), *scripts])
+        tries = [experiment.attempts for experiment in experiments]
+        is_first = scripts[0].is_first
+        if not is_first:
+            scripts, tries = [replace(scripts[0], faults=()), *scripts], [0, *tries]
+        timed = (
+            self._pace.timed(trial, is_first=is_first, is_second_try=earlier > 0)
+            for trial, earlier in zip(self._calls.trials(scripts), tries, strict=True)
+        )
+        return self._plan(timed)
 
-    def _plan(self, scripts: Sequence[Script]) -> Plan:
-        return Plan(seed=0, duration=0.0, recovery=self._recovery, trials=self._calls.trials(scripts))
+    def _plan(self, planned: Iterable[Trial]) -> Plan:
+        if self._pace.has_to_settle:
+            planned = (replace(trial, settles=trial.listens) for trial in planned)
+        return Plan(seed=0, duration=0.0, recovery=self._recovery, trials=tuple(planned))
 
     def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
         if script_of(one).is_first:
@@ -232,6 +244,8 @@ class MessageSteps(Steps):
         observed = [
             Observed(
                 is_reached=self._is_reached(script_of(experiment), record),
+                astray=self._why_astray(script_of(experiment), record),
+                is_tentative=record.rival_waited,
                 began=record.began / SECOND,
                 unjudged=record.unjudged or self._newly_unread(record),
                 passed=record.passed,
@@ -256,6 +270,11 @@ class MessageSteps(Steps):
             one for one in (*record.messages, *record.others) if one.fault and one.kind == first.at.kind
         ]
         return not struck or any(usual.issubset(message.marks) for message in struck)
+
+    def _why_astray(self, script: Script, record: TrialRecord) -> str:
+        if not record.was_bypassed or self._timers.is_only_periodic(script.faults[0].at.kind):
+            return ""
+        return f"it struck a periodic task's request with that label. {ADVICE_ON_TIMERS}"
 
     def _newly_unread(self, record: TrialRecord) -> str:
         """Name a link that can't be read and that only a fault has brought into use, or return ""."""

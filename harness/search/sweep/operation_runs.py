@@ -10,7 +10,14 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ...backends.base import CLIENTS
-from ...faults.trials import FOLLOWS_OPERATION, REQUEST_IS_NEW, REQUEST_NAMES_ID, Mark, MessagePoint
+from ...faults.trials import (
+    FOLLOWS_OPERATION,
+    NAMES_OTHER_KEY,
+    REQUEST_IS_NEW,
+    REQUEST_NAMES_ID,
+    Mark,
+    MessagePoint,
+)
 from ...runner.trials.idle import numbered, unasked_roles
 from .lessons import Purpose
 
@@ -73,6 +80,23 @@ class OperationRun:
         )
 
     @property
+    def background_roles(self) -> set[str]:
+        """The roles that wrote for the operation, without its waiting for them."""
+        if not self.script.listens:  # what is heard then may be left over from the trial before
+            return set()
+        return {
+            message.asker
+            for point, message in self.points
+            if message.may_write and point.only != NAMES_OTHER_KEY and not self.may_await(message)
+        }
+
+    def may_await(self, message: Message) -> bool:
+        """Return whether a request was made and answered during the operation, and not by a worker."""
+        if message.answered is None or message.asker in self.workers:
+            return False
+        return self.record.began <= message.sent and message.answered <= self.record.completed
+
+    @property
     def status(self) -> str:
         """The reply to our client's last request, such as an HTTP status."""
         own = [message for message in self.messages if message.asker == CLIENTS and message.side != "later"]
@@ -102,7 +126,9 @@ def guessed_steps(runs: Sequence[OperationRun]) -> dict[MessagePoint, list[Messa
         points = set()
         sent_in_it = (message for message in run.messages if message.sent >= run.record.began)
         for by_mark, message in numbered(sent_in_it):
-            if message.may_write and not message.names_key and run.polling.has(message.kind):
+            # A reply of "0 rows" is trusted only in the background, since a trigger may have written.
+            is_candidate = message.may_write or run.may_await(message)
+            if is_candidate and not message.names_key and run.polling.has(message.kind):
                 for mark in GUESSES:
                     if mark in by_mark and run.polling.tells_apart(message.kind, mark):
                         point = by_mark[mark]

@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from ...faults.trials import FOLLOWS_OPERATION, NAMES_OTHER_KEY, REQUEST_NAMES_KEY, Mark
 from ...runner.trials.idle import Polling
 from ...runner.trials.labels.base import ANYTHING
+from .beats import Timers
 from .grid import Script
 from .lessons import REPEATS, Purpose
 from .operation_runs import OperationRun, Steps, guessed_steps
@@ -46,6 +47,8 @@ class Scenario:
     steps: Steps
     rivals: tuple[str, ...]
     lease: float
+    awaited: frozenset[MessagePoint]
+    """The kinds of request that always came before the operation ended."""
 
     @property
     def title(self) -> str:
@@ -66,6 +69,7 @@ class Lessons:
             OperationRun(purpose, script, record, self.polling)
             for (purpose, script), record in zip(exercises, log.trials, strict=True)
         ]
+        self.timers = Timers(log.idle, self.runs)
         self._calls, self._declared = calls, declared
         self._is_thorough = any(script.rest for _, script in exercises)
         self._by_purpose: dict[tuple[str, Purpose], list[OperationRun]] = defaultdict(list)
@@ -148,17 +152,17 @@ class Lessons:
         """Yield an operation on a fresh key, and in each other state that gives it new steps."""
         alone = self._runs(name, Purpose.ALONE)
         known = self._usual_steps(alone)
-        yield self._scenario(alone[0].script, dict(known))
+        yield self._scenario(alone[0].script, dict(known), alone)
         for run in self._runs(name, Purpose.AFTER, Purpose.REPLAY):
             steps = self._steps_of(run)
             if self._is_evidence(run, _news(steps, known)):
                 known |= {point: writes or known.get(point, False) for point, writes in steps.items()}
-                yield self._scenario(self._way_to(run), steps)
+                yield self._scenario(self._way_to(run), steps, [run])
         for run in self._runs(name, Purpose.FIRST):
             steps = self._steps_of(run)
             news = [point for point in _news(steps, known) if steps[point]]
             if self._is_evidence(run, news):
-                yield self._scenario(replace(run.script, is_first=True), dict.fromkeys(news, True))
+                yield self._scenario(replace(run.script, is_first=True), dict.fromkeys(news, True), [run])
 
     def _usual_steps(self, runs: Sequence[OperationRun]) -> Steps:
         """Return what most runs on a fresh key have, and the writes that any has for that key."""
@@ -221,7 +225,7 @@ class Lessons:
 
     # Rivals, and what runs afterwards
 
-    def _scenario(self, way: Script, steps: Steps) -> Scenario:
+    def _scenario(self, way: Script, steps: Steps, runs: Sequence[OperationRun]) -> Scenario:
         name = way.operation
         related = [other for other in self._calls.on_same_key(name) if self._are_related(name, other)]
         rivals = tuple(other for other in related if self._calls.may_overlap(name, other))
@@ -235,7 +239,9 @@ class Lessons:
             rivals, reads = self._declared[name].rivals, ()
             then = tuple(other for other in self._declared[name].then if other not in finals)
         script = Script(name, way.before, reads=reads, then=then, samples=way.samples, is_first=way.is_first)
-        return Scenario(script, steps, rivals, max((m.lease for m in self._messages(name)), default=0.0))
+        lease = max((message.lease for message in self._messages(name)), default=0.0)
+        awaited = (frozenset(message.kind for message in filter(run.may_await, run.messages)) for run in runs)
+        return Scenario(script, steps, rivals, lease, frozenset.intersection(*awaited))
 
     def _messages(self, name: str) -> list[Message]:
         return [

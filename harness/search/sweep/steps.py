@@ -19,6 +19,10 @@ class Observed:
     """What a run recorded of one experiment."""
 
     is_reached: bool
+    astray: str = ""
+    """Why its fault may have struck something other than its step."""
+    is_tentative: bool = False
+    """Whether its pass rests on a judgement of time, so that a second try has to confirm it."""
     is_impossible: bool = False
     """Whether its step turned out to come only where no fault can strike. A remark then says so."""
     began: float = 0.0

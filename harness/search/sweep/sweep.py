@@ -210,6 +210,10 @@ class Sweep:
         elif seen.unjudged or experiment.found:
             experiment.attempts = ATTEMPTS  # a silence may be a bug that a luckier try would hide
             self._leave_open([experiment], Result.NOT_JUDGED, seen.unjudged, case_run)
+        elif seen.astray:
+            self._leave_open([experiment], Result.NOT_JUDGED, seen.astray, case_run)
+        elif seen.is_tentative and not experiment.attempts:
+            experiment.attempts += 1
         else:
             experiment.result, experiment.why, experiment.run = Result.OK, "", None
             self._follow_up(seen.follow_ups)

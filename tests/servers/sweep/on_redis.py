@@ -53,3 +53,16 @@ class Locked(OnRedis):
             self.write(db, key, new)
         db.delete(f"lock:{key}")
         return is_applied
+
+
+class Slow(Locked):
+    """It has no lock, but a slow query in its place. Its client gives a request `timeout` seconds."""
+
+    settings = {"timeout": 20.0}
+
+    def connect(self, node, timeout):
+        return super().connect(node, self.settings["timeout"])
+
+    def lock(self, db, key):
+        for _ in range(6):
+            db.blpop("nothing", 0.3)

@@ -22,7 +22,7 @@ from splitbrain.spec.trial_log import Message, TrialLog, TrialRecord
 from .test_traffic import NIL, resp
 
 OK, SHOP = b"+OK\r\n", str(uuid.UUID(int=1 << 100))
-REST_TICKS = 3
+REST_TICKS, TICK_NS = 3, 10**10
 ADAPTER, ROLES = Path(__file__).with_name("made_up_shop.py"), ("app", "worker", "redis")
 
 
@@ -30,10 +30,15 @@ class Wire:
     """Runs the trials of a lesson as the driver does. `tick` is what the cluster sends at rest."""
 
     def __init__(self, program, tick):
-        self.program, self.tick, self.log = program, tick, TrialLog()
+        self.program, self.at_rest, self.log = program, tick, TrialLog()
         self.now = count(1, 10**8).__next__
         self.traffic = Traffic(self.log, {role: role for role in ROLES}, self.now, lambda *_, **__: None)
         self.state, self.calls = {}, Counter()
+
+    def tick(self):
+        while self.now() % TICK_NS > 1:
+            pass
+        self.at_rest(self)
 
     def send(self, data, *, peer="app", node="redis", is_reply=False, connection=0):
         where = {"node": node, "peer": peer, "connection": (peer, connection)}
@@ -56,7 +61,7 @@ class Wire:
             if trial.listens and not self.log.idle:
                 before = len(self.log.between)
                 for _ in range(REST_TICKS):
-                    self.tick(self)
+                    self.tick()
                 self.log.idle = self.log.between[before:]
             self.traffic.prepare(number, trial)
             for call in trial.before:
@@ -64,7 +69,7 @@ class Wire:
             self.log.trials.append(record := TrialRecord(began=self.now(), outcome="ok"))
             self.traffic.begin(record, ())
             record.result, record.completed = self.call(trial.operation), self.now()
-            self.tick(self)
+            self.tick()
             record.ended = self.now()
         self.traffic.end()
         return self.log
@@ -143,7 +148,64 @@ def test_a_write_that_a_timer_also_sends_is_tried_by_the_best_sign(learn, of_the
 
     learned = learn(program, tick)
     assert {only for _, step, only in learned.steps if step.endswith("SADD done")} == {mark}
-    assert learned.doubts == ""
+    if mark == "follows-operation":
+        assert "nothing tells them apart" in learned.doubts
+    else:
+        assert learned.doubts == ""
+
+
+@pytest.mark.parametrize("burst", [1, 2])
+def test_a_heartbeat_that_keeps_its_beat_is_no_doubt(learn, burst):
+    def tick(wire):
+        for _ in range(burst):
+            wire.ask("INCR beats")
+
+    learned = learn(lambda wire, f, key: wire.ask(f"SET {key} 1"), tick)
+    assert (learned.doubts, learned.lessons) == ("", 1)
+
+
+def test_a_timers_write_that_an_operation_sends_only_after_others_is_a_doubt(learn):
+    def program(wire, f, key):
+        wire.ask(f"SET {key} {f}")
+        if (wire.state.get(key), f) == ("pay", "ship"):
+            wire.ask("INCR total")
+        wire.state[key] = f
+        return True
+
+    learned = learn(program, lambda wire: wire.ask("INCR total"), "Parcels")
+    assert "`app > redis: INCR total` may write. Both" in learned.doubts
+
+
+def test_a_write_that_reports_no_change_is_still_tried_if_the_operation_waits_for_it(learn):
+    def remove(wire):
+        wire.ask("SREM old all", b":0\r\n")
+
+    learned = learn(lambda wire, f, key: remove(wire) or wire.ask(f"SET {key} 1"), remove)
+    assert ("order", "app > redis: SREM old", "follows-operation") in learned.steps
+
+
+@pytest.mark.parametrize("is_also_the_operations", [True, False])
+def test_a_bypassed_fault_went_astray_unless_only_a_timer_sends_its_request(
+    learn, monkeypatch, is_also_the_operations
+):
+    def program(wire, f, key):
+        wire.ask(f"SET {key} 1")
+        if is_also_the_operations:
+            wire.ask("INCR total")
+
+    learned = learn(program, lambda wire: wire.ask("INCR total"))
+    log = TrialLog(trials=[TrialRecord(began=0), TrialRecord(began=1, struck=1, was_bypassed=True)])
+    monkeypatch.setattr(messages, "read_trials", lambda run: log)
+    [seen] = learned.sweep.observe([one for one in learned.experiments if "INCR" in one.step], None)
+    assert (bool(seen.astray), learned.doubts) == (is_also_the_operations, "")
+
+
+def test_a_trial_is_told_how_long_its_operation_takes_and_gets_longer_at_a_second_try(learn):
+    learned = learn(lambda wire, f, key: [wire.ask(f"INCR {key}") for _ in range(10)])
+    first, second = learned.experiments[:2]
+    second.attempts = 1
+    _, usual, patient = learned.sweep.plan([first, second]).trials
+    assert 2 < usual.takes < patient.takes
 
 
 @pytest.mark.parametrize(

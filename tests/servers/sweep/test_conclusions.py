@@ -23,6 +23,8 @@ RIGHT = {
     "harmless": Result.OK,
     "seen at once": Result.BROKEN,
     "seen at the end": Result.BROKEN,
+    "strikes a timer": Result.NOT_JUDGED,
+    "blocks the rival": Result.OK,
     "never comes": Result.NOT_REACHED,
     "no answer afterwards": Result.NOT_JUDGED,
     "undecided at the end": Result.NOT_JUDGED,
@@ -51,6 +53,8 @@ class Model(Steps):
         return [
             Observed(
                 is_reached=effect != "never comes",
+                astray="a timer" * (effect == "strikes a timer"),
+                is_tentative=effect == "blocks the rival",
                 unjudged="silence" * (effect == "no answer afterwards"),
                 passed=effect not in ("seen at once", "no answer afterwards"),
                 broken=frozenset({effect} & {"seen at once"}),
@@ -105,7 +109,7 @@ def test_each_experiment_gets_its_own_result_whatever_shares_its_run(effects):
     grid = grid_of(effects)
     verdict = swept(grid)
     assert [experiment.result for experiment in grid.experiments] == [RIGHT[effect] for effect in effects]
-    assert (verdict["valid"] is True) == (set(effects) == {"harmless"})
+    assert (verdict["valid"] is True) == (set(effects) <= {"harmless", "blocks the rival"})
     for violation in verdict["violations"]:
         assert (violation["cause"]["fault"], violation["cause"]["was_alone"]) == (violation["kind"], True)
 
@@ -147,3 +151,8 @@ def test_an_experiment_that_could_not_be_checked_does_not_hide_behind_another_of
             return [first, *(Observed(is_reached=True) for _ in others)]
 
     assert swept(grid_of(["seen at once"] * 2), kind=SecondUnchecked)["trials"]["broken"] == 2
+
+
+@pytest.mark.parametrize(("runs", "valid"), [(1, "unknown"), (2, True)])
+def test_a_rival_that_seemed_blocked_has_to_seem_so_again(runs, valid):
+    assert swept(grid_of(["blocks the rival"]), most_runs=runs)["valid"] == valid

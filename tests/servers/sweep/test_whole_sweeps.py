@@ -119,17 +119,32 @@ def test_a_job_is_lost_only_where_its_queue_lets_go_of_it_also_in_recovery(on_re
 def test_a_lock_fails_only_past_its_lease_and_a_missed_step_is_no_pass(
     on_redis, tmp_path, fault, label, valid
 ):
+    verdict = race_of_cas(f"{on_redis}:Locked", fault, label, folder=tmp_path)
+    assert verdict["valid"] == valid, verdict
+
+
+@pytest.mark.parametrize(("timeout", "says"), [(20, "LIN"), (1.2, "gave up on the held message")])
+def test_a_slow_rival_runs_to_its_end_or_the_trial_is_no_pass(on_redis, tmp_path, timeout, says):
+    system, setting = f"{on_redis}:Slow", f"--setting=timeout={timeout}"
+    verdict = race_of_cas(system, {"fault": "hold-reply"}, "GET value:?", setting, takes=2.5, folder=tmp_path)
+    assert verdict["valid"] is not True
+    assert says in json.dumps([verdict["violations"], verdict["gates"]])
+
+
+def race_of_cas(system, fault, label, *words, takes=0, folder):
     trial = {
+        "takes": takes,
         "before": [{"f": "write", "key": "k1", "value": 1}],
         "operation": {"f": "cas", "key": "k1", "value": [1, 2]},
         "rival": {"f": "cas", "key": "k1", "value": [1, 3]},
         "faults": [{**fault, "at": {"asker": "clients", "asked": "redis", "label": label}}],
     }
-    (tmp_path / "plan.json").write_text(
+    (folder / "plan.json").write_text(
         json.dumps({"seed": 0, "duration": 0, "recovery": 0, "trials": [trial]})
     )
-    done = splitbrain("run", f"{on_redis}:Locked", "--plan", "plan.json", "--json", folder=tmp_path)
-    assert json.loads(done.stdout)["valid"] == valid, done.stdout
+    return json.loads(
+        splitbrain("run", system, "--plan", "plan.json", "--json", *words, folder=folder).stdout
+    )
 
 
 def test_a_protocol_without_labels_is_named_and_is_no_pass(tmp_path):

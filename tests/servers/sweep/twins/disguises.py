@@ -375,14 +375,28 @@ class SlowQuery(Kit):
     delay = 1.1
 
     def perform(self, operation, key):
+        self.be_slow()
+        return super().perform(operation, key)
+
+    def be_slow(self):
         if self.has_tables:
             with self.database() as db:
                 db.run(f"SELECT 1 FROM pg_sleep({self.delay})")
         else:
             with self.redis() as client:
                 client.blpop("revocations", self.delay)
-        return super().perform(operation, key)
 
     def begin(self, program):
         self.has_tables = bool(program.tables)
         super().begin(program)
+
+
+@disguise("latency")
+class LongLoop(SlowQuery):
+    """Each request begins with one small query for each of many items, like a rival that spins on a lock."""
+
+    def be_slow(self):
+        with self.database() if self.has_tables else self.redis() as store:
+            for _ in range(10):
+                store.run("SELECT 1") if self.has_tables else store.get("flags")
+                time.sleep(0.06)

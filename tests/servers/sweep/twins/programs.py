@@ -10,6 +10,7 @@ import time
 import uuid
 from contextlib import suppress
 from pathlib import Path
+from threading import Timer
 
 
 class Program:
@@ -163,3 +164,20 @@ class Tickets(Program):
 
     def chore(self):
         self.draw("probe", "counter:probes")
+
+
+class Stamps(Tickets):
+    """Answers at once with a key's numbers, and draws another in the background. The bug is the same."""
+
+    operations = ("stamp",)
+
+    def stamp(self, key):
+        with self.kit.redis() as client:
+            numbers = [int(number) for number in client.lrange(f"stamps:{key}", 0, -1)]
+        Timer(0.1, self.add, [key]).start()
+        return numbers
+
+    def add(self, key):
+        number = self.draw(key, f"counter:{key}")
+        with self.kit.redis() as client:
+            client.rpush(f"stamps:{key}", number)

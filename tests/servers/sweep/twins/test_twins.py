@@ -91,6 +91,22 @@ def test_no_disguise_turns_a_verdict_into_its_opposite(twin, tmp_path, unknown):
         assert verdict["valid"] is not twin.has_bug, verdict["reason"]
 
 
+@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("program", "has_bug", "disguises", "allowed"),
+    [
+        ("Invoices", True, "SlowQuery", {False}),
+        ("Tickets", True, "LongLoop", {False}),
+        ("Payments", True, "RoutedInserts OpaqueKeys PeriodicTask SlowQuery", {False, "unknown"}),
+        ("Stamps", True, "Pooled", {False}),
+        ("Stamps", False, "Pooled", {True}),
+    ],
+)
+def test_twins_whose_timing_misleads(program, has_bug, disguises, allowed, tmp_path):
+    twin = Twin(getattr(twin_adapters, program), has_bug, tuple(disguises.split()))
+    assert sweep(twin, tmp_path)["valid"] in allowed
+
+
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_a_sample_of_the_twins_gets_the_right_verdict(has_bug, tmp_path):
     quick = [twin for twin in drawn() if twin.has_bug == has_bug and twin.program is not twin_adapters.Jobs]

@@ -83,6 +83,11 @@ class Tickets(Twin):
     )
 
 
+class Stamps(Tickets):
+    workloads, promises = ("./twin_adapters.py:Stamping",), ("./twin_adapters.py:Distinct",)
+    stamp = posting("stamp")
+
+
 class Jobs(Twin):
     nodes = {
         "app": ServerRole(port=8000, after="store", tolerates=()),
@@ -112,6 +117,19 @@ class Shipping(InTurn):
 
 class Drawing(InTurn):
     name, summary, functions = "drawing", "draw numbers", ("draw",)
+
+
+class Stamping(InTurn):
+    name, summary, functions = "stamping", "stamp orders", ("stamp",)
+
+
+class Distinct(Promise):
+    name, summary, method = "distinct", "no order has a number twice", "operations"
+
+    def check(self, run):
+        for op in run.operations:
+            if op.status == "ok" and len(set(op.result)) < len(op.result):
+                yield Broken("TWICE", f"{op.key} has a number twice.", ((op, "sees it"),))
 
 
 class Numbered(Promise):
