@@ -56,7 +56,8 @@ class MessageFaults:
         """Yield an experiment for each fault at each step, with each rival."""
         stall = round(self._lease_of(scenario) + STALL_MARGIN_SECONDS, 3)
         # With several requests, our client is a library under test. A single one is all of the operation.
-        is_library = sum(point.asker == CLIENTS for point in scenario.steps) > 1
+        # On a new cluster, the steps are those that come besides the usual ones.
+        is_library = scenario.script.is_first or sum(point.asker == CLIENTS for point in scenario.steps) > 1
         for point in scenario.steps:
             for name in self._faults_at(point):
                 if point.asker == CLIENTS and not is_library and name != trials.LOSE_REPLY:

@@ -216,6 +216,8 @@ class MessageSteps(Steps):
         is_first = scripts[0].is_first
         if not is_first:
             scripts, tries = [replace(scripts[0], faults=()), *scripts], [0, *tries]
+        elif self._has_jobs:  # the fault may cost the only job, and a run without jobs proves nothing
+            scripts, tries = [*scripts, replace(scripts[0], faults=())], [*tries, 0]
         timed = (
             self._pace.timed(trial, is_first=is_first, is_second_try=earlier > 0)
             for trial, earlier in zip(self._calls.trials(scripts), tries, strict=True)

@@ -66,3 +66,12 @@ class Slow(Locked):
     def lock(self, db, key):
         for _ in range(6):
             db.blpop("nothing", 0.3)
+
+
+class Declaring(Queue):
+    """A client declares the queue before its first job."""
+
+    def submit(self, db, job):
+        if not db.exists("declared"):
+            db.set("declared", 1)
+        super().submit(db, job)

@@ -214,3 +214,10 @@ def test_a_service_that_knows_only_the_keys_of_its_workload_is_swept_on_those(po
     service.write_text(service.read_text().replace("answer = ", 'answer = "7000" not in self.path and '))
     verdict = sweep("./coupons.py:Coupons", "--faults=hold-request", folder=tmp_path)
     assert not_ok(verdict) == {(UPDATE, "hold-request"): ["TWICE"]}
+
+
+@pytest.mark.nightly
+def test_a_fault_that_costs_a_new_cluster_its_first_job_is_judged(on_redis, tmp_path):
+    verdict = sweep(f"{on_redis}:Declaring", "--faults=lose-request", folder=tmp_path)
+    first = [row for row in verdict["grid"] if row["group"] == "submit, on a new cluster"]
+    assert {row["cells"]["lose-request"]["result"] for row in first} == {"ok"}
