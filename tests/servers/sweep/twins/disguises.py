@@ -7,7 +7,7 @@ import time
 import uuid
 from base64 import b32decode, b32encode
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from functools import cache
 from itertools import count
 from threading import Thread, local
@@ -400,3 +400,121 @@ class LongLoop(SlowQuery):
             for _ in range(10):
                 store.run("SELECT 1") if self.has_tables else store.get("flags")
                 time.sleep(0.06)
+
+
+@disguise("driver")
+class NoAutocommit(Kit):
+    """As with an ORM, a statement outside a transaction gets its own BEGIN and COMMIT."""
+
+    class Connection(Database):
+        def run(self, statement, *values):
+            idle = self.connection.info.transaction_status == psycopg.pq.TransactionStatus.IDLE
+            if statement == "BEGIN" or not idle:
+                return super().run(statement, *values)
+            with self.connection.transaction():
+                return super().run(statement, *values)
+
+    def connect(self):
+        return self.Connection(*self.address(5432), prepare_threshold=None)
+
+
+@disguise("driver")
+class Middleware(NoAutocommit):
+    """Four layers each look something up first, in a transaction of their own."""
+
+    def begin(self, program):
+        self.layers = ("session", "account", "tenant", "locale") if program.tables else ()
+        super().begin(program)
+
+    def perform(self, operation, key):
+        if self.layers:
+            with self.database() as db:
+                for layer in self.layers:
+                    db.run("SELECT setting FROM pg_settings WHERE name = %s", layer)
+        return super().perform(operation, key)
+
+
+@disguise("guard")
+class LockPerKey(Kit):
+    """Requests for one key take turns, unless that would cure the bug. Those for different keys race."""
+
+    def begin(self, program):
+        self.program = program
+        super().begin(program)
+
+    def perform(self, operation, key):
+        if self.program.races_on_one_key:
+            return super().perform(operation, key)
+        if self.program.tables:
+            with closing(self.connect()) as db:
+                db.run("SELECT 1 FROM pg_advisory_lock(3, hashtext(%s))", key)
+                return super().perform(operation, key)
+        with self.redis() as client, client.lock(f"lock:{key}", timeout=5):
+            return super().perform(operation, key)
+
+
+@disguise("guard")
+class NoDoubleClicks(Kit):
+    """A request is refused if one for its key began less than 0.4 s ago and is still running."""
+
+    claim = """INSERT INTO clicks VALUES (%s, now()) ON CONFLICT (key) DO UPDATE SET began = now()
+        WHERE clicks.began < now() - interval '0.4 s' RETURNING key"""
+
+    def begin(self, program):
+        self.has_tables = bool(program.tables)
+        if self.has_tables:
+            with closing(self.connect()) as db:
+                db.run("SELECT pg_advisory_lock(4)")
+                db.run("CREATE TABLE IF NOT EXISTS clicks (key text PRIMARY KEY, began timestamptz)")
+        super().begin(program)
+
+    def perform(self, operation, key):
+        sql, name = self.has_tables, f"click:{key}"
+        with self.database() if sql else self.redis() as store:
+            if not (store.run(self.claim, key) if sql else store.set(name, 1, nx=True, px=400)):
+                raise RuntimeError("a request for this key is running")
+            try:
+                return super().perform(operation, key)
+            finally:
+                store.run("DELETE FROM clicks WHERE key = %s", key) if sql else store.delete(name)
+
+
+@disguise("pool")
+class RetryBudget(Kit):
+    """Connections are checked before use. Against retry storms, a node allows one retry in 30 s."""
+
+    attempt, next_retry = local(), 0
+
+    def perform(self, operation, key):
+        def afresh(key):
+            self.attempt.failed = False
+            return operation(key)
+
+        try:
+            return super().perform(afresh, key)
+        finally:
+            self.attempt.failed = False
+
+    @contextmanager
+    def database(self):
+        if getattr(self.attempt, "failed", False):
+            self.attempt.failed = False
+            if time.monotonic() < self.next_retry:
+                raise ConnectionError("the retry budget is spent")
+            self.next_retry = time.monotonic() + 30
+        try:
+            with super().database() as db:
+                db.run("SELECT pg_is_in_recovery()")
+                yield db
+        except Exception:
+            self.attempt.failed = True
+            raise
+
+
+@disguise("start")
+class SlowStart(Kit):
+    """A node needs five seconds to load its framework. A worker has no port that shows when it is ready."""
+
+    def begin(self, program):
+        time.sleep(5)
+        super().begin(program)

@@ -17,6 +17,8 @@ class Program:
     operations = ()
     tables = ()
     """Statements, in which `{id}` stands for the type of an ID."""
+    races_on_one_key = False
+    """Whether the bug needs two requests for the same key at once."""
 
     def __init__(self, kit, *, bug):
         self.kit, self.bug = kit, bug
@@ -85,6 +87,7 @@ class Parcels(Program):
     """Ships an order that was created and then paid. The bug: it checks and sets the state in two steps."""
 
     operations = ("create", "pay", "ship")
+    races_on_one_key = True
     tables = ("CREATE TABLE IF NOT EXISTS parcels (id {id}, key text UNIQUE, state text)",)
     change = "UPDATE parcels SET state = %s WHERE key = %s AND state = ANY(%s) RETURNING id"
 
