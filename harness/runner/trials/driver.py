@@ -51,6 +51,7 @@ if TYPE_CHECKING:
 
 ANSWERED = ("ok", "fail")
 RETRY_SECONDS = 0.05
+RIVAL_RETRY_SECONDS = 0.5
 MAX_RESULT_CHARACTERS = 200
 
 
@@ -214,6 +215,11 @@ class _Trials:
                 "give the program longer timeouts"
             )
         stage.wait(lambda: rival.done or is_blocked(record.messages, stage.now()), RIVAL_SECONDS)
+        if rival.outcome == "info" and trial.rival.value is None and held.fault.fault != STALL:
+            # A rival that is turned away with an error has not raced. Its user would try again.
+            stage.pause(RIVAL_RETRY_SECONDS)
+            rival = stage.begin(trial.rival, RIVAL)
+            stage.wait(lambda: rival.done, trial.overdue_after + RIVAL_RETRY_SECONDS)
         record.rival_waited = not rival.done
         if rival.done and trial.listens:
             self._quiet.wait(record.messages)

@@ -141,6 +141,9 @@ class Calls:
         has_plain_key = isinstance(self._samples[name][0].key, str | int)
         return bool(self._workload.awaited_notes) or (self.has_fresh_keys and has_plain_key)
 
+    def has_several_keys(self, name: str) -> bool:
+        return len(self._keys.get(name, ())) > 1
+
     def takes_value(self, name: str) -> bool:
         return name in self._samples and self._samples[name][0].value is not None
 
@@ -153,6 +156,11 @@ class Calls:
                 number = next(numbers)
                 key = self._key_for(script, number)
             trial = self._trial(script, key, number, samples)
+            if script.has_two_keys:
+                second = next(numbers)
+                trial = _with_rival_of(
+                    trial, self._trial(script, self._key_for(script, second), second, samples)
+                )
             trials.append(trial if trials else replace(trial, before=(*self.setup, *trial.before)))
         return tuple(trials)
 
@@ -261,6 +269,17 @@ def calls_of(usual: Prepared) -> Calls:
     if issubclass(usual.resolved.workload, Load):
         return LoadCalls(usual)
     return Calls(usual)
+
+
+def _with_rival_of(trial: Trial, other: Trial) -> Trial:
+    """Return a trial with the rival of another, and with the calls that set up and look at that one's key."""
+    return replace(
+        trial,
+        before=(*other.before, *trial.before),
+        rival=other.rival,
+        reads=(*trial.reads, *other.reads),
+        then=(*trial.then, *other.then),
+    )
 
 
 def _dry_run(workload: Workload, generator: Liftable, limit: int) -> list[Call]:

@@ -45,6 +45,8 @@ class Script(Struct, frozen=True, tag="messages"):
     is_first: bool = False
     """Whether it has to be the first operation on its cluster."""
     rest: float = 0.0
+    has_two_keys: bool = False
+    """Whether the rival has a key of its own, which gets the same calls before and afterwards."""
 
 
 class Crash(Struct, frozen=True, tag="disk"):

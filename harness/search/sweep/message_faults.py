@@ -59,6 +59,8 @@ class MessageFaults:
         # On a new cluster, the steps are those that come besides the usual ones.
         is_library = scenario.script.is_first or sum(point.asker == CLIENTS for point in scenario.steps) > 1
         for point in scenario.steps:
+            # Holding a reply is much like holding the next request, so other keys get only one kind of hold.
+            first_hold = next((name for name in self._faults_at(point) if name in HOLDS), None)
             for name in self._faults_at(point):
                 if point.asker == CLIENTS and not is_library and name != trials.LOSE_REPLY:
                     continue
@@ -67,10 +69,10 @@ class MessageFaults:
                     seconds = stall
                 fault = MessageFault(name, point, seconds)
                 for rival in _rivals_for(name, scenario):
-                    script = replace(scenario.script, rival=rival, faults=(fault,))
-                    yield Experiment(
-                        group=scenario.title, step=str(point), fault=name, rival=rival, how=script
-                    )
+                    yield _experiment(scenario, fault, rival)
+                if name == first_hold:
+                    for rival in scenario.rivals_on_other_keys:
+                        yield _experiment(scenario, fault, rival, has_two_keys=True)
 
     def _faults_at(self, point: MessagePoint) -> list[FaultName]:
         impossible: list[FaultName] = []
@@ -105,6 +107,18 @@ class MessageFaults:
                 if name not in HOLDS:
                     how = replace(script, faults=(*script.faults, MessageFault(name, point)))
                     yield Experiment(group=group, step=str(point), fault=name, how=how)
+
+
+def _experiment(
+    scenario: Scenario, fault: MessageFault, rival: str | None, *, has_two_keys: bool = False
+) -> Experiment:
+    return Experiment(
+        group=scenario.title,
+        step=str(fault.at),
+        fault=fault.fault,
+        rival=f"{rival} on another key" if has_two_keys else rival,
+        how=replace(scenario.script, rival=rival, faults=(fault,), has_two_keys=has_two_keys),
+    )
 
 
 def _recovery_steps(

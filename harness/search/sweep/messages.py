@@ -230,7 +230,8 @@ class MessageSteps(Steps):
         return Plan(seed=0, duration=0.0, recovery=self._recovery, trials=tuple(planned))
 
     def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
-        if script_of(one).is_first:
+        """The second try of a lost reply follows no other fault: see `_may_be_out_of_retries`."""
+        if script_of(one).is_first or (other.fault == trials.LOSE_REPLY and other.attempts):
             return one is other
         if one.group != other.group or not self._has_jobs:
             return one.group == other.group
@@ -247,7 +248,7 @@ class MessageSteps(Steps):
             Observed(
                 is_reached=self._is_reached(script_of(experiment), record),
                 astray=self._why_astray(script_of(experiment), record),
-                is_tentative=record.rival_waited,
+                is_tentative=record.rival_waited or _may_be_out_of_retries(record, records),
                 began=record.began / SECOND,
                 unjudged=record.unjudged or self._newly_unread(record),
                 passed=record.passed,
@@ -299,3 +300,18 @@ class MessageSteps(Steps):
 
     def books(self) -> dict[str, Any] | None:
         return books_as_json(self._books, self._log.links) if self._books else None
+
+
+def _may_be_out_of_retries(record: TrialRecord, of_its_run: Sequence[TrialRecord]) -> bool:
+    """Return whether a write lost its reply on a cluster that had already repeated a lost request.
+
+    The retry is what does the harm, and a budget or a circuit breaker may have ruled it out by then.
+    """
+    if not any(message.fault == trials.LOSE_REPLY and message.may_write for message in record.messages):
+        return False
+    return any(_has_retried(earlier) for earlier in of_its_run if earlier.began < record.began)
+
+
+def _has_retried(record: TrialRecord) -> bool:
+    lost = {one.kind for one in record.messages if one.fault in (trials.LOSE_REQUEST, trials.LOSE_REPLY)}
+    return any(one.kind in lost and one.faults_before and one.side == "operation" for one in record.messages)

@@ -46,6 +46,8 @@ class Scenario:
     script: Script
     steps: Steps
     rivals: tuple[str, ...]
+    rivals_on_other_keys: tuple[str, ...]
+    """Keys may share data, such as a counter, which a lock for each key does not protect."""
     lease: float
     awaited: frozenset[MessagePoint]
     """The kinds of request that always came before the operation ended."""
@@ -241,7 +243,14 @@ class Lessons:
         script = Script(name, way.before, reads=reads, then=then, samples=way.samples, is_first=way.is_first)
         lease = max((message.lease for message in self._messages(name)), default=0.0)
         awaited = (frozenset(message.kind for message in filter(run.may_await, run.messages)) for run in runs)
-        return Scenario(script, steps, rivals, lease, frozenset.intersection(*awaited))
+        on_other_keys = tuple(
+            rival
+            for rival in rivals
+            if rival not in reads
+            and self._calls.has_several_keys(name)
+            and self._calls.has_several_keys(rival)
+        )
+        return Scenario(script, steps, rivals, on_other_keys, lease, frozenset.intersection(*awaited))
 
     def _messages(self, name: str) -> list[Message]:
         return [

@@ -22,7 +22,7 @@ class Observed:
     astray: str = ""
     """Why its fault may have struck something other than its step."""
     is_tentative: bool = False
-    """Whether its pass rests on a judgement of time, so that a second try has to confirm it."""
+    """Whether its pass may be due to timing or to earlier experiments, so a second try has to confirm it."""
     is_impossible: bool = False
     """Whether its step turned out to come only where no fault can strike. A remark then says so."""
     began: float = 0.0

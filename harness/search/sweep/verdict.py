@@ -77,7 +77,10 @@ def _doubts(sweep: Sweep, counts: Counter[Result], reported_kinds: set[str]) -> 
         f"{counts[result]:,} {result}" for result in Result if counts[result] and result.startswith("not")
     ]
     if lacking:
-        yield f"Of {len(experiments):,} trials, some prove nothing: {listed(lacking)}. Add --resume to go on."
+        advice = "The sweep was stopped early. Add --resume to go on."
+        if not counts[Result.NOT_TRIED]:
+            advice = "Add --resume to try them again."
+        yield f"Of {len(experiments):,} trials, some prove nothing: {listed(lacking)}. {advice}"
     for experiment in {experiment.why: experiment for experiment in experiments if experiment.why}.values():
         yield f"Not judged, {experiment.fault} at `{experiment.step}`: {experiment.why.removesuffix('.')}."
 

@@ -79,11 +79,11 @@ class Wire:
 def learn(monkeypatch):
     """Return a function that gives a program's steps, each with its mark, and the doubts."""
 
-    def learned(program, tick=lambda wire: None, workload="Orders"):
+    def learned(program, tick=lambda wire: None, workload="Orders", faults=("lose-reply",)):
         usual = prepare(
             RunOptions(f"{ADAPTER}:Shop", workload=f"{ADAPTER}:{workload}", faults=(), on="local")
         )
-        steps, lessons = messages.MessageSteps(usual, ["lose-reply"], None), 0
+        steps, lessons = messages.MessageSteps(usual, faults, None), 0
         while (plan := steps.next_lesson()) is not None:
             lessons += steps.teaches_steps
             log = Wire(program, tick).run(plan.trials)
@@ -293,3 +293,28 @@ def test_a_message_that_is_in_no_list_or_a_step_without_a_row_unbalances_the_boo
     assert "has no row" in next(imbalances(learned.books, learned.grid[1:]))
     learned.books["accounts"][0]["entries"][0]["count"] -= 1
     assert "1 are in no list" in next(imbalances(learned.books, learned.grid))
+
+
+def test_one_hold_at_each_step_also_has_its_rival_on_another_key_which_is_looked_at(learn):
+    learned = learn(lambda wire, f, key: wire.ask("INCR total"), faults=("hold-request", "hold-reply"))
+    [apart] = [one for one in learned.experiments if one.rival == "order on another key"]
+    trial = learned.sweep.plan([apart]).trials[-1]
+    assert trial.operation.key != trial.rival.key
+    assert {call.key for call in trial.then} == {trial.operation.key, trial.rival.key}
+
+
+@pytest.mark.parametrize("retries", [0, 1])
+def test_a_lost_reply_after_an_earlier_retry_is_tried_again_on_a_fresh_cluster(learn, monkeypatch, retries):
+    learned = learn(lambda wire, f, key: wire.ask(f"SET {key} 1"))
+    write = {"asker": "app", "asked": "redis", "label": "SET ?", "node": "app", "sent": 1, "may_write": True}
+    lost, again = Message(**write, fault="lose-reply"), Message(**write, faults_before=1)
+    sent = [[], [lost, *[again] * retries], [lost]]
+    log = TrialLog(trials=[TrialRecord(began=at, struck=1, messages=own) for at, own in enumerate(sent)])
+    monkeypatch.setattr(messages, "read_trials", lambda run: log)
+    first, second = learned.experiments
+    assert [seen.is_tentative for seen in learned.sweep.observe([first, second], None)] == [
+        False,
+        bool(retries),
+    ]
+    second.attempts = retries
+    assert learned.sweep.may_share_a_run(first, second) == (not retries)

@@ -19,9 +19,13 @@ PROGRAMS = (
     twin_adapters.Jobs,
     twin_adapters.Tickets,
 )
-TWINS, MOST_UNKNOWN = 60, 6
+MIN_TWINS, MOST_UNKNOWN = 60, 6
+MOST_SECONDS = 600
+"""A sweep that needs longer counts as UNKNOWN."""
 SEED, SHARE_DISGUISED = 1, 0.5
 """A twin has a disguise of each group with this probability."""
+SLOW_GROUPS, SHARE_SLOWED = ("latency", "guard", "start"), 0.15
+"""These multiply the time of a sweep, so fewer twins wear them."""
 
 pytestmark = [
     pytest.mark.cluster,
@@ -46,12 +50,12 @@ def drawn():
     random, twins = Random(SEED), []
     every = [(group, kind) for group, kinds in GROUPS.items() for kind in kinds]
     for program, (own_group, own) in zip(cycle(PROGRAMS), cycle(every), strict=False):
-        if len(twins) >= max(TWINS, 2 * len(every)):
+        if len(twins) >= max(MIN_TWINS, 2 * len(every)):
             break
         worn = {
             group: random.choice(kinds)
             for group, kinds in GROUPS.items()
-            if random.random() < SHARE_DISGUISED
+            if random.random() < (SHARE_SLOWED if group in SLOW_GROUPS else SHARE_DISGUISED)
         }
         names = tuple(kind.__name__ for kind in (worn | {own_group: own}).values())
         twins += [Twin(program, has_bug, names) for has_bug in (False, True)]
@@ -64,7 +68,7 @@ def sweep(twin, folder):
     done = splitbrain(
         *("explore", system, "--sweep", "--json", "--faults", twin.program.shown_by, *kit.flags),
         *("--nodes", f"{role}={kit.nodes}", "--setting", f"bug={json.dumps(twin.has_bug)}"),
-        *("--setting", f"disguises={'+'.join(twin.disguises)}"),
+        *("--setting", f"disguises={'+'.join(twin.disguises)}", "--time", str(MOST_SECONDS)),
         folder=folder,
     )
     (folder / "verdict.json").write_text(done.stdout)
@@ -97,12 +101,16 @@ def test_no_disguise_turns_a_verdict_into_its_opposite(twin, tmp_path, unknown):
     [
         ("Invoices", True, "SlowQuery", {False}),
         ("Tickets", True, "LongLoop", {False}),
+        ("Tickets", True, "NoDoubleClicks", {False}),
         ("Payments", True, "RoutedInserts OpaqueKeys PeriodicTask SlowQuery", {False, "unknown"}),
+        ("Invoices", True, "LockPerKey", {False}),
+        ("Parcels", True, "NoDoubleClicks", {False}),
+        ("Payments", True, "RetryBudget", {False}),
         ("Stamps", True, "Pooled", {False}),
         ("Stamps", False, "Pooled", {True}),
     ],
 )
-def test_twins_whose_timing_misleads(program, has_bug, disguises, allowed, tmp_path):
+def test_disguises_that_hide_their_programs_bug_best(program, has_bug, disguises, allowed, tmp_path):
     twin = Twin(getattr(twin_adapters, program), has_bug, tuple(disguises.split()))
     assert sweep(twin, tmp_path)["valid"] in allowed
 
