@@ -77,14 +77,28 @@ def _subscribe_from_outside() -> socket.socket:
         return _subscribe()
     ancestor = process_tree.parent_of(os.getpid())
     while ancestor:
-        with suppress(OSError), ExitStack() as stack:
-            own = stack.enter_context(Path("/proc/self/ns/net").open("rb"))
-            other = stack.enter_context(Path(f"/proc/{ancestor}/ns/net").open("rb"))
-            namespaces.enter(other.fileno(), namespaces.NETWORK)
-            stack.callback(_return_to, own.fileno())
-            return _subscribe()
+        for network in networks_of(ancestor):
+            with suppress(OSError), ExitStack() as stack:
+                own = stack.enter_context(Path("/proc/self/ns/net").open("rb"))
+                other = stack.enter_context(network.open("rb"))
+                namespaces.enter(other.fileno(), namespaces.NETWORK)
+                stack.callback(_return_to, own.fileno())
+                return _subscribe()
         ancestor = process_tree.parent_of(ancestor)
     raise OSError("The kernel does not report the exits of processes here.")
+
+
+def networks_of(pid: int) -> Iterator[Path]:
+    """Yield the network namespace that a process is in, and those that it keeps open.
+
+    During a run, the controller only keeps the machine's open. The shell that started it may be gone.
+    """
+    yield Path(f"/proc/{pid}/ns/net")
+    with suppress(OSError):
+        for descriptor in Path(f"/proc/{pid}/fd").iterdir():
+            with suppress(FileNotFoundError):
+                if descriptor.readlink().name.startswith("net:["):
+                    yield descriptor
 
 
 def _return_to(namespace: int) -> None:

@@ -1,6 +1,7 @@
 """A sample of the model's defects, on real processes."""
 
 import json
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -8,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import splitbrain
+from splitbrain.agent.process_events import networks_of
 from splitbrain.errors import UsageError
 
 pytestmark = pytest.mark.cluster
@@ -113,6 +115,11 @@ def test_the_children_of_real_programs_come_and_go_and_only_a_crash_counts(tmp_p
     )
     assert verdict.valid is not crash, verdict.reason
     assert ("had a child process that crashed" if crash else "No node exited unexpectedly") in verdict.reason
+
+
+def test_children_can_be_watched_through_the_network_that_the_controller_has_left():
+    with Path("/proc/self/ns/net").open("rb") as kept:
+        assert Path(f"/proc/{os.getpid()}/fd/{kept.fileno()}") in networks_of(os.getpid())
 
 
 def can_see_children():
