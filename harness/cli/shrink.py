@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 def shrink(run: Path, *, json_output: bool, **options: Any) -> int:
     """Reduce a failing RUN or replay FILE to the smallest one with the same kind of violation.
 
-    A simulated run loses nodes, operations, faults and irregular message timing. The result is a
+    From a simulated run it removes nodes, operations, faults and irregular message timing. The result is a
     replay file, with its story and its diagram. The same --runs give the same result.
 
     A run of servers or Maelstrom programs is repeated with fewer and shorter faults. The result is the

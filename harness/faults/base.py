@@ -186,6 +186,10 @@ CONNECTION_FAULTS = ("lost-reply", "connection-reset")
 """The faults that strike single connections. Searches and shrinking vary how often they strike."""
 
 
+BEYOND_THE_MODEL = "The test went beyond the fault model of"
+"""Stored verdicts have this only as the last sentence of their reason, where an issue's report finds it."""
+
+
 def not_promised(system: type[System], faults: Collection[str]) -> str:
     """Return a sentence on the faults that a system's `tolerates` doesn't list, "" if there are none."""
     unaimed = {split_aim(name)[0] for name in faults}
@@ -194,7 +198,7 @@ def not_promised(system: type[System], faults: Collection[str]) -> str:
     if not beyond:
         return ""
     named = " and ".join(name.rpartition(":")[2] for name in beyond)
-    return f"The test went beyond the fault model of {system.name}: its `tolerates` doesn't list {named}."
+    return f"{BEYOND_THE_MODEL} {system.name}: its `tolerates` doesn't list {named}."
 
 
 def _implied_by(name: str) -> str | None:

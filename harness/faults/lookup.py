@@ -12,7 +12,7 @@ from ..plugins import registry
 from ..servers.adapter import Servers
 from ..servers.roles import clients_role, command_faults, roles_of
 from .aimed import aimed, among
-from .base import CONNECTION_FAULTS, Fault
+from .base import BEYOND_THE_MODEL, CONNECTION_FAULTS, Fault
 from .kinds.administration import ServerMembership, command_fault, maintenance_fault
 from .kinds.commands import shell_fault
 from .kinds.process import PowerCut, Stop
@@ -126,5 +126,5 @@ def beyond_roles(system: type[System], records: Iterable[FaultRecord], members: 
         tolerant = _tolerating(system, record.fault) if record.fault in claimed else ()
         if tolerant and record.nodes and not any(role_of.get(node) in tolerant for node in record.nodes):
             why = f"{role_of.get(record.nodes[0])} doesn't tolerate {record.fault}"
-            return f"The test went beyond the fault model of {system.name}: {why}."
+            return f"{BEYOND_THE_MODEL} {system.name}: {why}."
     return ""

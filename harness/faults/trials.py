@@ -37,7 +37,7 @@ MESSAGE_FAULTS: dict[FaultName, str] = {
 HOLDS = (HOLD_REQUEST, HOLD_REPLY, STALL)
 MAX_STALL_SECONDS = 86_400
 RIVAL_SECONDS = 5.0
-"""An overdue rival that says nothing may wait for a lock within a process. It gets this much longer."""
+"""Extra seconds for an overdue rival, unless its messages show that it is blocked."""
 OVERDUE_FACTOR = 2
 
 Mark: TypeAlias = Literal[

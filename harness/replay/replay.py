@@ -146,9 +146,9 @@ def repeat(replayed: Replay, *, bugs: Sequence[str] | None = None) -> Repetition
         gone = [*sorted(set(replayed.effects) - set(occurred))]
         new = [*sorted(set(occurred) - set(replayed.effects))]
         if gone:
-            remarks.append(f"Only in the recorded run: {', '.join(gone)}.")
+            remarks.append(f"What nodes did only in the recorded run: {', '.join(gone)}.")
         if new and replayed.effects:
-            remarks.append(f"Only in this run: {', '.join(new)}.")
+            remarks.append(f"What nodes did only in this run: {', '.join(new)}.")
     remarks += [
         f"In this run no node did `{each.effect}`, which {each.by} names." for each in mismatch.unused
     ]

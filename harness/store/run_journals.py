@@ -1,10 +1,11 @@
-"""Indexes runs that left only a journal line, which are needed to know how rare a failure is.
+"""`Run`, the result of one run of a search or campaign, and the journals that keep such results.
 
     explored.jsonl              a line for each real run of `splitbrain explore`, or many simulated ones
     campaigns/NAME/runs.jsonl   a line for each run of a campaign
 
-Journals only grow, so the index reads only what was appended. A line that names a run directory is skipped,
-since that run is already in the index. The tables are:
+The index counts these runs, to know how rare a failure is. Journals only grow, so it reads only what was
+appended. A line that names a run directory is skipped, since that run is already in the index. So is a run
+that the harness could not carry out. The tables are:
 
     others     run counts by finding ('': none), system, seeded bugs and revision
     tried      run counts by fault ('': all)

@@ -1,9 +1,11 @@
 """Clients submit jobs while faults are injected, and workers note when each starts and ends.
 
-The drain then waits for the accepted jobs. It goes on submitting meanwhile, for three reasons: many queues
+After the faults a final phase, the *drain*, waits for the accepted jobs.
+
+The drain goes on submitting meanwhile, for three reasons: many queues
 recover old jobs only when they are busy, each worker has to show that it works again, and a job is lost, and
 not merely late, only if later ones overtake it. Last it waits for those later jobs, since a fault may have
-left a queue that drops some. `checkers/protocols/background_jobs.py` has the properties.
+left a queue that drops some. `checkers/protocols/background_jobs.py` has the properties and the jobs' IDs.
 """
 
 from collections import Counter
@@ -23,7 +25,7 @@ BURST = 16
 BURST_INTERVAL_NS = SECOND
 POLL_NS = SECOND // 20
 MAX_AWAITED_ENDS = 3
-"""How often one job's end prolongs the drain. Faults may leave some copies of it, but not an endless row."""
+"""How often one job's end prolongs the drain. Endless redelivery must not prolong it for ever."""
 
 
 @dataclass

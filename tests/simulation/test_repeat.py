@@ -69,8 +69,8 @@ def test_effects_that_came_or_went_since_are_told(stale):
         effects=("send gossip", *(each for each in stale.effects if each != "send vote")),
     )
     remarks = repeat(changed).remarks
-    assert "Only in the recorded run: send gossip." in remarks
-    assert "Only in this run: send vote." in remarks
+    assert "What nodes did only in the recorded run: send gossip." in remarks
+    assert "What nodes did only in this run: send vote." in remarks
 
 
 def test_a_deviation_from_a_message_that_the_code_does_not_have_is_refused(stale):

@@ -126,7 +126,7 @@ def _at_once(contents: Contents, value: int, gap: int, placements: Placements) -
 
 @part
 def _put_in(contents: Contents, placed: Placed, values: Column, placements: Placements) -> Placed:
-    """Insert values with a made-up pop, each where it is longest until a call sees a value below it."""
+    """Insert values with a made-up pop, each where the next call that sees a value below it comes latest."""
     disturbed, count = _disturbed(placed, len(contents.first)), len(placed.gaps)
     places, gaps, order = zeros(len(values)), zeros(len(values)), counting(len(values))
     for at in order:

@@ -1,7 +1,8 @@
 """The verifier's locks, each one register.
 
 A *mutex* is a register that holds "free" or "held": an acquire finds the first and leaves the second. An
-*owned mutex* holds the number of its holder instead. An operation of unknown outcome is an attempt.
+*owned mutex* holds the number of its holder instead. An operation of unknown outcome changes the lock if
+it can, and otherwise does nothing.
 
 A *reentrant lock* holds "free", or its hold count and holder. A *fenced lock* holds its holder, or null,
 and the last token:
@@ -17,8 +18,8 @@ The same steps with a question mark have an unknown outcome, and do nothing wher
 are integers, so an unreported token was at least one greater than the last. Exactly one greater is the
 weakest assumption: every step that is legal after a greater token is legal after this one too.
 
-From the greatest token that an acquire returned on, all last tokens are merged. After any of them no `grant p
-t` is legal, and the other steps don't look at the token and never lower it.
+A last token above the greatest that any acquire returned is treated as equal to that one. After either, no
+`grant p t` is legal, and the other steps don't look at the token and never lower it.
 """
 
 from __future__ import annotations

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class ShellFault(Fault):
-    """Run one command to begin the fault, and any other to end it.
+    """Run one command to begin the fault, and a second one, if given, to end it.
 
     That a command succeeded shows nothing. The fault took effect if its probe's answer changed. Otherwise
     that is left open, for the judge to see whether clients noticed it (`judging/rules/commands.py`).
@@ -27,9 +27,9 @@ class ShellFault(Fault):
     overlaps = False  # nobody knows what two of them do to each other
     is_slow_to_begin = True
     role: ClassVar[str]
-    """That of the endpoints."""
+    """The role of the running system's endpoints."""
     is_aimed: ClassVar[bool]
-    """Whether it hits one endpoint. If not, it may hit any."""
+    """Whether it hits one endpoint. If not, all count as hit."""
 
     def draw(self, random: Random, room: Room) -> Draw:
         del random

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from ...faults.base import BEYOND_THE_MODEL
 from ...faults.trials import Call
 from ...servers.builds import COMPOSE, LOAD
 from ...verdict import KINDS
@@ -57,6 +58,7 @@ class Material:
     recurrence: Sequence[str]
     command: str
     struck_nodes: Sequence[str]
+    """The nodes whose data folder is attached."""
     attached: Mapping[str, str]
     shrunk: Mapping[str, Any] = field(default_factory=dict)
     """What `shrink` has shown of this run's plan, if anything."""
@@ -183,8 +185,8 @@ def _expected(material: Material) -> Iterator[str]:
         yield text(
             f"The system keeps the property {listed(failed)}. This run shows: {KINDS.get(kind, kind)}."
         )
-    if beyond := re.search(r"its `tolerates` doesn't list (.*)\.$", material.verdict["reason"]):
-        yield text(f"The test's description of the system does not claim that under {beyond[1]}.")
+    if beyond := material.verdict["reason"].partition(BEYOND_THE_MODEL)[2]:
+        yield text(f"The test's description of the system does not claim that. {BEYOND_THE_MODEL}{beyond}")
 
 
 def _happened(material: Material, witness: Witness) -> Iterator[str]:

@@ -118,10 +118,12 @@ class Marks:
         node = message.destination
         for field in filter(message.body.__contains__, EPOCHS):
             rises = self._rises.get(_Epoch.of(node, field, message.body), ())
-            reached = next((each.value for each in reversed(rises) if each.order < arrived), None)
-            if _is_lower(message.body[field], reached):
-                old = say_value(message.body[field])
-                return f"stale: it has {field} {old}, but {node} has reached {say_value(reached)}"
+            rise = next((each for each in reversed(rises) if each.order < arrived), None)
+            if rise is not None and _is_lower(message.body[field], rise.value):
+                old, reached = say_value(message.body[field]), say_value(rise.value)
+                if any(each.node == node and rise.order < each.order < arrived for each in self._restarts):
+                    return f"stale: it has {field} {old}, but {node} had reached {reached} before its restart"
+                return f"stale: it has {field} {old}, but {node} has reached {reached}"
         return ""
 
     def _of_restart(self, message: Message, arrived: int) -> str:

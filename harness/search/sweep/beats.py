@@ -1,4 +1,4 @@
-"""Tells by their timing whether requests are all a timer's, where their contents can't.
+"""Uses timing to tell whether a request comes only from a periodic task, or from an operation too.
 
 The *beat* of a request is the shortest pause between two of them that a node makes at rest. If an operation
 sends the same request, that splits one of the timer's pauses, so one part is at most half as long. Messages
@@ -32,7 +32,7 @@ SHORTEST_BEAT_NS = SECOND // 20
 UNKNOWN_BEAT_NS = round(THOROUGH_REST_SECONDS / 2 * SECOND)
 """A timer that a thorough look hears only once is at least this slow."""
 CROWDED_SHARE = 0.6
-"""Of the beat. It is above a half, since a timer's pauses get longer when its node is busy."""
+"""Crowded messages span less than this share of the beat. It is above a half, since load lengthens pauses."""
 MIN_CROWDS = 2
 """A single one may be a timer that catches up after a delay."""
 
@@ -50,7 +50,7 @@ class Beat(NamedTuple):
 
 
 class Timers:
-    """The requests that come at rest, compared with the same requests in the `runs` of a lesson."""
+    """The requests that come at rest, compared with the same requests in `runs`, which had no faults."""
 
     def __init__(self, at_rest: Iterable[Message] = (), runs: Sequence[OperationRun] = ()) -> None:
         by_kind = defaultdict(list)
@@ -60,9 +60,9 @@ class Timers:
         self._runs = [run for run in runs if run.purpose is not Purpose.FIRST]
 
     def is_only_periodic(self, kind: MessagePoint) -> bool:
-        """Return whether the timing shows that no operation sends a request without its key."""
+        """Return whether the timing shows that all such requests that name no key come from a timer."""
         beat = self._beats.get(kind)
-        if beat is None or beat.burst > 1:  # among very frequent messages, one more would not show
+        if beat is None or beat.burst > 1:  # among messages that are close anyway, one more may not show
             return False
         return not beat.crowds(message for _, message in self._keyless(kind))
 

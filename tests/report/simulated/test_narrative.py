@@ -199,8 +199,8 @@ def test_a_run_without_its_trace_can_not_be_told(stale_read):
         render_narrative(case, dataclasses.replace(outcome, trace=None), assessment)
 
 
-def story_of(name):
-    shown = repeat(read_replay(REPLAYS / f"{name}.json"))
+def story_of(name, folder=REPLAYS):
+    shown = repeat(read_replay(folder / f"{name}.json"))
     return render_narrative(shown.case, shown.outcome, shown.assessment, width=200)
 
 
@@ -254,3 +254,7 @@ def test_a_long_line_is_not_cut_where_its_values_differ(told):
     old, new = (f"{'a' * 40}-{each}-{'z' * 40}" for each in ("old", "new"))
     text = render_narrative(*told([(0.02, 0, "cas", [old, new])]), width=60)
     assert re.search(r"cas\s+\S+-old-\S+\s+->\s+\S+-new-", text)
+
+
+def test_a_node_that_has_restarted_is_not_said_to_know_its_earlier_term():
+    assert "had reached 1 before its restart" in story_of("forgotten-term", Path(__file__).parent)
