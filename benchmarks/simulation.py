@@ -7,8 +7,8 @@ A run is the generated case of a seed, simulated and checked as in a search. An 
 message, a timer or a finished sync. The stack is sampled, and a sample belongs to the part that its innermost
 known module is in. Without names, all reference systems are measured.
 
-`--campaign` runs the whole command instead, on one core, and counts its runs. Without names it has ten
-systems.
+`--campaign` runs the whole command instead, with one worker, and counts its runs. Without names it has ten
+systems. Two installations take turns ten times a second, so that both see the same machine.
 
 `--beside` measures another installation in turn. Exit code 1 if the same seeds give other runs there.
 """
@@ -26,7 +26,7 @@ import tempfile
 from collections import Counter
 from functools import cache
 from pathlib import Path
-from time import process_time
+from time import process_time, sleep
 from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32
 
@@ -44,6 +44,7 @@ if TYPE_CHECKING:
 CAMPAIGN_SYSTEMS = ("raft", "kv", "paxos", "multipaxos", "two-phase-commit", "three-phase-commit")
 CAMPAIGN_SYSTEMS += ("primary-backup", "sharded-kv", "lock-service", "quorum-kv")
 SAMPLE_SECONDS = 0.002
+TURN_SECONDS = 0.1
 PARTS = {
     "copying": ("backends.sim.json_copy", "systems.json_text"),
     "network": tuple(
@@ -133,19 +134,46 @@ def compare_systems(systems: Sequence[str], seeds: int, beside: str | None) -> b
     return are_same
 
 
-def campaign(python: str, systems: Sequence[str], seconds: float) -> float:
-    """Run a campaign, print its runs, and return how many it made in a processor second."""
+def take_turns(processes: Sequence[subprocess.Popen[bytes]]) -> list[float]:
+    """Let one process group run at a time until all have ended. Return the processor seconds of each."""
+    used: dict[int, float] = {}
+    try:
+        while running := [each for each in processes if each.returncode is None]:
+            for process in running:
+                os.killpg(process.pid, signal.SIGCONT)
+                sleep(TURN_SECONDS)
+                before = sum(os.times()[2:4])  # the time of a child is added when it is reaped
+                if process.poll() is None:
+                    os.killpg(process.pid, signal.SIGSTOP)
+                else:
+                    used[process.pid] = sum(os.times()[2:4]) - before
+    finally:
+        for process in processes:
+            if process.returncode is None:
+                os.killpg(process.pid, signal.SIGKILL)
+    return [used[process.pid] for process in processes]
+
+
+def compare_campaigns(pythons: Sequence[str], systems: Sequence[str], seconds: float) -> None:
+    """Give a campaign of each installation that many seconds, and print their runs."""
     with tempfile.TemporaryDirectory() as folder:
-        plan = Path(folder, "plan.toml")
-        plan.write_text(f"hours = {seconds / 3600}\nseed = 0\n[[tests]]\nsystem = {json.dumps(systems)}\n")
-        command = [python, "-m", "splitbrain", "campaign", str(plan), "--jobs=1", "--json", "--store", folder]
-        before = os.times()
-        summary = json.loads(subprocess.run(command, capture_output=True, check=False).stdout)
-        after = os.times()
-    used = after.children_user + after.children_system - before.children_user - before.children_system
-    each = ", ".join(f"{test['system']} {test['runs']}" for test in summary["tests"])
-    print(f"{python}: {summary['runs']} runs in {used:.0f} processor seconds ({each})", flush=True)
-    return float(summary["runs"] / used)
+        plan, hours = Path(folder, "plan.toml"), len(pythons) * seconds / 3600
+        plan.write_text(f"hours = {hours}\nseed = 0\n[[tests]]\nsystem = {json.dumps(systems)}\n")
+        outputs, processes = [Path(folder, f"{at}.json") for at in range(len(pythons))], []
+        for python, output in zip(pythons, outputs, strict=True):
+            command = [python, "-m", "splitbrain", "campaign", str(plan), "--jobs=1", "--json"]
+            command += ["--store", str(output.with_suffix(""))]
+            with output.open("wb") as file:
+                processes += [
+                    subprocess.Popen(command, stdout=file, stderr=subprocess.DEVNULL, process_group=0)
+                ]
+        used = take_turns(processes)
+        summaries = [json.loads(output.read_bytes()) for output in outputs]
+    for python, summary, spent in zip(pythons, summaries, used, strict=True):
+        each = ", ".join(f"{test['system']} {test['runs']}" for test in summary["tests"])
+        print(f"{python}: {summary['runs']} runs in {spent:.0f} processor seconds ({each})")
+    if len(pythons) > 1:
+        print(f"ratio: {summaries[0]['runs'] / used[0] / (summaries[1]['runs'] / used[1]):.2f}")
 
 
 def main() -> int:
@@ -161,13 +189,13 @@ def main() -> int:
     if asked.json:
         print(json.dumps(measure(asked.systems[0], asked.seeds)))
         return 0
+    # Otherwise each process of an editable installation would compile all its modules again.
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     print(f"{machine()}\n")
     if asked.campaign is None:
         return int(not compare_systems(asked.systems or registry.names("systems"), asked.seeds, asked.beside))
-    ours = campaign(sys.executable, asked.systems or CAMPAIGN_SYSTEMS, asked.campaign)
-    if asked.beside:
-        theirs = campaign(asked.beside, asked.systems or CAMPAIGN_SYSTEMS, asked.campaign)
-        print(f"ratio: {ours / theirs:.2f}")
+    pythons = [sys.executable, asked.beside] if asked.beside else [sys.executable]
+    compare_campaigns(pythons, asked.systems or CAMPAIGN_SYSTEMS, asked.campaign)
     return 0
 
 
