@@ -62,6 +62,10 @@ MAX_PAUSE_SECONDS = 0.16
 """Seconds between a refusal and the next attempt; doubles from the first to the longest."""
 
 WAKE = "wake"
+_CANCEL_WAKE = CancelTimer(WAKE)
+
+_new = tuple.__new__
+"""Half the cost of calling the class of a named tuple."""
 
 
 class Requests:
@@ -170,7 +174,7 @@ class SessionClient(Client):
         """Create a new request for the operation, with no attempts yet."""
         self._msg_id += 1
         body = self._requests.request(invoke.f, invoke.key, invoke.value)
-        self._operation = _Operation(invoke, {**body, "msg_id": self._msg_id})
+        self._operation = _new(_Operation, (invoke, {**body, "msg_id": self._msg_id}))
         self._undecided = {}
 
     def _received(self, src: str, body: Body, now: int) -> list[ClientEffect]:
@@ -249,7 +253,10 @@ class SessionClient(Client):
         self._pausing = False
         self._asked = (*self._asked, node)
         self._undecided[node] = self._undecided.get(node, 0) + 1
-        return [Send(node, self._operation.request), self._wake_after(self._attempt_timeout, now)]
+        return [
+            _new(Send, (node, self._operation.request, None)),
+            self._wake_after(self._attempt_timeout, now),
+        ]
 
     def _rest(self, now: int) -> list[ClientEffect]:
         """Pause before the next attempt, longer each time within one operation."""
@@ -260,7 +267,7 @@ class SessionClient(Client):
 
     def _wake_after(self, delay: int, now: int) -> SetTimer:
         assert self._operation is not None
-        return SetTimer(WAKE, max(0, min(delay, self._operation.invoke.deadline - now)))
+        return _new(SetTimer, (WAKE, max(0, min(delay, self._operation.invoke.deadline - now))))
 
     def _settle(self, node: str) -> None:
         """Record that one attempt on `node` definitely had no effect."""
@@ -272,4 +279,4 @@ class SessionClient(Client):
 
     def _complete(self, completion: Complete) -> list[ClientEffect]:
         self._operation = None
-        return [CancelTimer(WAKE), completion]
+        return [_CANCEL_WAKE, completion]

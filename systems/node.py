@@ -111,6 +111,7 @@ class Node(contract.BaseNode):
         self._replaying = False
         self._incarnation = self._ids = 0
         self._names = frozenset(each.name for each in members)
+        self._of_role: dict[tuple[str, str | None], tuple[Sequence[Member], tuple[str, ...]]] = {}
         self._timers: dict[str, tuple[Callable[..., None], tuple[Any, ...]]] = {}
         self._asked: dict[str, _Asked] = {}
         table = handlers_of(type(self))
@@ -155,7 +156,12 @@ class Node(contract.BaseNode):
 
     def of_role(self, role: str, group: str | None = None) -> tuple[str, ...]:
         """Return the names of a role's members, of one group if it is given."""
-        return tuple(each.name for each in self.members if each.role == role and group in (None, each.group))
+        members, names = self._of_role.get((role, group), (None, ()))
+        if members is not self.members:  # a node may replace its members
+            members = tuple(self.members)
+            names = tuple(each.name for each in members if each.role == role and group in (None, each.group))
+            self._of_role[role, group] = members, names
+        return names
 
     def send(
         self, dest: str | Iterable[str], kind: str, /, *, after: int | _Newest | None = NEWEST, **fields: Json
@@ -163,11 +169,12 @@ class Node(contract.BaseNode):
         """Send a message to a member, or the same one to several."""
         # By far the most frequent action, so `body_of` is inlined.
         body = {"type": kind, **(fields if RESERVED.isdisjoint(fields) else plain(fields))}
-        wait = None if after is None else self._wait(after)
+        wait = self.newest if after is NEWEST else self._wait(after)
         if type(dest) is str:
             self.effects.append(_new(Send, (dest, body, wait)))
         else:
-            self.effects.extend([_new(Send, (each, body, wait)) for each in dest])
+            for each in dest:
+                self.effects.append(_new(Send, (each, body, wait)))
 
     def answer(
         self, request: Sequence[Json], /, *, after: int | _Newest | None = NEWEST, **fields: Json
@@ -225,7 +232,7 @@ class Node(contract.BaseNode):
     def note(self, kind: str, /, *, after: int | _Newest | None = NEWEST, **fields: Json) -> None:
         """Report the node's state or an action to the harness. A note has no effect on the protocol."""
         checked = fields if RESERVED.isdisjoint(fields) else plain(fields)
-        wait = None if after is None else self._wait(after)
+        wait = self.newest if after is NEWEST else self._wait(after)
         self.effects.append(_new(Note, (kind, checked, wait, self._replaying)))
 
     def persist(self, kind: str, /, **fields: Json) -> int:

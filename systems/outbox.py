@@ -73,16 +73,16 @@ class Outbox:
             kept = _new(Note, (effect.kind, self._freeze(effect.fields), after, effect.again))
         else:
             assert type(effect) is Reply
-            kept = Reply(effect.dest, effect.msg_id, self._freeze(effect.body), after)
+            kept = _new(Reply, (effect.dest, effect.msg_id, self._freeze(effect.body), after))
         (self.free if after <= self.durable else self._waiting).append(kept)
         return True
 
     def sync(self, identity: int) -> None:
         """Mark all records up to this one as durable, and release their effects."""
         self.durable = identity
-        if self._waiting:
-            self.free.extend([effect for effect in self._waiting if (effect.after or 0) <= identity])
-            self._waiting = [effect for effect in self._waiting if (effect.after or 0) > identity]
+        waiting, self._waiting = self._waiting, []
+        for effect in waiting:
+            (self.free if (effect.after or 0) <= identity else self._waiting).append(effect)
 
 
 def label(effect: Effect) -> str:

@@ -12,6 +12,7 @@ from ..backends.sim.watchdog import StuckError
 from ..findings.fingerprint import fingerprint
 from ..search.generate.cases import draw, surveyed
 from ..search.task import Task, repeats
+from ..simulation.coverage import milestones_of
 from ..simulation.stored_run import keep_case
 from ..store.run_journals import FAILED, Run
 
@@ -31,7 +32,7 @@ def simulate_one(test: Test, run: Run, store: Path, *, check_determinism: bool) 
     task = Task(test.system, test.bugs, test.limits, space.vocabulary, sample=0)
     if check_determinism and (divergence := repeats(task, run.seed)):
         return replace(run, verdict="unknown", reason=NOT_DETERMINISTIC, divergence=divergence.sentence())
-    made = task.prepare()(run.seed)
+    made = task.run(space, milestones_of(space.described), run.seed, draw(space, run.seed))
     if made.verdict == FAILED:
         raise StuckError(made.reason)
     # States of different tests must differ, since the journal leaves out those that it has had.

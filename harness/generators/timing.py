@@ -56,6 +56,10 @@ class Paced(Wrapper):
             return answer, Paced(inner, self.interval, stream, scheduled + gap)
         return EXHAUSTED if answer is None else (answer, self.around(inner))
 
+    def around(self, inner: Generator) -> Generator:
+        # Every run has this generator, and `dataclasses.replace` is slow.
+        return self if inner is self.inner else Paced(inner, self.interval, self.stream, self.due)
+
 
 @dataclass(frozen=True, slots=True)
 class TimeLimit(Wrapper):
