@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ..errors import HarnessError, UsageError
@@ -18,19 +17,16 @@ NEVER = 1 << 63
 """Later than any time."""
 
 
-@dataclass(slots=True)
 class Session:
     """A thread as one process with one client session; `deadline` is that of its open operation."""
 
-    thread: int
-    process: int
-    name: str
-    client: Client
-    invocation: Invocation | None = None
-    deadline: int = NEVER
-    node: str | None = None
-    """The node that the open operation was last sent to, or last heard from."""
-    timers: dict[str, int] = field(default_factory=dict)
+    def __init__(self, thread: int, process: int, name: str, client: Client) -> None:
+        self.thread, self.process, self.name, self.client = thread, process, name, client
+        self.invocation: Invocation | None = None
+        self.deadline = NEVER
+        self.node: str | None = None
+        """The node that the open operation was last sent to, or last heard from."""
+        self.timers: dict[str, int] = {}
 
 
 class ClientThreads:
@@ -86,23 +82,23 @@ class ClientThreads:
 
     def due(self, now: int) -> list[tuple[int, Session, str]]:
         """Return the timers that have run out, as (time, session, timer), in order of time, then thread."""
-        due = [
-            (at, session.thread, name)
-            for session in self._threads
-            if session.timers
-            for name, at in session.timers.items()
-            if at <= now
-        ]
+        due = []
+        session: Session
+        for session in self._threads:
+            for name, at in session.timers.items():
+                if at <= now:
+                    due.append((at, session.thread, name))
         return [(at, self._threads[thread], name) for at, thread, name in sorted(due)]
 
     def next_instant(self) -> int:
         """Return the first of all timers and deadlines, or `NEVER`."""
-        instants = []
+        first = NEVER
+        session: Session
         for session in self._threads:
-            instants.append(session.deadline)
-            if session.timers:
-                instants += session.timers.values()
-        return min(instants)
+            first = min(first, session.deadline)
+            for at in session.timers.values():
+                first = min(first, at)
+        return first
 
     def _make(self, thread: int, process: int) -> Session:
         name = f"c{process}"

@@ -47,6 +47,9 @@ NEMESIS = "nemesis"
 
 OUTCOMES = frozenset({"ok", "fail", "info"})
 
+_new = tuple.__new__
+"""Half the cost of calling the class of a named tuple."""
+
 
 class Recorder(Protocol):
     """What the interpreter needs of a journal."""
@@ -192,16 +195,16 @@ class Interpreter:
         Raises:
             OSError: the journal can't be written.
         """
-        session = self._sessions.named(event.client)
+        session: Session | None = self._sessions.named(event.client)
         if session is None or session.invocation is None:
             self.discarded += 1
             return []
         told: ClientEvent
         if isinstance(event, ClientMessage):
-            told = Received(event.src, event.body)
+            told = _new(Received, (event.src, event.body))
             session.node = event.src
         elif isinstance(event, ClientUnreachable):
-            told = Unreachable(event.node, event.msg_id)
+            told = _new(Unreachable, (event.node, event.msg_id))
         else:
             told = Disconnected(event.node)
         actions: list[Action] = []
@@ -256,7 +259,9 @@ class Interpreter:
     def _ask(self, now: int, actions: list[Action]) -> None:
         """Poll the generator once, and begin the operation that it returns."""
         self._stream = advance(self._stream)
-        context = Context(now, self._free, self._everyone, self._sessions.processes, draw(self._stream))
+        context = _new(
+            Context, (now, self._free, self._everyone, self._sessions.processes, draw(self._stream))
+        )
         try:
             answer, self._generator = self._generator.op(context)
         except Exception as error:
@@ -292,11 +297,13 @@ class Interpreter:
         session.invocation = invocation
         session.deadline = deadline = now + self.longer_timeouts.get(invocation.f, self.timeout)
         self._timer_at = min(self._timer_at, deadline)
-        self._step(session, Invoke(invocation.f, invocation.key, invocation.value, deadline), now, actions)
+        self._step(
+            session, _new(Invoke, (invocation.f, invocation.key, invocation.value, deadline)), now, actions
+        )
 
     def _tell(self, event: Invocation | Completion, now: int) -> None:
         """Pass an event to the generator, which may then have more operations."""
-        context = Context(now, self._free, self._everyone, self._sessions.processes)
+        context = _new(Context, (now, self._free, self._everyone, self._sessions.processes, 0))
         try:
             self._generator = self._generator.update(context, event)
         except Exception as error:
@@ -323,7 +330,7 @@ class Interpreter:
             elif session.invocation is None:
                 continue  # the operation has ended, and all that belonged to it
             elif isinstance(effect, Send):
-                actions.append(SendRequest(session.name, effect.dest, effect.body))
+                actions.append(_new(SendRequest, (session.name, effect.dest, effect.body)))
                 session.node = effect.dest
             elif isinstance(effect, SetTimer):
                 due = now + effect.delay
@@ -351,7 +358,7 @@ class Interpreter:
             outcome, error = "info", error or f"unknown outcome {outcome!r}"
         if outcome != "ok":
             value = invocation.value
-        line = _line(invocation, outcome, value, now)
+        line: dict[str, Any] = _line(invocation, outcome, value, now)
         if error is not None:
             line["error"] = error
         for name, extra in complete.fields.items():
@@ -373,7 +380,7 @@ class Interpreter:
             self._sessions.replace(session)
             actions.append(Retire(session.name))
         self._free |= 1 << session.thread
-        self._tell(Completion(invocation, outcome, value, now, error, complete.fields), now)
+        self._tell(_new(Completion, (invocation, outcome, value, now, error, complete.fields)), now)
 
     def _fire(self, now: int, actions: list[Action]) -> None:
         """Fire due timers in order, end what is past its deadline, and find the next instant."""
@@ -381,7 +388,7 @@ class Interpreter:
             # An earlier one may have ended the operation or moved the timer.
             if session.timers.get(name) == at:
                 del session.timers[name]
-                self._step(session, TimerFired(name), now, actions)
+                self._step(session, _new(TimerFired, (name,)), now, actions)
         for session in self._sessions.open:
             if session.deadline <= now:
                 self._complete(session, Complete("info", error="timeout"), now, actions)

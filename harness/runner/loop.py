@@ -155,18 +155,21 @@ def drive(
     return run.course()
 
 
-@dataclass
 class Phases:
     """The loop's state: what it polls, and what it saw. `real_phases.py` drives it by events."""
 
-    backend: Backend
-    interpreter: Interpreter
-    nemesis: Nemesis
-    interrupted: Callable[[], bool]
-    watch: Watcher
-    fail_fast: bool
-
-    def __post_init__(self) -> None:
+    def __init__(
+        self,
+        backend: Backend,
+        interpreter: Interpreter,
+        nemesis: Nemesis,
+        interrupted: Callable[[], bool],
+        watch: Watcher,
+        *,
+        fail_fast: bool,
+    ) -> None:
+        self.backend, self.interpreter, self.nemesis = backend, interpreter, nemesis
+        self.interrupted, self.watch, self.fail_fast = interrupted, watch, fail_fast
         self.exits: list[NodeExited] = []
         self.remarks: list[str] = []
         self.lost = ""
@@ -230,9 +233,8 @@ class Phases:
         """Begin no more operations, and go on until none is open."""
         interpreter = self.interpreter
         interpreter.stop()
-        drain_by = (
-            self.backend.now() + max([interpreter.timeout, *interpreter.longer_timeouts.values()]) + SECOND
-        )
+        timeouts = [interpreter.timeout, *interpreter.longer_timeouts.values()]
+        drain_by = self.backend.now() + max(timeouts) + SECOND
         self.phase("drain", lambda now: interpreter.done or now >= drain_by, by=(drain_by,))
 
     def final(

@@ -15,19 +15,26 @@ network, disk, clock, workload and faults don't reshuffle each other.
 
 The function is SplitMix64 (Steele, Lea & Flood, "Fast Splittable Pseudorandom Number Generators",
 OOPSLA 2014, figure 16): a Weyl sequence, scrambled. Its period of 2**64 and its quality are ample
-for choosing operations, and a draw costs half a microsecond. The state of an address is its hash.
+for choosing operations. The state of an address is its hash.
 """
 
 from __future__ import annotations
 
 from hashlib import blake2b
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 if TYPE_CHECKING:
     from random import Random
 
 WORD: Final = (1 << 64) - 1
 GOLDEN: Final = 0x9E3779B97F4A7C15
+
+Word: TypeAlias = int
+"""A number from 0 to `WORD`. Compiled code keeps it in a register, so constants of this type are private."""
+_MASK: Word = WORD
+_STEP: Word = GOLDEN
+_FIRST_FACTOR: Word = 0xBF58476D1CE4E5B9
+_SECOND_FACTOR: Word = 0x94D049BB133111EB
 
 
 def new_stream(random: Random) -> int:
@@ -40,10 +47,10 @@ def advance(state: int) -> int:
     return (state + GOLDEN) & WORD
 
 
-def draw(state: int) -> int:
+def draw(state: Word) -> Word:
     """Return the 64-bit number that belongs to this state."""
-    mixed = ((state ^ (state >> 30)) * 0xBF58476D1CE4E5B9) & WORD
-    mixed = ((mixed ^ (mixed >> 27)) * 0x94D049BB133111EB) & WORD
+    mixed: Word = ((state ^ (state >> 30)) * _FIRST_FACTOR) & _MASK
+    mixed = ((mixed ^ (mixed >> 27)) * _SECOND_FACTOR) & _MASK
     return mixed ^ (mixed >> 31)
 
 
@@ -58,13 +65,9 @@ def stream(seed: int, *address: object) -> int:
     return int.from_bytes(blake2b(text.encode(), digest_size=8).digest(), "big")
 
 
-def number(key: int, ordinal: int) -> int:
+def number(key: Word, ordinal: Word) -> Word:
     """Return the 64-bit number of that ordinal under a key."""
-    # This is `draw`, written out: a simulation needs several numbers for each message.
-    mixed = (key + ordinal * GOLDEN) & WORD
-    mixed = ((mixed ^ (mixed >> 30)) * 0xBF58476D1CE4E5B9) & WORD
-    mixed = ((mixed ^ (mixed >> 27)) * 0x94D049BB133111EB) & WORD
-    return mixed ^ (mixed >> 31)
+    return draw((key + ordinal * _STEP) & _MASK)
 
 
 def below(key: int, ordinal: int, bound: int) -> int:
@@ -74,4 +77,4 @@ def below(key: int, ordinal: int, bound: int) -> int:
 
 def fraction(key: int, ordinal: int) -> float:
     """Return a number of at least 0 and less than 1."""
-    return (number(key, ordinal) >> 11) / (1 << 53)
+    return (number(key, ordinal) >> 11) / 2.0**53

@@ -26,7 +26,7 @@ The shrinker can then replace the adversary with the few late or lost messages t
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
@@ -74,28 +74,25 @@ DRAWS = 5
 """Random numbers reserved for each message."""
 
 
-class Message(NamedTuple):
+class Message:
     """A message between nodes, with its trace number and its delivery callback."""
 
-    source: str
-    destination: str
-    type: str
-    number: int
-    body: Any
-    receive: Callable[[str, str, Any, int], None]
+    def __init__(  # noqa: PLR0917  keywords would slow every message
+        self, source: str, destination: str, kind: str, number: int, body: Any, receive: Callable[..., None]
+    ) -> None:
+        self.source, self.destination, self.type = source, destination, kind
+        self.number, self.body, self.receive = number, body, receive
 
     def deliver(self) -> None:
         self.receive(self.source, self.destination, self.body, self.number)
 
 
-class Kept(NamedTuple):
+class Kept:
     """A message that waits for its cue. `recorded` is its position in the recorded schedule."""
 
-    message: Message
-    sent: int
-    is_copy: bool
-    recorded: int | None
-    lag: int = 0
+    def __init__(self, message: Message, sent: int, recorded: int | None, lag: int, *, is_copy: bool) -> None:
+        self.message, self.sent, self.recorded = message, sent, recorded
+        self.lag, self.is_copy = lag, is_copy
 
 
 class Interceptor:
@@ -120,7 +117,7 @@ class Interceptor:
         """The number and the start of the present round, by node and type."""
         self._turns: Counter[str | None] = Counter()
         """Turning points by node, and of all nodes under None."""
-        self._sent: dict[str, Counter[tuple[str, str]]] = {}
+        self._sent: dict[str, dict[tuple[str, str], int]] = {}
         """Messages that each node sent in its current incarnation, by receiver and type."""
         self._asked: dict[tuple[str, str], tuple[str, int]] = {}
         """The last message of each link: its type, and how many of that type the link had carried."""
@@ -165,8 +162,8 @@ class Interceptor:
         number, began = self._rounds.get((source, kind), (0, now))
         if self._did(source, kind) or now - began > LONGEST_ROUND:
             self._rounds[source, kind] = (number + 1, now)
-        counts = self._sent.get(source) or self._sent.setdefault(source, Counter())
-        total = counts[destination, kind] = counts[destination, kind] + 1
+        counts: dict[tuple[str, str], int] = self._sent.setdefault(source, {})
+        total = counts[destination, kind] = counts.get((destination, kind), 0) + 1
         self._asked[source, destination] = asked = (kind, total)
         count, last = self._spells.get((source, destination, kind), (0, now))
         count = 1 if now - last > self._pause or total == 1 else count + 1
@@ -179,7 +176,8 @@ class Interceptor:
 
     def _did(self, node: str, label: str) -> bool:
         """Return whether this is a turning point, and if so release the messages that wait for it."""
-        now, latest = self._queue.time, self._latest.setdefault(node, {})
+        now = self._queue.time
+        latest: dict[str, int] = self._latest.setdefault(node, {})
         before, latest[label] = latest.get(label), now
         if before is not None and now - before <= self._pause:
             return False
@@ -219,18 +217,18 @@ class Interceptor:
                 break
             if rule.action == "delay":
                 late = arrivals[0] + below(key, lot + 1, rule.longest + 1)
-                self._record(recorded, delay=late - now)
+                self._record(recorded, "delay", late - now)
                 return (late,)
             if rule.action in ("hold", "copy", "save"):
                 name = rule.cues[below(key, first + 2, len(rule.cues))]
                 if rule.action == "copy":
-                    message = message._replace(body=json_copy(message.body))
+                    message.body = json_copy(message.body)
                 lag = _lag(name, fraction(key, first + 4))
-                kept = Kept(message, now, rule.action == "copy", recorded, lag)
+                kept = Kept(message, now, recorded, lag, is_copy=rule.action == "copy")
                 self._keep(kept, self._cue(name, source, destination, fraction(key, first + 3)))
                 return arrivals if kept.is_copy else ()
         if lost:
-            self._record(recorded, delay=None)
+            self._record(recorded, "delay", None)
             self._queue.tell("lost", source, destination, message.number, fields="loss")
         return () if lost else arrivals
 
@@ -239,7 +237,7 @@ class Interceptor:
         if kept.is_copy:
             self._queue.tell("copy", kept.message.source, kept.message.destination, kept.message.number)
         else:
-            self._record(kept.recorded, delay=None)
+            self._record(kept.recorded, "delay", None)
         self._kept.setdefault(cue, []).append(kept)
         self._release(None)
 
@@ -282,7 +280,7 @@ class Interceptor:
         """Release the messages that wait for a request. Their links may then be muted."""
         now = self._queue.time
         for each in self._kept.get(cue, ()):
-            source, destination, kind, *_ = each.message
+            source, destination, kind = each.message.source, each.message.destination, each.message.type
             self._misled = (destination, now)
             for _, rule in self._rules.get(kind, ()):
                 if rule.action == "mute":
@@ -310,10 +308,11 @@ class Interceptor:
         )
 
     def _release(self, cue: Hashable) -> None:
+        each: Kept
         for each in self._kept.pop(cue, ()):
             # Deliver a nanosecond later and in sending order, so that the override reproduces it exactly.
             at = max(self._queue.time, min(self._queue.time + each.lag, self._until)) + 1
-            self._record(each.recorded, **{"copy" if each.is_copy else "delay": at - each.sent})
+            self._record(each.recorded, "copy" if each.is_copy else "delay", at - each.sent)
             self._queue.in_place_of(each.message.number, at, each.message.deliver)
 
     def _give_up(self) -> None:
@@ -322,10 +321,10 @@ class Interceptor:
             kept[:] = [each for each in kept if not each.is_copy]
             self._release(cue)
 
-    def _record(self, position: int | None, **fate: int | None) -> None:
+    def _record(self, position: int | None, field: str, delay: int | None) -> None:
         recorded = self._schedule.recorded
         if recorded is not None and position is not None:
-            recorded[position] = replace(recorded[position], **fate)
+            recorded[position] = replace(recorded[position], **{field: delay})
 
 
 def _lag(cue: Cue, draw: float) -> int:

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from .event_queue import EventQueue
+    from .host import Host
     from .network import Network
     from .processes import Processes
 
@@ -26,6 +27,9 @@ if TYPE_CHECKING:
 HOSTILE = "hostile"
 PAUSE = 5_000_000
 """Nanoseconds between two attempts of a hostile client."""
+
+_new = tuple.__new__
+"""Half the cost of calling the class of a named tuple."""
 
 
 @dataclass
@@ -92,7 +96,7 @@ class Clients:
         if self._network.drops(source, client, number):
             return
         self._queue.tell("answer", client, source, number, fields=body)
-        self._hear(client, body, ClientMessage(client, source, body))
+        self._hear(client, body, _new(ClientMessage, (client, source, body)))
 
     def disconnect(self, client: str, node: str) -> None:
         """Tell a client that its connection to a node was reset."""
@@ -102,13 +106,13 @@ class Clients:
         """Deliver a request to a node, or refuse it if the node is down."""
         if self._network.drops(client, node, number):
             return
-        host = self._processes.hosts[node]
+        host: Host = self._processes.hosts[node]
         if host.node is not None:
             host.connections[client] = None
             self._processes.deliver(host, client, body, number)
             return
         self._queue.tell("lost", client, node, number, fields="refused")
-        self._hear(client, None, ClientUnreachable(client, node, body.get("msg_id")))
+        self._hear(client, None, _new(ClientUnreachable, (client, node, body.get("msg_id"))))
 
     def _hear(self, client: str, answer: Any, event: BackendEvent) -> None:
         if client.startswith(HOSTILE):

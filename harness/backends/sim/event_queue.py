@@ -30,6 +30,10 @@ class EventQueue:
 
     def at(self, time: int, function: Callable[..., None], *arguments: Any) -> None:
         """Schedule a call."""
+        self.push(time, function, arguments)
+
+    def push(self, time: int, function: Callable[..., None], arguments: tuple[Any, ...]) -> None:
+        """Schedule a call as `at` does. Compiled code calls this one directly."""
         self._number = number = self._number + 1
         heappush(self._heap, (time, number, function, arguments))
 

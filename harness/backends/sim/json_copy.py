@@ -1,15 +1,15 @@
 """Copies messages as a JSON round trip would, so simulated nodes share no objects and send only JSON.
 
-orjson copies plain values. The nodes' own encoder copies or rejects the rest: tuples, non-string keys,
+Plain values are copied directly. The nodes' own encoder copies or rejects the rest: non-string keys,
 subclasses, deep nesting, and values that are not JSON.
 """
 
 from __future__ import annotations
 
+from math import isfinite
 from typing import TYPE_CHECKING, Any
 
 import msgspec
-from orjson import OPT_PASSTHROUGH_DATACLASS, OPT_PASSTHROUGH_SUBCLASS, dumps, loads
 
 from splitbrain.systems.json_text import frozen, parse
 from splitbrain.systems.outbox import ContractError
@@ -17,7 +17,14 @@ from splitbrain.systems.outbox import ContractError
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-_ONLY_PLAIN = OPT_PASSTHROUGH_SUBCLASS | OPT_PASSTHROUGH_DATACLASS
+DEEPEST = 32
+"""A value that is nested more deeply may contain itself."""
+LARGEST = 1 << 64
+"""The encoder has a limit on the digits of a number."""
+
+
+class _NotPlainError(Exception):
+    """JSON might change or refuse a value."""
 
 
 def json_copy(fields: Mapping[str, Any]) -> dict[str, Any]:
@@ -31,7 +38,10 @@ def json_copy(fields: Mapping[str, Any]) -> dict[str, Any]:
         if type(name) is not str:
             raise ContractError(f"a message has the field {name!r}, and the names of JSON are texts")
         if type(value) is not int and type(value) is not str:
-            copy[name] = _copy(name, value)
+            try:
+                copy[name] = _copy(value, DEEPEST)
+            except _NotPlainError:
+                copy[name] = _encoded(name, value)
     return copy
 
 
@@ -43,17 +53,24 @@ def read_record(text: str) -> Any:
         return parse(text)
 
 
-def _copy(name: str, value: Any) -> Any:
-    if value is None or type(value) is bool:
+def _copy(value: Any, depth: int) -> Any:
+    kind = type(value)
+    # Other text may hold two surrogates, which JSON joins.
+    if (kind is int and abs(value) < LARGEST) or (kind is str and value.isascii()):
         return value
-    if type(value) is list and not value:
-        return []
-    try:
-        copy = loads(dumps(value, None, _ONLY_PLAIN))
-    except TypeError:
-        return _encoded(name, value)
-    # orjson turns NaN into null and a UUID into text, where the nodes' encoder refuses them.
-    return copy if copy == value else _encoded(name, value)
+    if value is None or kind is bool or (kind is float and isfinite(value)):
+        return value
+    if (kind is list or kind is tuple) and depth:
+        return [_copy(each, depth - 1) for each in value]
+    if kind is dict and depth:
+        return {_key(key): _copy(each, depth - 1) for key, each in value.items()}
+    raise _NotPlainError
+
+
+def _key(key: Any) -> Any:
+    if type(key) is str and key.isascii():
+        return key
+    raise _NotPlainError
 
 
 def _encoded(name: str, value: Any) -> Any:

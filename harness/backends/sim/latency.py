@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...support.random_streams import WORD, below, fraction, number, stream
+from ...support.random_streams import WORD, Word, below, fraction, number, stream
 from .overrides import DISK, Address, Override
 
 if TYPE_CHECKING:
@@ -161,10 +161,9 @@ class Schedule:
 
     def _roll(self, lane: Lane, ordinal: int) -> tuple[bool, bool, bool, bool]:
         """Return whether a message is lost, is in the slow tail, may overtake others, and is duplicated."""
-        rolls = number(lane.fates, ordinal)
-        rolls, loss_roll = divmod(rolls, SHARE)
-        rolls, tail_roll = divmod(rolls, SHARE)
-        duplicate_roll, reorder_roll = divmod(rolls, SHARE)
+        rolls: Word = number(lane.fates, ordinal)
+        loss_roll, tail_roll = rolls & 0xFFFF, rolls >> 16 & 0xFFFF
+        reorder_roll, duplicate_roll = rolls >> 32 & 0xFFFF, rolls >> 48
         loss, tail, reorder, duplicate = self._shares
         return (
             loss_roll < loss,

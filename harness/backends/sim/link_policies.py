@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING
 
 from ...agent.network.link_policy import combine
 from ...agent.network.strikes import Strikers
-from ..base import CLIENTS, LinkPolicy
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+
+    from ..base import LinkPolicy
 
 
 Link = tuple[str, str]
@@ -65,8 +66,3 @@ class Links:
         # Don't combine a single policy: in floats 1 - (1 - p) may differ from p, and a draw may lie between.
         self.policies = {link: on[0] if len(on) == 1 else combine(on) for link, on in laid.items()}
         self.cuts = frozenset(link for link, policy in self.policies.items() if policy.cut)
-
-
-def end(name: str, nodes: Mapping[str, object]) -> str:
-    """Return the name of a link end in policies: the node's name, or `CLIENTS`."""
-    return name if name in nodes else CLIENTS

@@ -18,7 +18,7 @@ from ..base import CLIENTS, LinkPolicy
 from .adversary import Interceptor, Message
 from .json_copy import json_copy
 from .latency import POLICY_DUPLICATE, POLICY_JITTER, POLICY_LOSS, POLICY_REORDER, SLOTS, Lane, Schedule
-from .link_policies import Link, Links, end
+from .link_policies import Link, Links
 from .trace import PROBE
 
 if TYPE_CHECKING:
@@ -56,14 +56,6 @@ class Network:
             number = queue.count()
             queue.tell("send", source, destination, number, fields=body)
             queue.at(queue.time, self.to_node, source, destination, body, number)
-        elif (
-            queue.trace is None
-            and self.interceptor is None
-            and (source, destination) not in self.links.policies
-        ):
-            # Fast path: `carry` inlined for the common case.
-            arrivals = self._schedule.message(source, destination, body.get("type", ""), queue.time)
-            self._arrive(arrivals, self.to_node, source, destination, body, queue.count())
         else:
             self.carry(source, destination, body, self.to_node)
 
@@ -76,12 +68,12 @@ class Network:
             self._tell_sent(source, destination, body, number, len(arrivals))
         hosts, interceptor = self._hosts, self.interceptor
         is_between_nodes = source in hosts and destination in hosts
-        link = (source, destination) if is_between_nodes else (end(source, hosts), end(destination, hosts))
+        link = self.link(source, destination)
         policy = self.links.policies.get(link)
         if interceptor is not None and is_between_nodes and kind != PROBE:
             interceptor.sent(source, destination, kind)
             if policy is None and arrivals and interceptor.may_touch(kind):
-                message = tuple.__new__(Message, (source, destination, kind, number, body, receive))
+                message = Message(source, destination, kind, number, body, receive)
                 arrivals = interceptor.intercept(message, arrivals)
         if policy is not None:
             if policy.strikes and arrivals and not policy.cut and self._is_struck(source, destination, body):
@@ -97,6 +89,11 @@ class Network:
                 queue.tell("lost", source, destination, number, fields="policy")
         self._arrive(arrivals, receive, source, destination, body, number)
 
+    def link(self, source: str, destination: str) -> Link:
+        """Return a link as policies name it: each end is a node, or `CLIENTS`."""
+        hosts = self._hosts
+        return source if source in hosts else CLIENTS, destination if destination in hosts else CLIENTS
+
     def _tell_sent(self, source: str, destination: str, body: Any, number: int, arrivals: int) -> None:
         self._queue.tell("send", source, destination, number, fields=body)
         if not arrivals:
@@ -109,7 +106,7 @@ class Network:
 
         Segments have their strikes in `tcp.py`, which would only send again what was lost here.
         """
-        link, is_reply = (end(source, self._hosts), end(destination, self._hosts)), "in_reply_to" in body
+        link, is_reply = self.link(source, destination), "in_reply_to" in body
         if HEADER in body or not (is_reply or CLIENTS in link):
             return False
         striker = self.links.strikers.strike(link, self._queue.time, is_reply=is_reply)
@@ -123,12 +120,12 @@ class Network:
         """Schedule each arrival of a message. Duplicates are copied, since a node may mutate its input."""
         for at in times:
             own = json_copy(body) if len(times) > 1 else body
-            self._queue.at(at, receive, source, destination, own, number)
+            self._queue.push(at, receive, (source, destination, own, number))
 
     def drops(self, source: str, destination: str, number: int) -> bool:
         """Return whether a cut made since sending drops a message on arrival."""
         cuts = self.links.cuts
-        if not cuts or (end(source, self._hosts), end(destination, self._hosts)) not in cuts:
+        if not cuts or self.link(source, destination) not in cuts:
             return False
         self.links.counters["dropped"] += 1
         self._queue.tell("lost", source, destination, number, fields="cut")

@@ -96,8 +96,6 @@ class Processes:
         self.steps = 0
         self.logs: dict[str, ProgramLog] = {}
         """Of the nodes that are Python programs."""
-        self.observer: Callable[[Host, Event, Iterable[Effect], int], None] | None = None
-        """Is called after each step and before its effects, with the number of the message, if any."""
         self._queue, self._network, self._schedule = queue, network, schedule
         self._watch = frozenset(watch)
         self._crash_points = {(each.node, each.label, each.ordinal): each for each in crash_points}
@@ -174,16 +172,13 @@ class Processes:
 
     def receive(self, source: str, destination: str, body: Any, number: int) -> None:
         """Handle the arrival of a message from a node."""
-        network = self._network
-        if network.links.cuts and network.drops(source, destination, number):
+        if self._network.drops(source, destination, number):
             return
         host: Host = self.hosts[destination]
         if host.node is None:
             self._queue.tell("lost", source, destination, number, fields="down")
-        elif host.paused or host.blocked or self._queue.trace is not None:
-            self.deliver(host, source, body, number)
         else:
-            self._step(host, _new(Received, (source, body)), number)
+            self.deliver(host, source, body, number)
 
     def deliver(self, host: Host, source: str, body: Any, number: int) -> None:
         """Pass a message to a node, or queue it until the node resumes."""
@@ -192,9 +187,9 @@ class Processes:
             return
         if self._queue.trace is not None:
             self._queue.tell("receive", host.name, source, number, fields=body)
-        self._step(host, _new(Received, (source, body)), number)
+        self._step(host, _new(Received, (source, body)))
 
-    def _step(self, host: Host, event: Event, number: int = 0) -> None:
+    def _step(self, host: Host, event: Event) -> None:
         node = host.node
         assert node is not None
         self.steps += 1
@@ -204,10 +199,7 @@ class Processes:
             effects = node.step(event, host.clock.read(self._queue.time))
             if effects is None:
                 raise returned_nothing(node)  # noqa: TRY301  it is a crash like any other
-            if self.observer is not None:
-                self.observer(host, event, effects, number)
-            if effects or host.outbox.written > host.outbox.durable:
-                self._perform(host, effects)
+            self._perform(host, effects)
         except (Exception, SystemExit) as error:  # noqa: BLE001  whatever a node raises is a crash of it
             self._raised(host, repr(event), error)
 
@@ -221,28 +213,22 @@ class Processes:
         if spins:
             raise SpinError(f"it took {SPIN} steps in a row without any time passing")
 
-    def _perform(self, host: Host, effects: Iterable[Effect]) -> None:  # noqa: C901  the hottest loop there is
+    def _perform(self, host: Host, effects: Iterable[Effect]) -> None:
         """Perform effects in order, until the node is stopped between two of them."""
-        queue, network, name = self._queue, self._network, host.name
-        unwatched = self._census is None and not host.armed
+        queue, name = self._queue, host.name
         iterator = iter(effects)
         for effect in iterator:
             kind = type(effect)
-            if kind is Send and effect.after is None:  # type: ignore[union-attr]  # most are of this kind
-                network.transmit(name, effect.dest, json_copy(effect.body))  # type: ignore[union-attr]  # as above
-                if unwatched:
-                    continue
-                self._performed(host, effect)
-            elif kind is SetTimer:
+            if kind is SetTimer:
                 self._set_timer(host, effect.name, queue.time + host.clock.span(effect.delay))  # type: ignore[union-attr]  # a timer
                 if queue.trace is not None:
                     queue.tell("set-timer", name, fields=effect[:])
                 continue
-            elif kind is CancelTimer:
+            if kind is CancelTimer:
                 host.timers.pop(effect.name, None)  # type: ignore[union-attr]  # a timer
                 queue.tell("cancel-timer", name, fields=effect.name)  # type: ignore[union-attr]  # as above
                 continue
-            elif kind is Persist or kind is Replace:
+            if kind is Persist or kind is Replace:
                 self._write(host, effect)
             elif effect.after is None or not host.outbox.holds(effect):  # type: ignore[union-attr,arg-type]  # what may wait
                 self._release(host, effect, json_copy)  # type: ignore[arg-type]  # as above
@@ -250,8 +236,7 @@ class Processes:
                 if host.node is not None:
                     host.held.extend(iterator)
                 return
-        if host.outbox.written > host.outbox.durable:
-            self._sync(host)
+        self._sync(host)
 
     def _release(self, host: Host, effect: Send | Reply | Note, copy: Callable[[Any], Any]) -> None:
         """Perform an effect that no longer waits. `copy` unshares its contents."""
@@ -379,7 +364,7 @@ class Processes:
 
     def _set_timer(self, host: Host, name: str, due: int) -> None:
         host.timers[name] = due = max(due, self._queue.time)  # never schedule in the past
-        self._queue.at(due, self._fire, host, name, due)
+        self._queue.push(due, self._fire, (host, name, due))
 
     def _fire(self, host: Host, name: str, due: int) -> None:
         if host.timers.get(name) == due and host.running:

@@ -21,7 +21,6 @@ from splitbrain.systems.library.connections import HEADER
 from splitbrain.systems.library.node import BYTES
 
 from .json_copy import json_copy
-from .link_policies import end as link_end
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -89,7 +88,7 @@ class Tcp:
         queue, request_bytes = self._queue, end.request_bytes or None
         if request_bytes:
             end.request_bytes = 0
-        link = (link_end(end.node, self._hosts), link_end(end.peer, self._hosts))
+        link = self._network.link(end.node, end.peer)
         striker = self._network.links.strikers.strike(
             link, queue.time, is_reply=bool(request_bytes), port=end.port, request_bytes=request_bytes
         )

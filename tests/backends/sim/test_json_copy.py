@@ -58,6 +58,11 @@ def test_what_is_no_json_is_refused_at_any_depth():
                 json_copy(body)
 
 
+def test_two_surrogates_inside_a_value_are_joined_as_in_json():
+    body = {"items": ["\ud83d\ude00"], "keys": {"\ud83d\ude00": 1}}
+    assert json_copy(body) == frozen(body) != body
+
+
 def test_a_record_is_read_as_the_runtime_reads_it():
     for text in ('{"a":1e2,"b":-0,"a":0.1}', "[100000000000000000000000000000]", '"\\ud800"', '"\ud800"'):
         assert repr(read_record(text)) == repr(parse(text))
