@@ -1,4 +1,4 @@
-"""Adds the compiled kernels to the package that pyproject.toml describes."""
+"""Adds the compiled kernels and modules to the package that pyproject.toml describes."""
 
 import sys
 import tomllib
@@ -9,8 +9,9 @@ from setuptools import setup
 ROOT = Path(__file__).parent
 sys.path.insert(0, str(ROOT))
 
-from kernel_build.command import BuildKernels, extensions  # noqa: E402 - it is found through the line above
+from kernel_build.command import BuildKernels, extensions, whole_modules  # noqa: E402 - needs the line above
 
 names = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["setuptools"]["package-dir"]
 folders = {package: ROOT / folder for package, folder in names.items()}
-setup(ext_modules=extensions(folders), cmdclass={"build_ext": BuildKernels})
+compiled = [*extensions(folders), *whole_modules(folders["splitbrain"])]
+setup(ext_modules=compiled, cmdclass={"build_ext": BuildKernels})

@@ -1,4 +1,4 @@
-"""The setuptools command that compiles the kernels, in parallel and with a cache.
+"""The setuptools command that compiles kernels and whole modules, in parallel and with a cache.
 
 Built modules are cached by a hash of all their inputs, in `build/kernels` or in the directory that
 SPLITBRAIN_BUILD_CACHE names. Without a working C compiler the package is built without them.
@@ -17,12 +17,14 @@ from functools import cached_property
 from hashlib import sha256
 from importlib.metadata import version
 from pathlib import Path
+from runpy import run_path
 from typing import TYPE_CHECKING
 
 from setuptools import Extension
 from setuptools.command.build_ext import build_ext
 from setuptools.errors import CCompilerError, ExecError, PlatformError
 
+from .declarations import declarations
 from .sources import Tree
 from .translate import translate
 
@@ -31,6 +33,9 @@ if TYPE_CHECKING:
 
 FLAGS = ["-O1", "-g0", "-fwrapv", "-w"]
 """-O2 takes twice as long to compile and gains little. The hash functions rely on wrapping arithmetic."""
+
+DIRECTIVES = "language_level=3,annotation_typing=False,auto_pickle=False,binding=False"
+"""For whole modules. Cython's own reading of annotations would refuse a subclass of `int` or `str`."""
 
 
 class Kernels(Extension):
@@ -45,6 +50,51 @@ class Kernels(Extension):
         """The Cython source. It is made on demand, since pip runs setup.py twice more, for metadata."""
         tree = self._tree
         return translate(tree, [tree.runtime.written(tree.value(*each)) for each in self._kernels])
+
+    @property
+    def inputs(self) -> list[str]:
+        """All that the compiled code depends on, apart from the tools."""
+        return [self.name, self.code]
+
+    def write(self, folder: Path) -> list[str]:
+        """Write the sources, and return Cython's arguments. The last is the file to compile."""
+        (folder / "kernels.pyx").write_text(self.code, encoding="utf-8")
+        return ["--module-name", self.name, "kernels.pyx"]
+
+
+class WholeModule(Extension):
+    """One of `WHOLE_MODULES`. `declared` has the declarations of its package, by module."""
+
+    def __init__(
+        self, package: str, folder: str, module: str, code: str, declared: Mapping[str, str]
+    ) -> None:
+        # Floats must round as in the interpreter, which never fuses a multiplication with an addition.
+        super().__init__(f"{package}.{folder}.{module}", [], extra_compile_args=[*FLAGS, "-ffp-contract=off"])
+        self.code, self._declared = code, declared
+        self._file = Path(*package.split("."), f"{module}.py")
+        self.inputs = [str(self._file), code, DIRECTIVES, *declared.values()]
+
+    def write(self, folder: Path) -> list[str]:
+        """Write the sources, and return Cython's arguments. The last is the file to compile."""
+        source = folder / self._file
+        source.parent.mkdir(parents=True, exist_ok=True)
+        for package in self._file.parents[:-1]:
+            (folder / package / "__init__.py").touch()
+        source.write_text(self.code, encoding="utf-8")
+        for module, text in self._declared.items():
+            source.with_name(f"{module}.pxd").write_text(text, encoding="utf-8")
+        return ["--directive", DIRECTIVES, str(self._file)]
+
+
+def whole_modules(harness: Path) -> list[Extension]:
+    """Return an extension for each module that is compiled as a whole."""
+    listed, found = run_path(str(harness / "kernels/runtime.py")), []
+    for package, modules in listed["by_package"]().items():
+        home = harness.joinpath(*package.split(".")[1:])
+        sources = {module: (home / f"{module}.py").read_text(encoding="utf-8") for module in modules}
+        folder, declared = listed["compiled_folder"](package, str(home)), declarations(sources)
+        found += [WholeModule(package, folder, module, code, declared) for module, code in sources.items()]
+    return found
 
 
 def extensions(folders: Mapping[str, Path]) -> list[Extension]:
@@ -72,7 +122,7 @@ class BuildKernels(build_ext):
             self.extensions = []
             return
         if missing:
-            _tell(f"splitbrain: compiling {len(missing)} C extensions for the checkers")
+            _tell(f"splitbrain: compiling {len(missing)} C extensions")
         with ThreadPoolExecutor(os.cpu_count()) as pool:
             list(pool.map(self._compile, sorted(missing, key=lambda each: -len(each.code))))
         for each in self.extensions:
@@ -80,8 +130,14 @@ class BuildKernels(build_ext):
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(self._cached(each), target)
 
-    def _cached(self, extension: Kernels) -> Path:
-        made_of = "\n".join([extension.name, extension.code, *self._tools])
+    def copy_extensions_to_source(self) -> None:
+        """Make the folders of whole modules first: they are no packages, so the source tree lacks them."""
+        for each in self.extensions:
+            Path(self.get_ext_fullpath(each.name)).parent.mkdir(exist_ok=True)
+        super().copy_extensions_to_source()
+
+    def _cached(self, extension: Kernels | WholeModule) -> Path:
+        made_of = "\n".join([*extension.inputs, *self._tools])
         cache = Path(os.environ.get("SPLITBRAIN_BUILD_CACHE") or "build/kernels")
         return cache / f"{sha256(made_of.encode()).hexdigest()[:32]}.so"
 
@@ -100,12 +156,12 @@ class BuildKernels(build_ext):
             return False
         return True
 
-    def _compile(self, extension: Kernels) -> None:
-        source = Path(self.build_temp, f"{extension.name.replace('.', '_')}.pyx")
-        source.write_text(extension.code, encoding="utf-8")
-        cython = [sys.executable, "-m", "cython", "--module-name", extension.name, source.name]
-        subprocess.run(cython, cwd=source.parent, check=True)  # noqa: S603 - a requirement of the build
-        extension.sources = [str(source.with_suffix(".c"))]
+    def _compile(self, extension: Kernels | WholeModule) -> None:
+        folder = Path(self.build_temp, extension.name)
+        folder.mkdir(exist_ok=True)
+        cython = [sys.executable, "-m", "cython", *extension.write(folder)]
+        subprocess.run(cython, cwd=folder, check=True)  # noqa: S603 - a requirement of the build
+        extension.sources = [str((folder / cython[-1]).with_suffix(".c"))]
         self.build_extension(extension)
         cached = self._cached(extension)
         cached.parent.mkdir(parents=True, exist_ok=True)

@@ -12,7 +12,7 @@ FRAMEWORK_PREFIX = "splitbrain.systems."
 """Prefix of the framework's modules. The reference systems are subpackages under the same prefix."""
 
 SIMULATOR_FILE = re.compile(
-    r"/(?:splitbrain|harness)/(?:backends/sim|maelstrom)/|/systems/(?:service/|library/|node.py)"
+    r"(?:^|/)(?:splitbrain|harness)/(?:backends/sim|maelstrom)/|/systems/(?:service/|library/|node.py)"
 )
 
 PROGRAM_MARK = "__splitbrain_call__"

@@ -7,6 +7,10 @@ for Cython, into one extension module `_kernels` in each package.
 A compiled kernel is found by a fingerprint of its source, its constants and the parts that it calls. A kernel
 that was changed after the build therefore finds nothing, and runs as it is written.
 
+The modules in `WHOLE_MODULES` are ordinary Python, and are compiled with the declarations of
+`kernel_build/declarations.py`. A class without bases or decorators is then closed, as if it had `__slots__`,
+and can't be patched. Those of one package depend on each other's layout, so they share one fingerprint.
+
 This module imports only the standard library, because the build loads it too.
 """
 
@@ -22,7 +26,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 from zlib import crc32
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, MutableSequence
 
 _Function = TypeVar("_Function", bound="Callable[..., Any]")
 _DEFINITION = re.compile(r"^def .*\n(?:[ )#].*\n|\n)*", re.MULTILINE)
@@ -34,6 +38,22 @@ SLOWER = (
     "splitbrain: its kernels are not compiled, so long histories are checked 10 to 100 times more slowly."
     " Install it again where there is a C compiler and Python.h (on Debian: gcc and python3-dev)."
 )
+
+WHOLE_MODULES = (
+    "backends/sim/adversary.py",
+    "backends/sim/clients.py",
+    "backends/sim/event_queue.py",
+    "backends/sim/host.py",
+    "backends/sim/json_copy.py",
+    "backends/sim/latency.py",
+    "backends/sim/network.py",
+    "backends/sim/processes.py",
+    "runner/client_threads.py",
+    "runner/interpreter.py",
+    "runner/loop.py",
+    "support/random_streams.py",
+)
+"""The path of a simulated message. Their packages call `prefer_compiled`. The Makefile reads this too."""
 
 
 def part(function: _Function) -> _Function:
@@ -151,3 +171,33 @@ def _warn_once() -> None:
 
     if multiprocessing.parent_process() is None:  # or each worker would warn
         logging.getLogger("splitbrain").warning(SLOWER)
+
+
+def by_package() -> dict[str, list[str]]:
+    """Return the names of the compiled modules of each package."""
+    found: dict[str, list[str]] = {}
+    for path in WHOLE_MODULES:
+        *package, module = path.removesuffix(".py").split("/")
+        found.setdefault(".".join(["splitbrain", *package]), []).append(module)
+    return found
+
+
+def compiled_folder(package: str, folder: str) -> str:
+    """Return the name of the subfolder with the code that was compiled from a package's present sources."""
+    fingerprint = 0
+    for module in by_package()[package]:
+        with open(f"{folder}/{module}.py", "rb") as file:  # noqa: PTH123 - pathlib is slow to import
+            fingerprint = crc32(file.read(), fingerprint)
+    return f"_compiled_{fingerprint:08x}"
+
+
+def prefer_compiled(package: str, path: MutableSequence[str]) -> None:
+    """Put a package's compiled modules, if there are any, ahead of their sources on its `__path__`."""
+    if _uncompiled.get():
+        return
+    try:
+        compiled = f"{path[0]}/{compiled_folder(package, path[0])}"
+    except OSError:  # the sources are in an archive
+        return
+    if os.path.isdir(compiled):  # noqa: PTH112 - as above
+        path.insert(0, compiled)
